@@ -17,6 +17,13 @@
  *                     j: writes to a database of 1 GB, compared with one of 10 MB
  *                     k: backups and restores, compared with copying a file
  *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
+ *                     m: a shop's requests, compared with plain Nest on Debian's PostgreSQL
+ *   --rows read,...   for case m. read: a read with a relation
+ *                     save: load, change, save()
+ *                     transaction: transaction() of three statements, with and without a shared commit
+ *                     lone: that transaction from one client
+ *   --networks ...    for case m. loopback: no added delay
+ *   --warm-up 5       for case m: seconds of load before a route is measured
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -31,8 +38,10 @@ import { root, setUp } from './setup.mjs';
 import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
-import { queueLines, memoryLine, table } from './bench/report.mjs';
+import { NETWORK_NAMES } from './bench/networks.mjs';
+import { memoryLine, queueLines, shopLines, table } from './bench/report.mjs';
 import { measureInRounds } from './bench/rounds.mjs';
+import { ROW_NAMES } from './bench/shop-rows.mjs';
 
 const GO = 'dqlite-benchmark';
 const flags = optionsOf(import.meta.filename, {
@@ -40,23 +49,33 @@ const flags = optionsOf(import.meta.filename, {
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l' },
+  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m' },
+  rows: { type: 'string', default: ROW_NAMES.join(',') },
+  networks: { type: 'string', default: NETWORK_NAMES.join(',') },
+  'warm-up': { type: 'string', default: '5' },
   output: { type: 'string', default: join(root, 'bench-results.json') },
   setup: { type: 'boolean', default: true },
 });
 const durationMs = Number(flags.duration) * 1000;
+const warmUpMs = Number(flags['warm-up']) * 1000;
 const rounds = Number(flags.rounds);
 const workerCounts = flags.workers.split(',').map(Number);
 const connections = Number(flags.connections);
 const cases = new Set(flags.cases.split(','));
 const isCount = (n) => Number.isInteger(n) && n > 0;
-if (!(durationMs >= 100) || ![rounds, connections, ...workerCounts].every(isCount)) {
+if (
+  !(durationMs >= 100) ||
+  !(warmUpMs >= 0) ||
+  ![rounds, connections, ...workerCounts].every(isCount)
+) {
   console.error(
-    'Error: --duration takes seconds, --rounds and --connections take integers, and --workers takes a list ' +
-      'such as 1,8,64',
+    'Error: --duration and --warm-up take seconds, --rounds and --connections take integers, and --workers ' +
+      'takes a list such as 1,8,64',
   );
   process.exit(1);
 }
+const rows = namesOf('rows', ROW_NAMES);
+const networks = namesOf('networks', NETWORK_NAMES);
 
 const log = (text) => console.error(text);
 if (flags.setup) {
@@ -72,6 +91,7 @@ const { directory } = openScratch('bench');
 const results = [];
 let memory;
 let queue;
+let shop;
 
 if (cases.has('f')) {
   const { measureHttp } = await import('./bench/http-cases.mjs');
@@ -99,14 +119,30 @@ if (cases.has('l')) {
   results.push(...throughput);
   queue = rest;
 }
+if (cases.has('m')) {
+  const { measureShop } = await import('./bench/shop-cases.mjs');
+  const options = { networks, rows, rounds, durationMs, warmUpMs, log };
+  const measured = await measureShop(directory, options);
+  results.push(...measured.results);
+  shop = measured.networks;
+}
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);
 console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
 if (queue !== undefined) console.log(queueLines(queue));
+if (shop !== undefined) console.log(shopLines(shop));
 const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-const report = { machine, library, durationMs, rounds, memory, queue, results };
+const report = { machine, library, durationMs, rounds, memory, queue, shop, results };
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
+
+/** Parses an option that takes a list of names. Exits if one is unknown. */
+function namesOf(option, known) {
+  const names = flags[option].split(',');
+  if (names.every((name) => known.includes(name))) return names;
+  console.error(`Error: --${option} takes one or more of ${known.join(',')}`);
+  return process.exit(1);
+}
 
 /** Describes the library that the members load. Some cases run without one. */
 async function describeLibrary() {

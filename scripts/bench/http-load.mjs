@@ -12,18 +12,23 @@ import { summarize } from './statistics.mjs';
 const HOST = 'localhost';
 
 /**
- * @param {import('./http-subjects.mjs').Subject} subject
- * @param {{workers: number, durationMs: number, atLeast?: number}} load `workers` is the number of connections;
- *   `atLeast` is a minimum number of requests, regardless of the duration
+ * @param {import('./http-subjects.mjs').Subject} subject if `at` is a list, the connections are spread evenly over it
+ * @param {{workers: number, durationMs: number, atLeast?: number, countCpu?: typeof startCounting}} load
+ *   `workers` is the number of connections; `atLeast` is a minimum number of requests, regardless of the duration
  * @returns figures, see statistics.mjs; the CPU time includes only the servers
  */
-export async function underRequests(subject, { workers, durationMs, atLeast = 0 }) {
-  const { at, pids } = subject;
+export async function underRequests(
+  subject,
+  { workers, durationMs, atLeast = 0, countCpu = startCounting },
+) {
+  const listeners = [subject.at].flat();
   const request = requestsOf(subject);
   const latencies = [];
   let failed = 0;
-  const sockets = await Promise.all(Array.from({ length: workers }, () => open(at)));
-  const cpuTime = startCounting(pids);
+  const sockets = await Promise.all(
+    Array.from({ length: workers }, (_, at) => open(listeners[at % listeners.length])),
+  );
+  const cpuTime = countCpu(subject.pids);
   const began = performance.now();
   const isOver = (now) => now - began >= durationMs && latencies.length + failed >= atLeast;
   const worker = async (socket) => {

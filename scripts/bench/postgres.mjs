@@ -1,21 +1,25 @@
-/** Runs Debian's PostgreSQL on loopback: a primary and two standbys, either of which confirms each commit. */
+/** Runs Debian's PostgreSQL: a primary and two standbys, either of which confirms each commit. */
 import { execFile as execFileWithCallback, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, openSync, readFileSync, readdirSync } from 'node:fs';
-import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
+import { appendFile, chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
 import { tail } from '../setup/run.mjs';
+import { LOOPBACK } from './networks.mjs';
 
 const execFile = promisify(execFileWithCallback);
 
 const VERSIONS = '/usr/lib/postgresql';
 const TIMEOUT_MS = 60_000;
 const STANDBYS = ['standby1', 'standby2'];
+/** `initdb` admits only loopback. */
+const ACCESS_RULES = ['all', 'replication'].map(
+  (database) => `host ${database} all samenet scram-sha-256\n`,
+);
 const SETTINGS = {
-  listen_addresses: '127.0.0.1',
   unix_socket_directories: '',
   max_connections: 400,
   fsync: 'on',
@@ -35,10 +39,12 @@ export function findPostgres() {
 /**
  * @param {string} directory the folder from `openScratch()`
  * @param {string} programs see {@link findPostgres}
+ * @param {readonly import('./networks.mjs').Machine[]} [machines] for the primary and the two standbys
  * @returns {Promise<{url: string, version: string, pids: number[], close: () => void}>}
  *   `url` is the primary's; `pids` are the three servers, which start a child process for each connection
  */
-export async function startPostgres(directory, programs) {
+export async function startPostgres(directory, programs, machines = LOOPBACK.machines) {
+  const [primary, ...standbyMachines] = machines;
   const folder = join(directory, `postgres-${randomBytes(4).toString('hex')}`);
   const password = randomBytes(16).toString('hex');
   const passwordFile = join(folder, 'password');
@@ -50,19 +56,39 @@ export async function startPostgres(directory, programs) {
     for (const path of [folder, passwordFile]) await chown(path, account.uid, account.gid);
   }
   const [port, ...standbyPorts] = (await freeAddresses(3)).map((address) => address.split(':')[1]);
-  const env = { PGHOST: '127.0.0.1', PGPORT: port, PGUSER: 'postgres', PGPASSWORD: password };
-  const options = { ...account, cwd: folder, env };
+  const env = {
+    PATH: process.env.PATH,
+    PGHOST: primary.host,
+    PGPORT: port,
+    PGUSER: 'postgres',
+    PGPASSWORD: password,
+  };
+  const options = { cwd: folder, env };
+  // Entering a machine needs privileges, so the user changes afterwards.
+  const asAccount =
+    account === undefined
+      ? []
+      : ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups'];
+  const commandOn = ({ prefix }, program, args) => {
+    const [command, ...rest] = [...prefix, ...asAccount, join(programs, program), ...args];
+    return [command, rest];
+  };
   const call = (program, ...args) =>
-    execFile(join(programs, program), args, { ...options, timeout: TIMEOUT_MS });
+    execFile(...commandOn(primary, program, args), { ...options, timeout: TIMEOUT_MS });
   const query = async (sql) => (await call('psql', '-XAtc', sql)).stdout.trim();
 
   const logFile = join(folder, 'servers.log');
   const servers = new Map();
-  const start = (name, ownPort) => {
-    const settings = Object.entries({ ...SETTINGS, port: ownPort, cluster_name: name });
+  const start = (name, machine, ownPort) => {
+    const settings = Object.entries({
+      ...SETTINGS,
+      listen_addresses: machine.host,
+      port: ownPort,
+      cluster_name: name,
+    });
     const flags = settings.map(([setting, value]) => `--${setting}=${value}`);
     const log = openSync(logFile, 'a');
-    const child = spawn(join(programs, 'postgres'), ['-D', name, ...flags], {
+    const child = spawn(...commandOn(machine, 'postgres', ['-D', name, ...flags]), {
       ...options,
       detached: true,
       stdio: ['ignore', log, log],
@@ -75,7 +101,7 @@ export async function startPostgres(directory, programs) {
     process.off('exit', close);
     for (const name of servers.keys()) {
       const args = ['stop', '-D', name, '--mode=immediate'];
-      spawnSync(join(programs, 'pg_ctl'), args, { ...options, timeout: TIMEOUT_MS });
+      spawnSync(join(programs, 'pg_ctl'), args, { ...options, ...account, timeout: TIMEOUT_MS });
     }
   };
   process.prependListener('exit', close);
@@ -83,7 +109,8 @@ export async function startPostgres(directory, programs) {
   try {
     const access = ['--username=postgres', '--auth=scram-sha-256', `--pwfile=${passwordFile}`];
     await call('initdb', '-D', 'primary', '--no-sync', '--no-locale', '--encoding=UTF8', ...access);
-    start('primary', port);
+    await appendFile(join(folder, 'primary', 'pg_hba.conf'), ACCESS_RULES.join(''));
+    start('primary', primary, port);
     const version = await waitFor('PostgreSQL accepts connections', TIMEOUT_MS, () =>
       query('SHOW server_version'),
     );
@@ -96,7 +123,7 @@ export async function startPostgres(directory, programs) {
         '--checkpoint=fast',
         '--no-sync',
       );
-      start(name, standbyPorts[at]);
+      start(name, standbyMachines[at], standbyPorts[at]);
     }
     await waitFor('both standbys are synchronous', TIMEOUT_MS, async () => {
       const count = await query(
@@ -104,7 +131,7 @@ export async function startPostgres(directory, programs) {
       );
       return Number(count) === STANDBYS.length ? true : undefined;
     });
-    const url = `postgres://postgres:${password}@127.0.0.1:${port}/postgres`;
+    const url = `postgres://postgres:${password}@${primary.host}:${port}/postgres`;
     return { url, version: version.split(' ')[0], pids: [...servers.values()], close };
   } catch (error) {
     close();

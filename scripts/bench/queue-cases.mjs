@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runOrThrow } from '../setup/run.mjs';
 import { countIdleCommits, untilNoLease } from './idle-commits.mjs';
-import { installPgBoss } from './pg-boss-package.mjs';
+import { installPgBoss } from './packages.mjs';
 import { findPostgres } from './postgres.mjs';
 import { addAndComplete, drainBacklog, startLatency } from './queue-runs.mjs';
 import { PROCESSES, startClusterQueue, startPgBoss } from './queue-subjects.mjs';

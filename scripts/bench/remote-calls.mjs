@@ -14,13 +14,16 @@ const STARTED = 0;
  *
  * @param {URL} program
  * @param {object} settings passed as JSON in the first argument
- * @param {{node: string, env?: NodeJS.ProcessEnv}} options
+ * @param {{node?: string, prefix?: readonly string[], env?: NodeJS.ProcessEnv}} options `prefix` is a command that
+ *   replaces itself with Node, such as `nsenter`
  * @returns {{pid: number, started: Promise<void>, call: (name: string, ...args: unknown[]) => Promise<any>,
  *   close: () => Promise<void>}}
  */
-export function startChild(program, settings, { node, env }) {
+export function startChild(program, settings, { node = process.execPath, prefix = [], env }) {
+  const [execPath, ...execArgv] = [...prefix, node, ...process.execArgv];
   const child = fork(fileURLToPath(program), [JSON.stringify(settings)], {
-    execPath: node,
+    execPath,
+    execArgv,
     detached: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production', ...env },

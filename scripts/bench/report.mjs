@@ -11,13 +11,14 @@ const COLUMNS = [
   'cpu us/op',
   'ops/s ratio',
   'p50 ratio',
+  'p99 ratio',
   'cpu ratio',
   'MiB',
 ];
 
 /**
  * @param {{name: string, workers: number, operation: string, figures: object,
- *   ratios?: {comparedWith: string, perSecond: number, p50: number, cpuMicros?: number}}[]} results
+ *   ratios?: {comparedWith: string, perSecond: number, p50: number, p99?: number, cpuMicros?: number}}[]} results
  */
 export function table(results) {
   const rows = results.map(({ name, workers, operation, figures, ratios }) => [
@@ -31,6 +32,7 @@ export function table(results) {
     figures.cpuMicros?.toFixed(0) ?? '',
     ratios ? `${ratios.perSecond.toFixed(2)} of ${ratios.comparedWith}` : '',
     ratios?.p50.toFixed(2) ?? '',
+    ratios?.p99?.toFixed(2) ?? '',
     ratios?.cpuMicros?.toFixed(2) ?? '',
     figures.memoryMiB?.toFixed(0) ?? '',
   ]);
@@ -63,4 +65,16 @@ export function queueLines({ versions, startLatencies, idleCommits }) {
     ),
     `commits in ${durationMs / 1000} s without a lease: ${heartbeats} by heartbeats, ${others} by anything else`,
   ].join('\n');
+}
+
+/** @param networks from the result of `measureShop()` */
+export function shopLines(networks) {
+  const format = ({ p50, p99 }) => `p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms`;
+  const lines = networks.flatMap(({ name, postgresVersion, roundTrips }) => [
+    `shop, ${name}: PostgreSQL ${postgresVersion ?? 'not measured'}; the invariant holds`,
+    ...Object.entries(roundTrips ?? {}).map(
+      ([state, figures]) => `round trip between machines, ${state}: ${format(figures)}`,
+    ),
+  ]);
+  return ['', ...lines].join('\n');
 }

@@ -43,6 +43,7 @@ export async function measureInRounds(cases, { workers, rounds, log }) {
             comparedWith,
             perSecond: ratio(own, base, 'perSecond'),
             p50: ratio(own, base, 'p50'),
+            p99: ratio(own, base, 'p99'),
             cpuMicros: ratio(own, base, 'cpuMicros'),
           };
     return { name, workers: count, operation, figures: condensed(own), ratios, rounds: own };

@@ -1,0 +1,132 @@
+/** Measures a shop on three members, compared with the same controller in three processes on replicated PostgreSQL. */
+import { openNetwork } from './networks.mjs';
+import { installPg } from './packages.mjs';
+import { findPostgres } from './postgres.mjs';
+import { startChild } from './remote-calls.mjs';
+import { measureInRounds } from './rounds.mjs';
+import { violationsOf } from './shop-invariant.mjs';
+import { ROWS } from './shop-rows.mjs';
+import { startClusterShop, startPostgresShop } from './shop-subjects.mjs';
+
+const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
+const CLIENTS = 48;
+
+/**
+ * @param {string} directory the folder from `openScratch()`
+ * @param {{networks: string[], rows: string[], rounds: number, durationMs: number, warmUpMs: number,
+ *   log: (text: string) => void}} options
+ * @returns `results` in the format of `measureInRounds()`, and `networks` with the conditions of each measurement
+ * @throws {Error} if a shop violates its invariant
+ */
+export async function measureShop(directory, options) {
+  const installed = await findBaseline(options.log);
+  const results = [];
+  const networks = [];
+  for (const name of options.networks) {
+    const network = await openNetwork(name, options.log);
+    if (network === undefined) continue;
+    const opened = [network];
+    const keep = (resource) => {
+      opened.push(resource);
+      return resource;
+    };
+    try {
+      const { machines } = network;
+      const clients = keep(startChild(CLIENTS_PROCESS, {}, { prefix: network.clientPrefix }));
+      await clients.started;
+      const own = keep(await startClusterShop(directory, machines));
+      const postgres = installed && keep(await startPostgresShop(directory, machines, installed));
+      const { result, roundTrips } = await network.whileProbing(() =>
+        measureRows({ network: name, clients, own, postgres }, options),
+      );
+      results.push(...result);
+      networks.push({ name, postgresVersion: postgres?.version, roundTrips });
+    } finally {
+      for (const resource of opened.toReversed()) await resource.close();
+    }
+  }
+  return { results, networks };
+}
+
+async function findBaseline(log) {
+  const skip = (reason) => void log(`${reason}: case m runs without a baseline`);
+  const programs = findPostgres();
+  if (programs === undefined)
+    return skip('PostgreSQL is not installed (apt-get install postgresql)');
+  try {
+    return { programs, pgFolder: await installPg(log) };
+  } catch (error) {
+    log(error.message);
+    return skip('pg could not be installed');
+  }
+}
+
+async function measureRows({ network, clients, own, postgres }, options) {
+  const { rows, rounds, durationMs, warmUpMs, log } = options;
+  const shops = [];
+  for (const shop of postgres === undefined ? [own] : [postgres, own]) {
+    shops.push(await openShop(shop, clients));
+  }
+  const comparedWith = postgres && `${postgres.name}, ${network}`;
+  const warmPaths = new Set();
+  const results = [];
+  for (const row of ROWS.filter((entry) => rows.includes(entry.row))) {
+    const { operation, path, unshared, workers = CLIENTS } = row;
+    if (!warmPaths.has(path)) {
+      const warmUp = { workers: CLIENTS, durationMs: warmUpMs };
+      for (const shop of shops) await shop.load({ ...row, onlyOn: undefined }, warmUp);
+      warmPaths.add(path);
+    }
+    const caseOf = (title, shop, route) => {
+      const name = `${title}, ${network}`;
+      const run = () => shop.load(route, { workers, durationMs });
+      return {
+        name,
+        comparedWith: name === comparedWith ? undefined : comparedWith,
+        operation,
+        run,
+      };
+    };
+    const cases = shops.map((shop) => caseOf(shop.name, shop, row));
+    if (unshared !== undefined) {
+      cases.push(caseOf(`${own.name}, unshared`, shops.at(-1), { ...row, path: unshared }));
+    }
+    results.push(...(await measureInRounds(cases, { workers, rounds, log })));
+  }
+  for (const shop of shops) log(await shop.verify());
+  return results;
+}
+
+/**
+ * Fills a shop's tables, and counts the purchases of every later load.
+ *
+ * @param {import('./shop-subjects.mjs').Shop} shop
+ * @param {ReturnType<typeof startChild>} clients
+ */
+async function openShop({ name, listeners, pids, call }, clients) {
+  await call('fill');
+  const before = await call('totals');
+  let acknowledged = 0;
+  let failed = 0;
+  return {
+    name,
+    async load({ path, isPost, isPurchase, onlyOn }, load) {
+      const at = onlyOn === undefined ? listeners : listeners[onlyOn];
+      const figures = await clients.call('load', { path, isPost, at, pids }, load);
+      if (figures.operations === 0) throw new Error(`Every request for ${path} failed on ${name}`);
+      if (isPurchase) {
+        acknowledged += figures.operations;
+        failed += figures.failed;
+      }
+      return figures;
+    },
+    async verify() {
+      const violations = violationsOf(before, await call('totals'), acknowledged);
+      if (violations.length === 0)
+        return `${name}: the invariant holds after ${acknowledged} purchases`;
+      throw new Error(
+        `The shop's invariant does not hold on ${name}: ${violations.join('; ')} (${failed} requests failed)`,
+      );
+    },
+  };
+}

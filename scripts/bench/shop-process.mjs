@@ -1,0 +1,71 @@
+/** One process of the shop: a member if the settings have `stateDir`, and otherwise plain Nest on PostgreSQL. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { Module } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import { DataSource } from 'typeorm';
+import { serveCalls } from './remote-calls.mjs';
+import {
+  CreateShop1700000000000,
+  ShopController,
+  entities,
+  fill,
+  totalsOf,
+} from './shop-controller.mjs';
+
+/** More than the clients of one process, so that no request waits for a connection. */
+const POOL_SIZE = 20;
+
+const { host, port, stateDir, pgFolder } = JSON.parse(process.argv[2]);
+const migrations = [CreateShop1700000000000];
+const logger = ['error'];
+
+const dataSource = stateDir === undefined ? await startOnPostgres() : await startMember();
+serveCalls({
+  fill: () => fill(dataSource),
+  totals: () => totalsOf(dataSource),
+  // V8 writes the profile of `node --cpu-prof` only if the process exits by itself.
+  exit: () => process.exit(),
+});
+
+async function startMember() {
+  const { MicroclusterModule, runDaemon } = await import('@microcluster/nest');
+  const cluster = MicroclusterModule.forRoot({
+    stateDir,
+    version: '1.0.0',
+    entities,
+    extensionsSchema: migrations,
+    servers: { web: { public: true, tls: false, serverConfig: { address: `${host}:${port}` } } },
+  });
+  let source;
+  await runDaemon(moduleWith(cluster), {
+    logger,
+    configure: (app) => void (source = app.get(DataSource)),
+  });
+  return source;
+}
+
+async function startOnPostgres() {
+  const database = TypeOrmModule.forRoot({
+    type: 'postgres',
+    driver: createRequire(join(pgFolder, 'package.json'))('pg'),
+    url: process.env.DATABASE_URL,
+    poolSize: POOL_SIZE,
+    // Keeps the connections open between measurements.
+    extra: { idleTimeoutMillis: 0 },
+    entities,
+    migrations,
+    migrationsRun: true,
+  });
+  const app = await NestFactory.create(moduleWith(database), new FastifyAdapter(), { logger });
+  await app.listen(port, host);
+  return app.get(DataSource);
+}
+
+function moduleWith(database) {
+  class ShopModule {}
+  Module({ imports: [database], controllers: [ShopController] })(ShopModule);
+  return ShopModule;
+}

@@ -1,0 +1,99 @@
+/** Starts the shop on the framework and on PostgreSQL, with one process on each of three machines. */
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Member } from '../demo/member.mjs';
+import { freeAddresses } from '../demo/ports.mjs';
+import { root } from '../setup.mjs';
+import { formCluster } from './daemon-cluster.mjs';
+import { startPostgres } from './postgres.mjs';
+import { startChild } from './remote-calls.mjs';
+
+const PROCESS = new URL('shop-process.mjs', import.meta.url);
+
+/**
+ * @typedef {object} Shop
+ * @property {string} name
+ * @property {{host: string, port: number, isPlain: true}[]} listeners one for each machine
+ * @property {number[]} pids these processes and their children do all the work
+ * @property {(name: string) => Promise<any>} call calls a function of shop-process.mjs on the first machine
+ * @property {() => Promise<void>} close
+ */
+
+/**
+ * The first machine has the leader.
+ *
+ * @param {string} directory an existing directory
+ * @param {readonly import('./networks.mjs').Machine[]} machines
+ * @returns {Promise<Shop>}
+ */
+export async function startClusterShop(directory, machines) {
+  const folder = await mkdtemp(join(directory, 'shop-'));
+  const ports = await freePorts(2 * machines.length);
+  const listeners = listenersOf(machines, ports.splice(0, machines.length));
+  const members = machines.map(({ host }, at) => {
+    const name = `s${at + 1}`;
+    const address = `${host}:${ports[at]}`;
+    return new Member({ name, address, root, stateDir: join(folder, name), env: process.env });
+  });
+  const env = { MICROCLUSTER_ENGINE: 'dqlite' };
+  const children = machines.map(({ prefix }, at) =>
+    startChild(PROCESS, { ...listeners[at], stateDir: members[at].stateDir }, { prefix, env }),
+  );
+  const close = () => closeAll(children);
+  try {
+    await Promise.all(children.map(({ started }) => started));
+    await formCluster(members);
+    const pids = children.map(({ pid }) => pid);
+    return { name: 'cluster', listeners, pids, call: children[0].call, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/**
+ * The first machine has the primary, which all three processes use.
+ *
+ * @param {string} directory the folder from `openScratch()`
+ * @param {readonly import('./networks.mjs').Machine[]} machines
+ * @param {{programs: string, pgFolder: string}} installed PostgreSQL's programs and the `pg` package
+ * @returns {Promise<Shop & {version: string}>}
+ */
+export async function startPostgresShop(directory, machines, { programs, pgFolder }) {
+  const postgres = await startPostgres(directory, programs, machines);
+  const env = { DATABASE_URL: postgres.url };
+  const children = [];
+  const close = () => closeAll(children).finally(postgres.close);
+  try {
+    const listeners = listenersOf(machines, await freePorts(machines.length));
+    // One at a time, because the first creates the tables.
+    for (const [at, { prefix }] of machines.entries()) {
+      children.push(startChild(PROCESS, { ...listeners[at], pgFolder }, { prefix, env }));
+      await children[at].started;
+    }
+    const pids = [...children.map(({ pid }) => pid), ...postgres.pids];
+    const { version } = postgres;
+    return { name: 'PostgreSQL', version, listeners, pids, call: children[0].call, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+async function freePorts(count) {
+  return (await freeAddresses(count)).map((address) => Number(address.split(':')[1]));
+}
+
+function listenersOf(machines, ports) {
+  return machines.map(({ publicHost }, at) => ({
+    host: publicHost,
+    port: ports[at],
+    isPlain: true,
+  }));
+}
+
+async function closeAll(children) {
+  // These calls reject, because a process exits without a response.
+  await Promise.allSettled(children.map((child) => child.call('exit')));
+  await Promise.all(children.map((child) => child.close()));
+}
