@@ -4,7 +4,7 @@
 #
 # It needs a C compiler and the headers of libuv, liblz4 and SQLite.
 
-SOURCES := $(filter-out src/raft/fixture.c,$(wildcard src/*.c src/*/*.c)) microcluster/additions.c
+SOURCES := $(filter-out src/raft/fixture.c,$(wildcard src/*.c src/*/*.c microcluster/*.c))
 
 # What upstream's configure script selects on Linux, without backtraces.
 FLAGS := -std=c11 -O2 -fPIC -pthread -fvisibility=hidden -fno-strict-aliasing \

@@ -1,5 +1,5 @@
 /** Builds the engine package: our libdqlite, the libraries that it links to, their licenses, and its source. */
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ export const RECIPE_FOLDER = dirname(fileURLToPath(import.meta.url));
 export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 
 /** Copied into the source tree, which makes the tree complete: it can be built without this repository. */
-const BUILD_FILES = ['Makefile', 'additions.c', 'additions.h', 'patches.mjs'];
+const BUILD_FILE = /^Makefile$|\.[ch]$|patches\.mjs$/;
 
 /**
  * @param {{scratch: string, target: string, version: string, log: (text: string) => void}} options
@@ -58,7 +58,7 @@ async function prepareTree(tarball, tree) {
   await mkdir(join(tree, 'microcluster'), { recursive: true });
   await runOrThrow('tar', ['-xf', tarball, '-C', tree, '--strip-components=1', '--no-same-owner']);
   await applyPatches(tree);
-  for (const file of BUILD_FILES) {
+  for (const file of (await readdir(RECIPE_FOLDER)).filter((name) => BUILD_FILE.test(name))) {
     await copyFile(join(RECIPE_FOLDER, file), join(tree, 'microcluster', file));
   }
 }
