@@ -11,10 +11,10 @@
 /* Identifies this build. Increment it when a patch changes. */
 __attribute__((visibility("default"))) int microcluster_engine_revision(void)
 {
-	return 1;
+	return 2;
 }
 
-/* Runs on the statement's worker thread. The connection outlives its statement. */
+/* Runs on the statement's thread. The connection outlives its statement. */
 static int interrupt_if_abandoned(void *argument)
 {
 	struct leader *leader = argument;

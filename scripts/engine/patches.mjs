@@ -1,6 +1,7 @@
 /** Our changes to libdqlite. docs/reference/engine.md explains each of them and names its test. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { PERFORMANCE_SUBSTITUTIONS } from './performance-patches.mjs';
 
 /** Each `find` must occur exactly once in its file, so that a release that has changed there fails the build. */
 const SUBSTITUTIONS = [
@@ -98,7 +99,7 @@ const SUBSTITUTIONS = [
  * @throws {Error} when one does not apply
  */
 export async function applyPatches(tree) {
-  for (const { file, find, replace } of SUBSTITUTIONS) {
+  for (const { file, find, replace } of [...SUBSTITUTIONS, ...PERFORMANCE_SUBSTITUTIONS]) {
     const parts = (await readFile(join(tree, file), 'utf8')).split(find);
     if (parts.length !== 2) {
       throw new Error(

@@ -45,10 +45,14 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     return states.some((stat) => stat.includes(') R '));
   }
 
-  beforeAll(async () => {
-    address = await freeAddress();
+  async function start(): Promise<void> {
     const transport = { kind: 'tcp' } as const;
     await host.start({ id: BOOTSTRAP_ID, address, directory: directory.path, transport });
+  }
+
+  beforeAll(async () => {
+    address = await freeAddress();
+    await start();
     const connection = await connect();
     await connection.exec('CREATE TABLE t (a)');
     await connection.exec('CREATE TABLE counter AS SELECT 0 AS n');
@@ -103,6 +107,31 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     });
   });
 
+  it('serves readers while the loop passes between threads for writes of many durations', async () => {
+    const [reader, writer] = [await connect(), await connect()];
+    await writer.exec('CREATE TABLE sums (total)');
+    const sizes = Array.from({ length: 60 }, (_, at) => 1 + at * 400);
+    let isWriting = true;
+    const counts: unknown[] = [];
+    const reading = (async () => {
+      // oxlint-disable-next-line no-unmodified-loop-condition
+      while (isWriting) counts.push((await reader.query('SELECT count(*) FROM sums')).rows[0]?.[0]);
+    })();
+
+    for (const size of sizes) {
+      await writer.exec(
+        `INSERT INTO sums SELECT sum(i) FROM (${NUMBERS} SELECT i FROM n LIMIT ?)`,
+        [size],
+      );
+    }
+    isWriting = false;
+    await reading;
+
+    const { rows } = await reader.query('SELECT total FROM sums ORDER BY rowid');
+    expect(rows.flat()).toEqual(sizes.map((size) => (size * (size + 1)) / 2));
+    expect(counts).toEqual(counts.toSorted((a, b) => Number(a) - Number(b)));
+  });
+
   it('releases the locks of a client that disconnects in the middle of a result', async () => {
     const leaving = await connect();
     await leaving.exec('BEGIN IMMEDIATE');
@@ -139,5 +168,21 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
 
   it.each(['read_uncommitted', 'busy_timeout', 'locking_mode'])('reads PRAGMA %s', async (name) => {
     expect((await (await connect()).query(`PRAGMA ${name}`)).rows).toHaveLength(1);
+  });
+
+  it('stops during an endless write, and applies its log again after a restart', async () => {
+    const [other, writer] = [await connect(), await connect()];
+    await other.exec('UPDATE counter SET n = 42');
+    const write = writer.exec(`${NUMBERS} UPDATE counter SET n = (SELECT count(*) FROM n)`);
+    const failure = write.catch(({ code }) => code);
+    await expect.poll(() => other.exec('DELETE FROM t').catch(({ code }) => code)).toBe('BUSY');
+
+    await host.stop();
+    await start();
+
+    expect(await failure).toBe('OUTCOME_UNKNOWN');
+    const reader = await connect();
+    expect((await reader.query('SELECT n FROM counter')).rows).toEqual([[42]]);
+    expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
   });
 });
