@@ -23,6 +23,7 @@
  *                     transaction: transaction() of three statements, with and without a shared commit
  *                     lone: that transaction from one client
  *   --networks ...    for case m. loopback: no added delay
+ *                     1ms: a round trip of 1 ms between the three machines; needs root
  *   --warm-up 5       for case m: seconds of load before a route is measured
  *   --output FILE     file for the results (default: bench-results.json)
  *

@@ -1,4 +1,5 @@
 /** The networks on which a case can place three machines and its clients. */
+import { findObstacle, openDelayedNetwork } from './delayed-network.mjs';
 
 /**
  * @typedef {object} Machine
@@ -26,8 +27,17 @@ export const LOOPBACK = {
   async close() {},
 };
 
-export const NETWORK_NAMES = ['loopback'];
+export const NETWORK_NAMES = ['loopback', '1ms'];
 
-export async function openNetwork() {
-  return LOOPBACK;
+/**
+ * @param {string} name one of {@link NETWORK_NAMES}
+ * @param {(text: string) => void} log
+ * @returns {Promise<Network | undefined>} undefined if this process cannot create the network
+ */
+export async function openNetwork(name, log) {
+  if (name === 'loopback') return LOOPBACK;
+  const obstacle = await findObstacle();
+  if (obstacle === undefined) return openDelayedNetwork(1);
+  log(`Skipping the network ${name}, which needs root, iproute2 and /dev/net/tun: ${obstacle}`);
+  return undefined;
 }

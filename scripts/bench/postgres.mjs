@@ -64,11 +64,18 @@ export async function startPostgres(directory, programs, machines = LOOPBACK.mac
     PGPASSWORD: password,
   };
   const options = { cwd: folder, env };
-  // Entering a machine needs privileges, so the user changes afterwards.
+  // Entering a machine needs privileges, so the user changes afterwards. SIGQUIT stops a server if this process
+  // is killed: it would otherwise keep its network namespace alive.
   const asAccount =
     account === undefined
       ? []
-      : ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups'];
+      : [
+          'setpriv',
+          `--reuid=${account.uid}`,
+          `--regid=${account.gid}`,
+          '--clear-groups',
+          '--pdeathsig=QUIT',
+        ];
   const commandOn = ({ prefix }, program, args) => {
     const [command, ...rest] = [...prefix, ...asAccount, join(programs, program), ...args];
     return [command, rest];

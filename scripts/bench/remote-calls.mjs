@@ -14,16 +14,20 @@ const STARTED = 0;
  *
  * @param {URL} program
  * @param {object} settings passed as JSON in the first argument
- * @param {{node?: string, prefix?: readonly string[], env?: NodeJS.ProcessEnv}} options `prefix` is a command that
- *   replaces itself with Node, such as `nsenter`
+ * @param {{node?: string, execArgv?: readonly string[], prefix?: readonly string[], env?: NodeJS.ProcessEnv}} options
+ *   `prefix` is a command that replaces itself with Node, such as `nsenter`
  * @returns {{pid: number, started: Promise<void>, call: (name: string, ...args: unknown[]) => Promise<any>,
- *   close: () => Promise<void>}}
+ *   exited: Promise<void>, close: () => Promise<void>}}
  */
-export function startChild(program, settings, { node = process.execPath, prefix = [], env }) {
-  const [execPath, ...execArgv] = [...prefix, node, ...process.execArgv];
+export function startChild(
+  program,
+  settings,
+  { node = process.execPath, execArgv = [], prefix = [], env },
+) {
+  const [execPath, ...args] = [...prefix, node, ...execArgv];
   const child = fork(fileURLToPath(program), [JSON.stringify(settings)], {
     execPath,
-    execArgv,
+    execArgv: args,
     detached: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production', ...env },
@@ -52,6 +56,9 @@ export function startChild(program, settings, { node = process.execPath, prefix 
   return {
     pid: child.pid,
     started: responseTo(STARTED, 'The start'),
+    exited: new Promise((resolve) => {
+      child.once('exit', () => resolve());
+    }),
     call(name, ...args) {
       lastId += 1;
       const response = responseTo(lastId, `${name}()`);

@@ -9,6 +9,8 @@ import { startPostgres } from './postgres.mjs';
 import { startChild } from './remote-calls.mjs';
 
 const PROCESS = new URL('shop-process.mjs', import.meta.url);
+/** Passes on options such as `--cpu-prof`. */
+const { execArgv } = process;
 
 /**
  * @typedef {object} Shop
@@ -37,7 +39,11 @@ export async function startClusterShop(directory, machines) {
   });
   const env = { MICROCLUSTER_ENGINE: 'dqlite' };
   const children = machines.map(({ prefix }, at) =>
-    startChild(PROCESS, { ...listeners[at], stateDir: members[at].stateDir }, { prefix, env }),
+    startChild(
+      PROCESS,
+      { ...listeners[at], stateDir: members[at].stateDir },
+      { execArgv, prefix, env },
+    ),
   );
   const close = () => closeAll(children);
   try {
@@ -68,7 +74,7 @@ export async function startPostgresShop(directory, machines, { programs, pgFolde
     const listeners = listenersOf(machines, await freePorts(machines.length));
     // One at a time, because the first creates the tables.
     for (const [at, { prefix }] of machines.entries()) {
-      children.push(startChild(PROCESS, { ...listeners[at], pgFolder }, { prefix, env }));
+      children.push(startChild(PROCESS, { ...listeners[at], pgFolder }, { execArgv, prefix, env }));
       await children[at].started;
     }
     const pids = [...children.map(({ pid }) => pid), ...postgres.pids];
