@@ -18,7 +18,7 @@ import {
 /** More than the clients of one process, so that no request waits for a connection. */
 const POOL_SIZE = 20;
 
-const { host, port, stateDir, pgFolder } = JSON.parse(process.argv[2]);
+const { host, port, stateDir, options, pgFolder } = JSON.parse(process.argv[2]);
 const migrations = [CreateShop1700000000000];
 const logger = ['error'];
 
@@ -33,6 +33,7 @@ serveCalls({
 async function startMember() {
   const { MicroclusterModule, runDaemon } = await import('@microcluster/nest');
   const cluster = MicroclusterModule.forRoot({
+    ...options,
     stateDir,
     version: '1.0.0',
     entities,

@@ -26,9 +26,10 @@ const { execArgv } = process;
  *
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
+ * @param {{heartbeatIntervalMs?: number}} [options] for the members
  * @returns {Promise<Shop>}
  */
-export async function startClusterShop(directory, machines) {
+export async function startClusterShop(directory, machines, options) {
   const folder = await mkdtemp(join(directory, 'shop-'));
   const ports = await freePorts(2 * machines.length);
   const listeners = listenersOf(machines, ports.splice(0, machines.length));
@@ -41,7 +42,7 @@ export async function startClusterShop(directory, machines) {
   const children = machines.map(({ prefix }, at) =>
     startChild(
       PROCESS,
-      { ...listeners[at], stateDir: members[at].stateDir },
+      { ...listeners[at], stateDir: members[at].stateDir, options },
       { execArgv, prefix, env },
     ),
   );

@@ -1,0 +1,34 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { temporaryFolder } from '../folder.fixture.js';
+import { underRequests } from './http-load.mjs';
+import { LOOPBACK } from './networks.mjs';
+import { violationsOf } from './shop-invariant.mjs';
+import { ROWS } from './shop-rows.mjs';
+import { startClusterShop } from './shop-subjects.mjs';
+
+it('serves every route of the shop on one member, and stores each purchase', async () => {
+  // The start waits for the member's role, which the first heartbeat records.
+  const options = { heartbeatIntervalMs: 200 };
+  const shop = await startClusterShop(
+    await temporaryFolder(),
+    LOOPBACK.machines.slice(0, 1),
+    options,
+  );
+  onTestFinished(shop.close);
+  await shop.call('fill');
+  const before = await shop.call('totals');
+
+  let acknowledged = 0;
+  for (const row of ROWS) {
+    for (const path of [row.path, row.unshared].filter((route) => route !== undefined)) {
+      const body = row.isPost ? () => ({}) : undefined;
+      const subject = { path, body, at: shop.listeners, pids: [] };
+      const figures = await underRequests(subject, { workers: 4, durationMs: 0, atLeast: 8 });
+      expect(figures.failed, path).toBe(0);
+      if (row.isPurchase) acknowledged += figures.operations;
+    }
+  }
+
+  expect(acknowledged).toBeGreaterThan(0);
+  expect(violationsOf(before, await shop.call('totals'), acknowledged)).toEqual([]);
+});
