@@ -11,20 +11,24 @@
 /* Identifies this build. Increment it when a patch changes. */
 __attribute__((visibility("default"))) int microcluster_engine_revision(void)
 {
-	return 2;
+	return 3;
+}
+
+/* libdqlite does not read a connection during a request, so it does not notice this by itself. Runs on any thread. */
+bool microcluster_has_disconnected(struct leader *leader)
+{
+	struct conn *conn = CONTAINER_OF(leader->data, struct conn, gateway);
+	struct pollfd client = { .fd = -1, .events = POLLRDHUP };
+	uv_fileno((uv_handle_t *)conn->transport.stream, &client.fd);
+	return __atomic_load_n(&conn->closed, __ATOMIC_RELAXED) || poll(&client, 1, 0) > 0;
 }
 
 /* Runs on the statement's thread. The connection outlives its statement. */
 static int interrupt_if_abandoned(void *argument)
 {
 	struct leader *leader = argument;
-	struct conn *conn = CONTAINER_OF(leader->data, struct conn, gateway);
-	struct pollfd client = { .fd = -1, .events = POLLRDHUP };
-	uv_fileno((uv_handle_t *)conn->transport.stream, &client.fd);
-
-	bool is_stopping = __atomic_load_n(&conn->closed, __ATOMIC_RELAXED);
 	bool is_deposed = __atomic_load_n(&leader->close_cb, __ATOMIC_RELAXED) != NULL;
-	if (is_stopping || is_deposed || poll(&client, 1, 0) > 0) {
+	if (is_deposed || microcluster_has_disconnected(leader)) {
 		sqlite3_interrupt(leader->conn);
 	}
 	/* A nonzero result could fail a statement after it has committed. An interrupt cannot. */

@@ -1,4 +1,6 @@
 /* Declares what the patches call. The Makefile includes this file in every translation unit. */
+#include "staging.h"
+
 struct uv_loop_s;
 struct uv_work_s;
 
@@ -16,5 +18,6 @@ int microcluster_queue_work(int is_writer,
 /* additions.c */
 struct leader;
 
+bool microcluster_has_disconnected(struct leader *leader);
 void microcluster_watch_statement(struct leader *leader);
 int microcluster_is_harmless_pragma(const char *name, const char *value);

@@ -2,6 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PERFORMANCE_SUBSTITUTIONS } from './performance-patches.mjs';
+import { SHARED_COMMIT_SUBSTITUTIONS } from './shared-commit-patches.mjs';
 
 /** Each `find` must occur exactly once in its file, so that a release that has changed there fails the build. */
 const SUBSTITUTIONS = [
@@ -90,6 +91,7 @@ const SUBSTITUTIONS = [
 \t}
 \tif (sqlite3_stricmp(pragma_name, "page_size") == 0) {`,
   },
+  ...SHARED_COMMIT_SUBSTITUTIONS,
 ];
 
 /**
@@ -108,6 +110,7 @@ export async function applyPatches(tree) {
       );
     }
     const notice = '/* Modified for @microcluster/dqlite: see microcluster/patches.mjs. */\n';
-    await writeFile(join(tree, file), parts.join(replace) + notice);
+    const patched = parts.join(replace);
+    await writeFile(join(tree, file), patched.endsWith(notice) ? patched : patched + notice);
   }
 }
