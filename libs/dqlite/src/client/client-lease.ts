@@ -2,7 +2,7 @@
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
-import { BEGIN_BRIEF } from './connection/brief-transaction.js';
+import { BEGIN_BRIEF_EXCLUSIVE } from './connection/brief-transaction.js';
 import type { DqliteConnection } from './connection/connection.js';
 import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
@@ -10,6 +10,7 @@ import type { StreamedRow } from './connection/row-buffer.js';
 import { sequenceOf, type SequenceResult, type SqlStatement } from './connection/sequence.js';
 import type { SqlSession } from './connection/sql-session.js';
 import type { ExecResult } from './connection/statement-runner.js';
+import { BEGIN_SHARED, EXCLUSIVE_GRANT, type Grant } from './connection/write-queue.js';
 import type { Deadline } from './deadline.js';
 import type { FifoLock } from './fifo-lock.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
@@ -36,7 +37,7 @@ export interface LeaseHost {
  * another connection if necessary. Inside a transaction, a statement is retried only if the database was busy.
  *
  * A lease holds the client's write lock from its first write until commit, rollback or release. Other writers of this
- * client wait for that lock.
+ * client wait for that lock. With a shared commit, they wait in the leader's queue instead.
  */
 export class ClientLease {
   readonly #host: LeaseHost;
@@ -78,8 +79,12 @@ export class ClientLease {
     mode: 'immediate' | 'deferred' = 'immediate',
     options?: StatementOptions,
   ): Promise<void> {
-    const immediate = this.#isInternal ? BEGIN_BRIEF : 'BEGIN IMMEDIATE';
-    await this.exec(mode === 'immediate' ? immediate : 'BEGIN', [], options);
+    await this.exec(mode === 'immediate' ? this.#beginImmediate(options) : 'BEGIN', [], options);
+  }
+
+  #beginImmediate(options: StatementOptions | undefined): string {
+    if (this.#isInternal) return BEGIN_BRIEF_EXCLUSIVE;
+    return options?.sharedCommit === true ? BEGIN_SHARED : 'BEGIN IMMEDIATE';
   }
 
   async commit(options?: StatementOptions): Promise<void> {
@@ -93,8 +98,33 @@ export class ClientLease {
     await committed;
   }
 
-  /** Rolls the transaction back. Also succeeds if an error or a lost connection has already rolled it back. */
+  /**
+   * Rolls the transaction back. Also succeeds if an error or a lost connection has already rolled it back.
+   *
+   * @throws DqliteError `READS_UNCONFIRMED` if the transaction shared its commit, and may have read writes that were
+   * never committed. It is rolled back in that case too.
+   */
   async rollback(options?: StatementOptions): Promise<void> {
+    const connection = this.#pooled?.connection;
+    if (connection === undefined || !this.#grant.isProvisional) return this.#rollBack(options);
+    try {
+      // The leader responds when the earlier transactions are committed.
+      await this.exec('ROLLBACK', [], options);
+    } catch (cause) {
+      connection.close();
+      await this.#rollBack(options);
+      throw new DqliteError('READS_UNCONFIRMED', { address: connection.address }, { cause });
+    }
+  }
+
+  /** @internal Like {@link commitAndFinish}. It leaves a transaction without provisional reads to {@link release}. */
+  async rollbackAndFinish(): Promise<void> {
+    const rolledBack = this.#grant.isProvisional ? this.rollback() : undefined;
+    this.#isFinishing = true;
+    await rolledBack;
+  }
+
+  async #rollBack(options: StatementOptions | undefined): Promise<void> {
     if (this.#pooled?.connection.closed === true) {
       this.#releaseConnection();
       this.#afterStatement('rollback');
@@ -204,6 +234,10 @@ export class ClientLease {
     return this.#pooled?.connection.transactionStatus ?? 'none';
   }
 
+  get #grant(): Grant {
+    return this.#pooled?.connection.session.grant ?? EXCLUSIVE_GRANT;
+  }
+
   get #transaction(): symbol | undefined {
     return this.#pooled?.connection.transaction;
   }
@@ -231,7 +265,7 @@ export class ClientLease {
     const needsBarrier = options?.consistency === 'linearizable' && !this.inTransaction;
     const idempotent = options?.idempotent;
     const isWrite = statement.writes && statement.kind !== 'commit';
-    if (isWrite) await this.#acquireWriteLock(deadline);
+    if (isWrite && !this.#grant.isShared) await this.#acquireWriteLock(deadline);
     const what = 'A statement of a lease';
     const onRetry = (error: DqliteError): void => this.#host.retried(error);
     const mayRetry = (error: DqliteError): boolean => !isPinned || error.code === 'BUSY';
@@ -326,9 +360,14 @@ export class ClientLease {
     }
   }
 
-  /** Releases the write lock as soon as there are no uncommitted writes. */
+  /**
+   * Releases the write lock as soon as there are no uncommitted writes. A shared transaction releases it once it has
+   * begun, so that the next writer is already in the leader's queue when it commits.
+   */
   #afterStatement(kind: Statement['kind']): void {
     this.#reportTransaction();
+    const isShared = this.#holdsWriteLock && this.#grant.isShared;
+    if (isShared && this.#pooled?.tryMarkSharing() === true) this.#releaseWriteLock();
     if (this.inTransaction) return;
     if (kind === 'commit' || kind === 'rollback') this.#keepsWriteLock = false;
     if (!this.#keepsWriteLock && this.#runningWrites === 0) this.#releaseWriteLock();

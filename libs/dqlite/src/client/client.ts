@@ -1,5 +1,5 @@
 /** The client for one replicated database. It finds the leader, serializes writers, and retries when that is safe. */
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorAfterRollback } from '../errors/index.js';
 import type { Dial, NodeInfo, SqlParameter } from '../values.js';
 import type { DumpedFile } from '../wire/index.js';
 import { GroupCommit } from './batching/group-commit.js';
@@ -35,7 +35,7 @@ export interface DqliteClientOptions extends Pick<
   /** 1 to 200 letters, digits, `_`, `.` or `-`. */
   readonly database: string;
   /**
-   * Maximum number of connections in use, plus one for the writer. Default 8. A smaller pool makes readers wait; a
+   * Maximum number of connections in use, without those of writers. Default 8. A smaller pool makes readers wait; a
    * larger one uses more memory on the leader.
    */
   readonly poolSize?: number;
@@ -75,7 +75,7 @@ export interface TransactionOptions extends StatementOptions {
 
 /** The current state of the client's queues, and counters since it was created. */
 export interface ClientStats {
-  /** Maximum number of connections in use, not counting the writer's. */
+  /** Maximum number of connections in use, not counting those of writers. */
   readonly poolSize: number;
   readonly idleConnections: number;
   readonly usedConnections: number;
@@ -83,7 +83,7 @@ export interface ClientStats {
   readonly waitingWriters: number;
   /** Number of retried attempts. */
   readonly retries: number;
-  /** Number of retries caused by a busy database, which means that another member was writing. */
+  /** Number of retries caused by a busy database. On the pinned engine, writers wait in a queue instead. */
   readonly busy: number;
   /** Number of writes whose outcome is unknown. */
   readonly unknownOutcomes: number;
@@ -295,9 +295,10 @@ export class DqliteClient {
       const write = options.mode !== 'deferred';
       const lease = await this.acquire({ ...rest, write, internal: options.internal });
       try {
-        await lease.begin(options.mode, { ...rest, consistency: options.consistency });
+        const { consistency, sharedCommit = true } = options;
+        await lease.begin(options.mode, { ...rest, consistency, sharedCommit });
         isStarted = true;
-        const result = await work(lease);
+        const result = await rollingBackOnError(lease, work);
         await lease.commitAndFinish({
           signal: options.signal,
           deadlineMs: deadline.remainingMs,
@@ -411,6 +412,20 @@ export class DqliteClient {
 
   #checkOpen(): void {
     if (this.#closed !== undefined) throw this.#closed;
+  }
+}
+
+async function rollingBackOnError<T>(
+  lease: ClientLease,
+  work: (lease: ClientLease) => Promise<T>,
+): Promise<T> {
+  try {
+    return await work(lease);
+  } catch (error) {
+    throw errorAfterRollback(
+      error,
+      await lease.rollbackAndFinish().catch((failure: unknown) => failure),
+    );
   }
 }
 

@@ -24,6 +24,12 @@ export interface SqlCallOptions {
    * after a few idle seconds. Default false.
    */
   readonly internal?: boolean;
+  /**
+   * Whether a write transaction that is beginning may share its commit with other transactions, and therefore read their
+   * writes before a quorum has stored them. Default true for the data source's `transaction()` and `save()`, and false
+   * otherwise. The embedded engine ignores it.
+   */
+  readonly sharedCommit?: boolean;
 }
 
 export interface SqlRunOptions extends SqlCallOptions {
@@ -89,7 +95,11 @@ export interface SqlConnection extends SqlExecutor {
   readonly inTransaction: boolean;
   begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void>;
   commit(options?: SqlCallOptions): Promise<void>;
-  /** Rolls the transaction back. Also succeeds if the database has already aborted it. */
+  /**
+   * Rolls the transaction back. Also succeeds if the database has already aborted it.
+   *
+   * @throws DqliteError `READS_UNCONFIRMED`, only with `sharedCommit`. The transaction has then been rolled back too.
+   */
   rollback(options?: SqlCallOptions): Promise<void>;
   /**
    * Returns the connection to the pool and rolls back any open transaction. With `error`, the connection may be

@@ -236,6 +236,19 @@ export const DQLITE_ERRORS = {
     'not-executed',
     "run 'npm install sqlite3' (compiling it requires a C++ compiler, make and python3)",
   ),
+  // Shared commits
+  /**
+   * A callback threw an error after it had read the writes of an earlier transaction, and the leader failed before it
+   * confirmed that transaction. The callback's error may rest on data that was never committed.
+   *
+   * @remedy Retry the transaction. See [provisional reads](explanation/shared-commits.md#provisional-reads).
+   */
+  READS_UNCONFIRMED: entry(
+    'The transaction was rolled back, and the leader at {address} did not confirm the data that it had read',
+    'transaction',
+    'not-executed',
+    'retry the transaction',
+  ),
 } as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of this package. */

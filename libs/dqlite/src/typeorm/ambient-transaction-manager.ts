@@ -99,12 +99,31 @@ for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
     configurable: true,
     writable: true,
     value(this: AmbientTransactionManager, ...args: readonly unknown[]): unknown {
-      const persist = (): Promise<unknown> => Reflect.apply(method, this, args);
+      const persist = (): Promise<unknown> =>
+        sharingCommit(this, (manager) => Reflect.apply(method, manager, args));
       return participating(this.queryRunner, () =>
         name === 'remove' ? persist() : whilePersisting(this.dataSource, persist),
       );
     },
   });
+}
+
+/** Lets the transaction of `persist` share its commit. For that, it creates the query runner that TypeORM would create. */
+async function sharingCommit<T>(
+  manager: EntityManager,
+  persist: (manager: EntityManager) => Promise<T>,
+): Promise<T> {
+  if (manager.queryRunner) return persist(manager);
+  const queryRunner = manager.dataSource.createQueryRunner();
+  const run = (): Promise<T> =>
+    persist(Object.create(manager, { queryRunner: { value: queryRunner } }));
+  try {
+    return await (queryRunner instanceof TransactionalQueryRunner
+      ? queryRunner.sharing.during(run)
+      : run());
+  } finally {
+    await queryRunner.release();
+  }
 }
 
 /**

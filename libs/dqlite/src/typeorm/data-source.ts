@@ -31,6 +31,11 @@ export interface DqliteDataSourceOptions extends Omit<
    * source must be initialized again after `destroy()`.
    */
   readonly engine: SqlEngine | (() => SqlEngine);
+  /**
+   * Whether `transaction()` and `save()` share their commits with concurrent transactions. Default true. A transaction
+   * then reads the writes of earlier ones before a quorum has stored them. `withOptions()` overrides this option.
+   */
+  readonly sharedCommit?: boolean;
 }
 
 /** TypeORM's type for the raw result of a statement. */
@@ -98,7 +103,7 @@ export class DqliteDataSource extends SqliteDataSource {
    * Runs `fn`, and applies `options` to every statement that it issues through any repository, builder or transaction.
    *
    * @param options `signal` and `deadlineMs`, which counts from now, interrupt the running statement. `consistency`
-   * applies to statements outside a transaction, and to transactions that begin within `fn`.
+   * applies to statements outside a transaction, and to transactions that begin within `fn`. So does `sharedCommit`.
    */
   withOptions<T>(options: SqlCallOptions, fn: () => T): T {
     return withSqlOptions(options, fn);

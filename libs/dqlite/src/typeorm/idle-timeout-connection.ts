@@ -17,6 +17,8 @@ export class IdleTimeoutConnection extends ForwardingConnection {
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
   private timeoutError: DqliteError | undefined;
+  /** The rollback after the timeout. It can fail with `READS_UNCONFIRMED`. */
+  private forcedRollback: Promise<void> | undefined;
 
   override run(...call: Parameters<ForwardingConnection['run']>): Promise<SqlResult> {
     return this.withTimerPaused(() => super.run(...call));
@@ -45,8 +47,8 @@ export class IdleTimeoutConnection extends ForwardingConnection {
     return this.withTimerPaused(() => super.commit(options));
   }
 
-  override async rollback(options?: SqlCallOptions): Promise<void> {
-    if (this.timeoutError === undefined) await this.withTimerPaused(() => super.rollback(options));
+  override rollback(options?: SqlCallOptions): Promise<void> {
+    return this.forcedRollback ?? this.withTimerPaused(() => super.rollback(options));
   }
 
   override release(error?: Error): Promise<void> {
@@ -71,7 +73,8 @@ export class IdleTimeoutConnection extends ForwardingConnection {
       const what =
         'The transaction was idle and was rolled back, because waiting for its next statement';
       this.timeoutError = new DqliteError('TIMEOUT', { what, ms: TRANSACTION_IDLE_TIMEOUT_MS });
-      void super.release(this.timeoutError);
+      this.forcedRollback = super.rollback().finally(() => super.release(this.timeoutError));
+      this.forcedRollback.catch(() => undefined);
     }, TRANSACTION_IDLE_TIMEOUT_MS).unref();
   }
 }

@@ -12,6 +12,7 @@ interface Scope {
   readonly endsAt: number | undefined;
   readonly consistency: SqlCallOptions['consistency'];
   readonly internal: boolean | undefined;
+  readonly sharedCommit: boolean | undefined;
 }
 
 const scopes = new OnDemandAsyncStorage<Scope>();
@@ -20,26 +21,26 @@ const UNLIMITED: SqlCallOptions = {};
 /**
  * Runs `fn`, and applies the signal and the deadline to every statement that it issues through TypeORM.
  *
- * Scopes can nest. An inner scope can only shorten the deadline or add a signal, and its consistency takes precedence.
+ * Scopes can nest. An inner scope can only shorten the deadline or add a signal, and its other options take precedence.
  * A scope ends when the promise that `fn` returns settles.
  *
  * @param options `deadlineMs` counts from now, for all statements together. `consistency` applies to statements outside
  * a transaction, and to transactions that begin within `fn`.
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
-  const isLimited = options.signal !== undefined || options.deadlineMs !== undefined;
-  if (!isLimited && options.consistency === undefined && options.internal === undefined)
-    return fn();
+  const { signal, deadlineMs, consistency, internal, sharedCommit } = options;
+  if ((signal ?? deadlineMs ?? consistency ?? internal ?? sharedCommit) === undefined) return fn();
   const outer = scopes.get();
   return scopes.run(
     {
-      signal: anyOf(outer?.signal, options.signal),
+      signal: anyOf(outer?.signal, signal),
       endsAt: earliest(
         outer?.endsAt,
-        options.deadlineMs === undefined ? undefined : performance.now() + options.deadlineMs,
+        deadlineMs === undefined ? undefined : performance.now() + deadlineMs,
       ),
-      consistency: options.consistency ?? outer?.consistency,
-      internal: options.internal ?? outer?.internal,
+      consistency: consistency ?? outer?.consistency,
+      internal: internal ?? outer?.internal,
+      sharedCommit: sharedCommit ?? outer?.sharedCommit,
     },
     fn,
   );
@@ -49,12 +50,13 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency, internal } = scope;
+  const { signal, endsAt, consistency, internal, sharedCommit } = scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
     ...(consistency && { consistency }),
     ...(internal && { internal }),
+    ...(sharedCommit !== undefined && { sharedCommit }),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Retries database work that failed without any effect. TypeORM itself never retries. */
 import { Deadline } from '../client/deadline.js';
 import { retrying } from '../client/leader/retry.js';
-import { isDqliteError, type DqliteError } from '../errors/index.js';
+import { databaseErrorOf } from '../errors/index.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { withSqlOptions } from './query-options.js';
 
@@ -39,13 +39,4 @@ export async function retryCalls<T>(
   } catch (error) {
     throw thrown.get(error) ?? error;
   }
-}
-
-/** Finds the database error in a chain of causes. TypeORM and applications wrap it in their own errors. */
-function databaseErrorOf(error: unknown): DqliteError | undefined {
-  for (let current = error; current instanceof Error;) {
-    if (isDqliteError(current)) return current;
-    current = 'driverError' in current ? current.driverError : current.cause;
-  }
-  return undefined;
 }

@@ -11,7 +11,8 @@ import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
-import { isDqliteError } from '../errors/index.js';
+import { databaseErrorOf, isDqliteError } from '../errors/index.js';
+import { CommitSharing } from './commit-sharing.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import type { EngineDriver } from './compat/schema-query-runner.js';
@@ -43,6 +44,7 @@ type TransactionEvent = Extract<
 >;
 
 export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
+  readonly sharing = new CommitSharing();
   /** The outermost level of this runner: the level that it began or joined. */
   protected base: TransactionLevel | undefined;
   protected readonly createDeadline: DeadlineFactory = () =>
@@ -80,13 +82,14 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     const parent = isSibling ? undefined : this.currentLevel();
     if (parent) return this.runNested(parent, work, call);
     const needsNoLock = call.isDedicated || isInScope || this.mode === 'slave';
-    if (needsNoLock) return this.runOutermost(work, call);
+    const run = (): Promise<T> => this.sharing.during(() => this.runOutermost(work, call));
+    if (needsNoLock) return run();
     const lock = (this.outermostCalls ??= new FifoLock(
       'Waiting for another transaction of the same query runner',
     ));
     if (!lock.tryAcquire()) await lock.acquire(this.createDeadline());
     try {
-      return await this.runOutermost(work, call);
+      return await run();
     } finally {
       lock.release();
     }
@@ -152,7 +155,8 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     if (this.currentLevel()?.isOpen === false) throw transactionEnded();
     const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
-      await dedicated.begin(mode, this.callOptions());
+      const sharedCommit = this.sharing.isDefault(this.dataSource.options);
+      await dedicated.begin(mode, { sharedCommit, ...this.callOptions() });
     } catch (error) {
       if (this.base === undefined) await this.releaseUnlessPinned();
       throw error;
@@ -197,6 +201,12 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     try {
       await this.broadcast('BeforeTransactionRollback', level);
       await (level.parent ? this.endSavepoint(level, sql, undo) : this.query('ROLLBACK'));
+    } catch (error) {
+      if (databaseErrorOf(error)?.code !== 'READS_UNCONFIRMED') throw error;
+      this.sharing.rollbackFailed(error);
+      // The transaction has been rolled back despite the error.
+      await this.broadcast('AfterTransactionRollback', undefined);
+      throw error;
     } finally {
       // A subscriber has thrown. The savepoint must end anyway, because its parent waits for it.
       if (level.parent && !level.hasEnded) await undo();

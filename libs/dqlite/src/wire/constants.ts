@@ -32,6 +32,9 @@ export const REQUEST_TYPE = {
   weight: 19,
 } as const;
 
+/** What the pinned engine reports in the upper 32 bits of the row count in its response to BEGIN. */
+export const BEGIN_FLAG = { shared: 1, provisional: 2, waited: 4 } as const;
+
 /** Type byte of each response. */
 export const RESPONSE_TYPE = {
   failure: 0,

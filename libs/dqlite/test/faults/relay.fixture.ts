@@ -13,6 +13,8 @@ export class Relay {
   refuses = false;
   /** The number of connection attempts. */
   attempts = 0;
+  /** What the opening node has sent, including the bytes that are held. */
+  sentBytes = 0;
   readonly #relayed = new Set<Relayed>();
   readonly #holding = new Set<Relayed>();
   readonly #server = createServer({ noDelay: true }, (near) => this.#accept(near));
@@ -70,6 +72,7 @@ export class Relay {
     this.#relayed.add(relayed);
     if (this.#holdsNew) this.#holding.add(relayed);
     near.on('data', (chunk: Buffer) => {
+      this.sentBytes += chunk.length;
       if (this.#holding.has(relayed)) relayed.held.push(chunk);
       else far.write(chunk);
     });

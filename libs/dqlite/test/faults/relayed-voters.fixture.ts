@@ -17,9 +17,15 @@ export const ENDLESS_QUERY =
 
 const cleanups: (() => unknown)[] = [];
 
-afterEach(async () => {
-  for (const cleanUp of cleanups.splice(0).toReversed()) await cleanUp();
-});
+afterEach(() => keepAfterTest()());
+
+/** Keeps everything that was started so far, for several tests. @returns a function that stops it */
+export function keepAfterTest(): () => Promise<void> {
+  const kept = cleanups.splice(0).toReversed();
+  return async () => {
+    for (const cleanUp of kept) await cleanUp();
+  };
+}
 
 export class RelayedVoter {
   readonly #relays = new Map<RelayedVoter, Relay>();

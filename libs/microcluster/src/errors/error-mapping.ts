@@ -181,6 +181,7 @@ function dqliteStatus(error: Error, code: string): number {
     case 'BUSY':
     case 'BUSY_SNAPSHOT':
     case 'READ_NOT_RETRIED':
+    case 'READS_UNCONFIRMED':
     case 'SNAPSHOT_TOO_OLD':
     case 'TIMEOUT':
     case 'ABORTED':

@@ -219,6 +219,11 @@ export interface TypeormArgs {
   readonly namingStrategy?: TypeormOption<'namingStrategy'>;
   /** Loads relations with a `'join'`, or with a separate `'query'` each. Default `'join'`. */
   readonly relationLoadStrategy?: TypeormOption<'relationLoadStrategy'>;
+  /**
+   * Lets `transaction()` and `save()` share their commits with concurrent transactions, whose writes they can then read
+   * before a quorum has stored them. Default `true`.
+   */
+  readonly sharedCommit?: boolean;
   /** Classes decorated with `@EventSubscriber()`. Default: none. */
   readonly subscribers?: TypeormOption<'subscribers'>;
 }

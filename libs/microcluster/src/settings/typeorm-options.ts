@@ -19,10 +19,12 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ['entities', 'cannot be set here: use the entities option of MicroclusterModule'],
 ]);
 
+const optionalFlag = z.boolean({ error: 'must be true or false' }).optional();
+
 /** TypeORM validates the remaining options. */
 export const typeormOptions = z
   .looseObject(
-    { autoLoadEntities: z.boolean({ error: 'must be true or false' }).optional() },
+    { autoLoadEntities: optionalFlag, sharedCommit: optionalFlag },
     { error: "must be an object with options of TypeORM's data source" },
   )
   .superRefine((options, context) => {

@@ -6,18 +6,15 @@ import { classify } from '../sql/statement.js';
 import type { Channel } from './channel.js';
 import { CLEAN_UP_MS, type StatementRunner } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
+import { CHECK_AFTER_MS } from './write-queue.js';
 
 /**
  * Begins a brief transaction. SQLite ignores the name. The leader's database process recognizes this exact text and may
- * disconnect a client that goes silent inside the transaction.
+ * disconnect a client that goes silent inside the transaction. On the pinned engine, it shares its commit.
  */
 export const BEGIN_BRIEF = 'BEGIN IMMEDIATE TRANSACTION brief';
-
-/**
- * If a transaction has been open this long, the client pings the server before COMMIT. Shorter than the leader's idle
- * timeout.
- */
-const CHECK_AFTER_MS = 1000;
+/** Like {@link BEGIN_BRIEF}, but waits until all earlier transactions are committed, and never shares its commit. */
+export const BEGIN_BRIEF_EXCLUSIVE = 'BEGIN EXCLUSIVE TRANSACTION brief';
 
 const BEGIN = classify(BEGIN_BRIEF);
 const COMMIT = classify('COMMIT');

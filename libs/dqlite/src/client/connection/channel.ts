@@ -47,6 +47,8 @@ export class Channel {
   #ended: Error | undefined;
   #paused = false;
   #progress = 0;
+  /** The number of responses to skip before that of the outstanding request. */
+  #ignoredResponses = 0;
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
   readonly #closeListeners = new Set<(cause: Error) => void>();
 
@@ -114,6 +116,13 @@ export class Channel {
     }
   }
 
+  /** Sends a request that has no effect and one response, which is ignored. The next request need not wait for it. */
+  notify(frame: Buffer): void {
+    if (this.#ended !== undefined || !this.isIdle) return;
+    this.#ignoredResponses++;
+    this.#stream.write(frame);
+  }
+
   /** Stops reading, unless another request is queued behind the outstanding one. */
   pause(): void {
     if (this.#queue.length > 0 || this.#ended !== undefined) return;
@@ -179,6 +188,10 @@ export class Channel {
   }
 
   #deliver(response: Response): void {
+    if (this.#ignoredResponses > 0) {
+      this.#ignoredResponses--;
+      return;
+    }
     const entry = this.#current;
     if (entry === undefined) {
       if (this.#ended !== undefined) return;

@@ -151,10 +151,9 @@ export class DqliteConnection {
     return this.#hasPinnedEngine;
   }
 
-  /** @internal Sends a pragma that only the pinned engine knows. Other builds of libdqlite return no row for it. */
+  /** @internal Enables the extensions of the pinned engine, if the server has them. */
   async identifyEngine(options: WaitOptions): Promise<void> {
-    const { rows } = await this.query('PRAGMA microcluster_wal_pages', [], options);
-    this.#hasPinnedEngine = rows.length > 0;
+    this.#hasPinnedEngine = await this.session.enableExtensions(new Deadline(options));
   }
 
   /** @internal Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */

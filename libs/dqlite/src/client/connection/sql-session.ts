@@ -32,6 +32,7 @@ import {
 } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
 import { sendBatch, type WriteOutcome, type PreparedWrite } from './write-batch.js';
+import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
 
 /** The writes of one batch. */
 export interface BatchRequest {
@@ -60,11 +61,19 @@ export class SqlSession {
   readonly #runner: StatementRunner;
   readonly #lock: SessionLock;
   readonly #brief: BriefTransactions;
+  readonly #queue: WriteQueue;
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
     this.#frames = new StatementFrames(channel, schema, preparedStatements);
-    this.#runner = new StatementRunner(channel, this.#frames, schema, this.#transaction);
+    this.#queue = new WriteQueue(channel);
+    this.#runner = new StatementRunner(
+      channel,
+      this.#frames,
+      schema,
+      this.#transaction,
+      this.#queue,
+    );
     this.#lock = new SessionLock(channel, this.#transaction);
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
   }
@@ -80,6 +89,10 @@ export class SqlSession {
   /** A unique identifier of the open transaction; undefined if there is none. */
   get transaction(): symbol | undefined {
     return this.#transaction.current;
+  }
+
+  get grant(): Grant {
+    return this.#transaction.grant;
   }
 
   /** Whether no statement is running or waiting. */
@@ -109,6 +122,12 @@ export class SqlSession {
     this.#runner.clearTaint();
   }
 
+  /** @returns whether the server is the pinned engine */
+  async enableExtensions(deadline: Deadline): Promise<boolean> {
+    this.#queue.isEnabled = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    return this.#queue.isEnabled;
+  }
+
   exec(
     statement: Statement,
     parameters: readonly SqlParameter[],
@@ -116,7 +135,7 @@ export class SqlSession {
   ): Promise<ExecResult> {
     return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
-      if (!statement.useQuery) return this.#runner.command(statement, parameters, deadline);
+      if (!statement.useQuery) return this.#command(statement, parameters, deadline);
       if (!statement.returning) {
         await this.#querySafely(statement, parameters, deadline);
         return NO_RESULT;
@@ -141,7 +160,7 @@ export class SqlSession {
     return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
       if (statement.useQuery) return this.#querySafely(statement, parameters, deadline);
-      await this.#runner.command(statement, parameters, deadline);
+      await this.#command(statement, parameters, deadline);
       return { columns: [], rows: [] };
     });
   }
@@ -198,7 +217,19 @@ export class SqlSession {
     const frame = this.#tryLock('exec', statement, parameters);
     if (frame === undefined) return false;
     const retry = (): Promise<ExecResult> => this.exec(statement, parameters, deadline);
-    const { done, failed } = this.#unlocking(statement, receiver, retry);
+    const queueIfBusy = (reason: unknown): void => {
+      if (!this.#queue.needsTransaction(statement, reason)) return receiver.failed(reason);
+      const steps: Sequence = [{ statement, parameters }];
+      this.sequence(steps, deadline).then(
+        ({ lastInsertId, rowsAffected }) => receiver.done({ lastInsertId, rowsAffected }),
+        receiver.failed,
+      );
+    };
+    const { done, failed } = this.#unlocking(
+      statement,
+      { ...receiver, failed: queueIfBusy },
+      retry,
+    );
     sendForOne(this.#channel, 'result', frame, 'durable', deadline, {
       done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
       failed,
@@ -371,6 +402,18 @@ export class SqlSession {
       throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
     }
     await this.#frames.check(statement, parameters, deadline);
+  }
+
+  /** Runs a statement without rows. If it finds the write lock taken, it waits for the lock in a brief transaction. */
+  async #command(...call: Parameters<StatementRunner['command']>): Promise<ExecResult> {
+    const [statement, , deadline] = call;
+    try {
+      return await this.#runner.command(...call);
+    } catch (error) {
+      if (this.#transaction.status !== 'none' || !this.#queue.needsTransaction(statement, error))
+        throw error;
+      return this.#brief.run(deadline, () => this.#runner.command(...call));
+    }
   }
 
   /** Runs a query, in a brief transaction if it also writes. */

@@ -1,4 +1,5 @@
 /** Runs one statement on a connection, and tracks how it changed the connection's state. */
+import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
@@ -11,6 +12,7 @@ import { hasRows, NO_STATEMENT } from './server-failure.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import type { StatementFrames } from './statement-frames.js';
 import type { TransactionState } from './transaction-state.js';
+import { grantOf, type WriteQueue } from './write-queue.js';
 
 /** The result of a statement that returns no rows. Both fields are 0 except for INSERT, REPLACE, UPDATE and DELETE. */
 export interface ExecResult {
@@ -36,6 +38,7 @@ export class StatementRunner {
   readonly #frames: StatementFrames;
   readonly #schema: SchemaGeneration;
   readonly #transaction: TransactionState;
+  readonly #queue: WriteQueue;
   #isTainted = false;
   #changedSchema = false;
   #supportsReturning: boolean | undefined;
@@ -45,11 +48,13 @@ export class StatementRunner {
     frames: StatementFrames,
     schema: SchemaGeneration,
     transaction: TransactionState,
+    queue: WriteQueue,
   ) {
     this.#channel = channel;
     this.#frames = frames;
     this.#schema = schema;
     this.#transaction = transaction;
+    this.#queue = queue;
   }
 
   /** Whether settings or temporary tables were left on the connection. */
@@ -76,7 +81,9 @@ export class StatementRunner {
     this.#transaction.sending(statement);
     try {
       const frame = await this.#frames.build('exec', statement, parameters, effect, deadline);
+      const sentAt = performance.now();
       const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
+      if (statement.kind === 'begin') await this.#granted(result, sentAt, deadline);
       this.succeeded(statement);
       // After any other kind of statement, these numbers belong to an earlier write.
       if (statement.kind !== 'write') return NO_RESULT;
@@ -97,6 +104,12 @@ export class StatementRunner {
       }
       throw error;
     }
+  }
+
+  async #granted({ rowsAffected }: ExecResult, sentAt: number, deadline: Deadline): Promise<void> {
+    // The leader limits every pause in a brief transaction, so it needs no confirmation.
+    if (!this.#transaction.isBrief) await this.#queue.confirm(rowsAffected, sentAt, deadline);
+    this.#transaction.grant = grantOf(rowsAffected);
   }
 
   /** Runs a statement that may have rows. */

@@ -1,11 +1,14 @@
 /** Tracks the transaction on a connection. Does no I/O. */
 import type { Statement } from '../sql/statement.js';
 import type { Effect } from './server-failure.js';
+import { EXCLUSIVE_GRANT, type Grant } from './write-queue.js';
 
 /** `ended` means that an error aborted the transaction, and only a ROLLBACK makes the connection usable again. */
 export type TransactionStatus = 'none' | 'open' | 'ended';
 
 export class TransactionState {
+  /** What the leader reported when the open transaction began. */
+  grant: Grant = EXCLUSIVE_GRANT;
   #status: TransactionStatus = 'none';
   #current: symbol | undefined;
   /** Whether BEGIN opened the transaction. Otherwise the outermost savepoint did, and releasing it commits. */
@@ -24,6 +27,10 @@ export class TransactionState {
    */
   get current(): symbol | undefined {
     return this.#isBrief ? undefined : this.#current;
+  }
+
+  get isBrief(): boolean {
+    return this.#isBrief;
   }
 
   /** Whether the open transaction has written. */
@@ -120,6 +127,7 @@ export class TransactionState {
   #reset(status: 'none' | 'ended'): void {
     this.#status = status;
     if (status === 'none') this.#current = undefined;
+    this.grant = EXCLUSIVE_GRANT;
     this.#begun = false;
     this.#wrote = false;
     this.#savepoints = [];

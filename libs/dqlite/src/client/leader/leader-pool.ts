@@ -19,6 +19,12 @@ const IDLE_CHECK_MS = 100;
 export const INTERNAL_CONNECTIONS = 2;
 
 /**
+ * Connections for transactions that share their commits. With fewer, writers wait for Raft when it is slow. With more, a
+ * failover fails more transactions.
+ */
+const SHARING_CONNECTIONS = 16;
+
+/**
  * The set of connections that a caller waits for. The `writer` holds the write lock and never waits, because the
  * holders of the other connections may be waiting for that lock.
  */
@@ -32,6 +38,12 @@ export function laneOf(isWriter: boolean, isInternal = false): Lane {
 /** A connection that is checked out of the pool. */
 export interface PooledConnection {
   readonly connection: DqliteConnection;
+  /**
+   * Counts the connection as that of a shared transaction from now on, so that it does not delay readers.
+   *
+   * @returns false if there are too many of those
+   */
+  tryMarkSharing(): boolean;
   /** Returns the connection to the pool, or closes it if it is not reusable. Idempotent. */
   release(): void;
 }
@@ -39,7 +51,7 @@ export interface PooledConnection {
 export interface LeaderPoolOptions {
   readonly connector: LeaderConnector;
   readonly database: string;
-  /** Maximum number of connections in use, plus one for the holder of the write lock. */
+  /** Maximum number of connections in use, without the holder of the write lock and shared transactions. */
   readonly size: number;
   /** How many milliseconds the leader may be silent before the pool checks for a new leader. Default 1000. */
   readonly silenceMs?: number | undefined;
@@ -57,6 +69,7 @@ export class LeaderPool {
     'Waiting for an internal connection to the database',
     INTERNAL_CONNECTIONS,
   );
+  readonly #sharingSlots = new FifoLock('Waiting for shared commits', SHARING_CONNECTIONS);
   /** A stack: the most recently used connection has its statements prepared and its buffers warm. */
   readonly #idle: DqliteConnection[] = [];
   /** When each connection was last returned. */
@@ -152,6 +165,7 @@ export class LeaderPool {
     const slots = await Promise.allSettled([
       ...Array.from({ length: this.#size }, () => take(this.#slots)),
       ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalSlots)),
+      ...Array.from({ length: SHARING_CONNECTIONS }, () => take(this.#sharingSlots)),
     ]);
     const rejected = slots.find((slot) => slot.status === 'rejected');
     if (rejected === undefined) return release;
@@ -170,6 +184,7 @@ export class LeaderPool {
     this.#closed = error;
     this.#slots.close(error);
     this.#internalSlots.close(error);
+    this.#sharingSlots.close(error);
     this.#snapshots.close();
     this.#watch.close();
     this.#closeIdle(() => true);
@@ -246,11 +261,18 @@ export class LeaderPool {
       this.#onAbandoned(address);
   }
 
-  #checkOut(connection: DqliteConnection, slot: FifoLock | undefined): PooledConnection {
+  #checkOut(connection: DqliteConnection, firstSlot: FifoLock | undefined): PooledConnection {
+    let slot = firstSlot;
     this.#inUse.add(connection);
     this.#watch.wake();
     this.#snapshots.wake();
-    return { connection, release: () => this.#release(connection, slot) };
+    const tryMarkSharing = (): boolean => {
+      if (!this.#sharingSlots.tryAcquire()) return false;
+      slot?.release();
+      slot = this.#sharingSlots;
+      return true;
+    };
+    return { connection, tryMarkSharing, release: () => this.#release(connection, slot) };
   }
 
   #release(connection: DqliteConnection, slot: FifoLock | undefined): void {

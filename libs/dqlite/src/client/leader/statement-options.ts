@@ -19,4 +19,9 @@ export interface StatementOptions {
    * after a few idle seconds. For a lease, set this when you acquire it. Default false.
    */
   readonly internal?: boolean | undefined;
+  /**
+   * Whether an immediate transaction that is beginning may share its commit with other transactions, and therefore read
+   * their writes before a quorum has stored them. Default true for `transaction()`, and false for `begin()`.
+   */
+  readonly sharedCommit?: boolean | undefined;
 }

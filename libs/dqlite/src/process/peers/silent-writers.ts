@@ -7,6 +7,7 @@
 import type { Duplex } from 'node:stream';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import {
+  BEGIN_FLAG,
   HEADER_BYTES,
   REQUEST_TYPE,
   RESPONSE_TYPE,
@@ -28,6 +29,8 @@ export const SILENT_BRIEF_WRITER_MS = 3_000;
 const SQL_OFFSET = HEADER_BYTES + WORD;
 /** Enough of a request to determine its effect on the transaction. */
 const HEAD_BYTES = SQL_OFFSET + 5 * WORD;
+/** In a result, the flags of a BEGIN are the upper half of the second word. */
+const FLAGS_OFFSET = HEADER_BYTES + WORD + WORD / 2;
 
 type Transaction = 'none' | 'reading' | 'writing' | 'brief';
 
@@ -43,11 +46,13 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): void {
   const outstanding: Buffer[] = [];
   let timer: NodeJS.Timeout | undefined;
   let activity = 0;
+  /** The client has got the write lock after a wait, during which it may have frozen. Any request confirms it. */
+  let needsConfirmation = false;
 
   const restartTimer = (): void => {
     activity += 1;
     clearTimeout(timer);
-    const timeoutMs = IDLE_TIMEOUTS[transaction];
+    const timeoutMs = needsConfirmation ? SILENT_BRIEF_WRITER_MS : IDLE_TIMEOUTS[transaction];
     if (timeoutMs !== undefined) timer = setTimeout(onTimeout, timeoutMs);
   };
   const onTimeout = (): void => {
@@ -62,17 +67,23 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): void {
     });
   };
   const requests = new MessageScanner({ skip: WORD, headBytes: HEAD_BYTES }, (head) => {
+    needsConfirmation = false;
     if (head[4] !== CONNECT_REQUEST) return void outstanding.push(head);
     client.off('data', onRequest);
     engine.off('data', onResponse);
   });
-  const responses = new MessageScanner({ skip: 0, headBytes: HEADER_BYTES }, (head, lastByte) => {
-    if (head[4] === RESPONSE_TYPE.rows && lastByte === (ROWS_MORE_HALF & 0xff)) return;
-    const request = outstanding.shift();
-    if (request !== undefined && head[4] !== RESPONSE_TYPE.failure) {
-      transaction = after(transaction, request);
-    }
-  });
+  const responses = new MessageScanner(
+    { skip: 0, headBytes: FLAGS_OFFSET + 1 },
+    (head, lastByte) => {
+      if (head[4] === RESPONSE_TYPE.rows && lastByte === (ROWS_MORE_HALF & 0xff)) return;
+      const request = outstanding.shift();
+      needsConfirmation =
+        head[4] === RESPONSE_TYPE.result && ((head[FLAGS_OFFSET] ?? 0) & BEGIN_FLAG.waited) !== 0;
+      if (request !== undefined && head[4] !== RESPONSE_TYPE.failure) {
+        transaction = after(transaction, request);
+      }
+    },
+  );
   const onRequest = (chunk: Buffer): void => {
     requests.read(chunk);
     restartTimer();
