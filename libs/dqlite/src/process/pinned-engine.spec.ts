@@ -1,11 +1,12 @@
 /** Tests the patches of the pinned engine that need only one node. libs/dqlite/test/faults tests the Raft patches. */
 import { once } from 'node:events';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, readlink } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DqliteConnection } from '../client/index.js';
 import { findLibrary } from '../native/library.js';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixture.js';
+import { RawClient } from '../native/raw-client.fixture.js';
 import { dialTcp } from '../transport/dial.js';
 import { timeLimit } from '../time-limit.js';
 import { DqliteProcess } from './dqlite-process.js';
@@ -43,6 +44,15 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
       (await readdir(tasks)).map((task) => readFile(`${tasks}/${task}/stat`, 'utf8')),
     );
     return states.some((stat) => stat.includes(') R '));
+  }
+
+  /** Each database in memory has one anonymous file, its WAL index. */
+  async function countDatabases(): Promise<number> {
+    const folder = `/proc/${host.pid}/fd`;
+    const targets = await Promise.all(
+      (await readdir(folder)).map((fd) => readlink(`${folder}/${fd}`).catch(() => '')),
+    );
+    return targets.filter((target) => target.startsWith('/memfd:')).length;
   }
 
   async function start(): Promise<void> {
@@ -184,5 +194,20 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     const reader = await connect();
     expect((await reader.query('SELECT n FROM counter')).rows).toEqual([[42]]);
     expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
+  });
+
+  it('frees a database that a Go client has deleted, when it applies the log as a follower does', async () => {
+    const client = await RawClient.dial(address);
+    await client.open('deleted');
+    await client.exec('CREATE TABLE t (a)');
+    expect(await countDatabases()).toBe(2);
+    await client.exec('BEGIN IMMEDIATE; PRAGMA delete_database; COMMIT');
+    client.close();
+
+    await host.stop();
+    await start();
+    await writeWhenUnlocked();
+
+    expect(await countDatabases()).toBe(1);
   });
 });
