@@ -287,7 +287,12 @@ describe.runIf(isPinned)('when the leader loses its quorum', () => {
     const thrower = await counted(() => Promise.reject(new Error('already there')));
     const saved = observed(saver.getRepository(Row).save({ a: 'x' }));
     await eventually('the subscriber has read', () => isSubscriberDone);
-    const duplicate = await counted(insert(1));
+    const hasBegun = signal();
+    const duplicate = observed(
+      source.transaction((manager) => (hasBegun.resolve(), insert(1)(manager))),
+    );
+    await hasBegun.promise;
+    const queued = observed(source.transaction((manager) => ((calls += 1), insert(3)(manager))));
 
     expect(await inFlight.outcome).toMatchObject(failedWith('OUTCOME_UNKNOWN'));
     for (const call of [staged, reader, duplicate]) {
@@ -296,11 +301,11 @@ describe.runIf(isPinned)('when the leader loses its quorum', () => {
     for (const call of [thrower, saved]) {
       expect(await call.outcome).toMatchObject(failedWith('READS_UNCONFIRMED'));
     }
-    expect({ calls, rollbacks }).toEqual({ calls: 5, rollbacks: 1 });
 
     await leaderAmong(others);
     for (const relay of former.links) relay.reset();
-    await source.retryableTransaction(insert(3));
+    expect(await queued.outcome).toBe(3);
+    expect({ calls, rollbacks }).toEqual({ calls: 5, rollbacks: 1 });
     await eventually('the former leader to lead again', async () => {
       const current = await leaderAmong(voters);
       if (current !== former)

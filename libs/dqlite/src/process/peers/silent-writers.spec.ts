@@ -1,6 +1,18 @@
 /** Tests clients of other members that start a write transaction and then go silent. */
 import { setImmediate as turn } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
+import { DqliteConnection } from '../../client/index.js';
+import { findLibrary } from '../../native/index.js';
 import { eventually } from '../../native/node.fixture.js';
 import { RawClient } from '../../native/raw-client.fixture.js';
 import type { TlsIdentity } from '../../node-host.js';
@@ -33,6 +45,8 @@ describe('a silent client of another member', () => {
     writer = new RawClient(await member.host.dialLocal(timeLimit(60_000)));
     await eventually('leadership', async () => (await writer.leader()).address === member.address);
     await writer.openWarm('test');
+    // The pinned engine then rejects a blocked write at once.
+    await writer.query('PRAGMA microcluster_extensions').catch(() => undefined);
     await writer.exec('CREATE TABLE t (a)');
   });
   afterAll(async () => {
@@ -80,6 +94,47 @@ describe('a silent client of another member', () => {
 
     await writes();
     await expect(silent.ended).resolves.toBeUndefined();
+  });
+
+  describe.runIf(findLibrary().profile.isPinned)('that has waited for the write lock', () => {
+    async function waitForLock(begin: () => Promise<unknown>): Promise<void> {
+      await writer.exec('BEGIN IMMEDIATE');
+      const granted = begin();
+      // A connection through the same listener takes longer than the request above.
+      (await dial(peer)).close();
+      await writer.exec('COMMIT');
+      await granted;
+    }
+
+    it('loses the lock much sooner if it does not confirm it', async () => {
+      await silent.query('PRAGMA microcluster_extensions');
+      await waitForLock(() => silent.exec('BEGIN IMMEDIATE'));
+
+      vi.advanceTimersByTime(SILENT_BRIEF_WRITER_MS);
+
+      await writes();
+      await expect(silent.ended).resolves.toBeUndefined();
+    });
+
+    it('keeps the lock if it is our client, which confirms it without a statement', async () => {
+      const { address } = member;
+      const connection = await DqliteConnection.connect({
+        address,
+        dial: (_, signal) =>
+          dialTunnel({ address, identity: peer, trusted: cluster.certificate, signal }),
+      });
+      onTestFinished(() => connection.close());
+      await connection.open('test');
+      await connection.identifyEngine({});
+      await waitForLock(() => connection.exec('BEGIN IMMEDIATE'));
+      (await dial(peer)).close();
+
+      vi.advanceTimersByTime(2 * SILENT_BRIEF_WRITER_MS);
+
+      await connection.exec('INSERT INTO t VALUES (9)');
+      await connection.exec('COMMIT');
+      expect(await writer.integer('SELECT count(*) FROM t WHERE a = 9')).toBe(1n);
+    });
   });
 
   it('keeps a brief transaction while one of its pipelined statements runs', async () => {
