@@ -76,7 +76,7 @@ export const METRICS = {
   ),
   transactionRetries: counter(
     'microcluster_transaction_retries_total',
-    'Retried attempts; cause is busy if another member was writing, and leader if the leader changed or the ' +
+    'Retried attempts; cause is busy if the database was locked, and leader if the leader changed or the ' +
       'connection to it was lost',
     ['cause'],
   ),
