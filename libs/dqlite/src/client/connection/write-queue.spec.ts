@@ -55,7 +55,7 @@ describe.runIf(findLibrary().profile.isPinned)('the write queue', () => {
       writes.push(
         connection.exec(`BEGIN ${begin}`).then(async () => {
           await connection.exec('INSERT INTO t VALUES (?)', [at]);
-          await connection.exec('COMMIT');
+          return connection.exec('COMMIT');
         }),
       );
     }
