@@ -91,6 +91,22 @@ const SUBSTITUTIONS = [
 \t}
 \tif (sqlite3_stricmp(pragma_name, "page_size") == 0) {`,
   },
+  {
+    // After ROLLBACK TO, spilled frames can remain behind the commit frame. libdqlite took that for a rollback, but
+    // acknowledged the commit and published its WAL index.
+    file: 'src/vfs.c',
+    find: '\tstruct vfsFrame *last = w->tx[w->n_tx - 1];',
+    replace: `\twhile (w->n_tx > 1 && vfsFrameGetDatabaseSize(w->tx[w->n_tx - 1]) == 0) {
+\t\tvfsFrameDestroy(w->tx[--w->n_tx]);
+\t}
+\tstruct vfsFrame *last = w->tx[w->n_tx - 1];`,
+  },
+  {
+    // A snapshot or a dump wrote past the end of this array if the database had shrunk since the last checkpoint.
+    file: 'src/vfs.c',
+    find: 'i < f->database->n_pages; i++) {\n\t\tpages[i]',
+    replace: 'i < f->database->n_pages && i < page_count; i++) {\n\t\tpages[i]',
+  },
   ...SHARED_COMMIT_SUBSTITUTIONS,
 ];
 

@@ -80,8 +80,14 @@ const SHARED_COMMITS = [
   { file: 'src/leader.c', find: '&buf, 1, exec_apply_cb);', replace: '&buf, 1, cb);' },
   {
     file: 'src/leader.c',
-    find: 'exec_apply(req, &transaction);',
-    replace: 'exec_apply(req, &transaction, exec_apply_cb);',
+    find: 'req->status = exec_apply(req, &transaction);',
+    replace:
+      'rc = exec_apply(req, &transaction, exec_apply_cb);\n\t\t\t\tleader_exec_result(req, rc);',
+  },
+  {
+    file: 'src/leader.c',
+    find: 'if (req->status == 0) {\n\t\t\t\t\tsuspend;',
+    replace: 'if (rc == 0) {\n\t\t\t\t\tsuspend;',
   },
   before(
     'src/leader.c',
@@ -89,9 +95,11 @@ const SHARED_COMMITS = [
     '\t\t\tmicrocluster_before_statement(req);\n',
   ),
   {
+    // A statement that fails can still commit, such as INSERT OR FAIL. libdqlite did not replicate its frames, which
+    // then kept the write lock. Now it does, and the substitutions above keep the statement's error for the response.
     file: 'src/leader.c',
     find: 'req->status);\n\t\t\tif (req->status != RAFT_OK) {',
-    replace: 'req->status);\n\t\t\tif (req->status != RAFT_OK || leader->is_shared) {',
+    replace: 'req->status);\n\t\t\tif (leader->is_shared) {',
   },
   before(
     'src/leader.c',
