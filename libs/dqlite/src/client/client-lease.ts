@@ -366,8 +366,8 @@ export class ClientLease {
    */
   #afterStatement(kind: Statement['kind']): void {
     this.#reportTransaction();
-    const isShared = this.#holdsWriteLock && this.#grant.isShared;
-    if (isShared && this.#pooled?.tryMarkSharing() === true) this.#releaseWriteLock();
+    const mayRelease = this.#holdsWriteLock && this.#grant.isShared;
+    if (mayRelease && this.#pooled?.tryMarkSharing() === true) this.#releaseWriteLock();
     if (this.inTransaction) return;
     if (kind === 'commit' || kind === 'rollback') this.#keepsWriteLock = false;
     if (!this.#keepsWriteLock && this.#runningWrites === 0) this.#releaseWriteLock();

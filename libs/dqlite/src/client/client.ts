@@ -185,7 +185,7 @@ export class DqliteClient {
       deadline,
       options,
       send: (session, receiver) =>
-        session.tryExec(statement, parameters, deadline, receiver) ||
+        session.fastPath.tryExec(statement, parameters, deadline, receiver) ||
         void session.exec(statement, parameters, deadline).then(receiver.done, receiver.failed),
     });
   }
@@ -203,7 +203,7 @@ export class DqliteClient {
       deadline,
       options,
       send: (session, receiver) =>
-        session.tryQuery(statement, parameters, deadline, receiver) ||
+        session.fastPath.tryQuery(statement, parameters, deadline, receiver) ||
         void session.query(statement, parameters, deadline).then(receiver.done, receiver.failed),
     });
   }

@@ -269,7 +269,7 @@ export class GroupCommit {
       session
         .sequence([{ statement, parameters }, ...reads], deadline)
         .then(timed.done, timed.failed);
-    } else if (!session.tryExec(statement, parameters, deadline, timed)) {
+    } else if (!session.fastPath.tryExec(statement, parameters, deadline, timed)) {
       session.exec(statement, parameters, deadline).then(timed.done, timed.failed);
     }
   }

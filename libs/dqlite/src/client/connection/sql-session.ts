@@ -8,7 +8,8 @@ import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
 import type { Channel } from './channel.js';
-import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
+import type { QueryResult } from './exchanges.js';
+import { FastPath } from './fast-path.js';
 import { streamResult } from './result-stream.js';
 import {
   hasSeveralWrites,
@@ -23,13 +24,7 @@ import {
 import { SessionLock } from './session-lock.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
-import {
-  CLEAN_UP_MS,
-  isStatementMissing,
-  NO_RESULT,
-  StatementRunner,
-  type ExecResult,
-} from './statement-runner.js';
+import { CLEAN_UP_MS, NO_RESULT, StatementRunner, type ExecResult } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
 import { sendBatch, type WriteOutcome, type PreparedWrite } from './write-batch.js';
 import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
@@ -55,6 +50,7 @@ export interface BatchResult {
 const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
 
 export class SqlSession {
+  readonly fastPath: FastPath;
   readonly #channel: Channel;
   readonly #frames: StatementFrames;
   readonly #transaction = new TransactionState();
@@ -76,6 +72,17 @@ export class SqlSession {
     );
     this.#lock = new SessionLock(channel, this.#transaction);
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
+    this.fastPath = new FastPath(
+      {
+        channel,
+        frames: this.#frames,
+        transaction: this.#transaction,
+        runner: this.#runner,
+        lock: this.#lock,
+        queue: this.#queue,
+      },
+      this,
+    );
   }
 
   get address(): string {
@@ -200,43 +207,6 @@ export class SqlSession {
     };
   }
 
-  /**
-   * The fast path of {@link exec} for a plain write outside a transaction. It sends synchronously, and calls `receiver`
-   * synchronously when the response arrives.
-   *
-   * @returns false if the fast path does not apply, in which case nothing was sent
-   * @throws DqliteError INVALID_PARAMETER
-   */
-  tryExec(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    deadline: Deadline,
-    receiver: Receiver<ExecResult>,
-  ): boolean {
-    if (statement.kind !== 'write' || statement.useQuery) return false;
-    const frame = this.#tryLock('exec', statement, parameters);
-    if (frame === undefined) return false;
-    const retry = (): Promise<ExecResult> => this.exec(statement, parameters, deadline);
-    const queueIfBusy = (reason: unknown): void => {
-      if (!this.#queue.needsTransaction(statement, reason)) return receiver.failed(reason);
-      const steps: Sequence = [{ statement, parameters }];
-      this.sequence(steps, deadline).then(
-        ({ lastInsertId, rowsAffected }) => receiver.done({ lastInsertId, rowsAffected }),
-        receiver.failed,
-      );
-    };
-    const { done, failed } = this.#unlocking(
-      statement,
-      { ...receiver, failed: queueIfBusy },
-      retry,
-    );
-    sendForOne(this.#channel, 'result', frame, 'durable', deadline, {
-      done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
-      failed,
-    });
-    return true;
-  }
-
   /** Whether the connection is idle and has no open transaction. */
   get isFree(): boolean {
     return this.#lock.isFree && this.#transaction.status === 'none';
@@ -302,22 +272,6 @@ export class SqlSession {
     return outcomes.slice(first.length);
   }
 
-  /** The fast path of {@link query} for a plain read outside a transaction. See {@link tryExec}. */
-  tryQuery(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    deadline: Deadline,
-    receiver: Receiver<QueryResult>,
-  ): boolean {
-    if (statement.kind !== 'read') return false;
-    const frame = this.#tryLock('query', statement, parameters);
-    if (frame === undefined) return false;
-    const retry = (): Promise<QueryResult> => this.query(statement, parameters, deadline);
-    const unlocking = this.#unlocking(statement, receiver, retry);
-    sendForRows(this.#channel, frame, 'none', deadline, unlocking);
-    return true;
-  }
-
   /**
    * Yields the result as it arrives. Stopping early closes the connection. If a transaction is open, the remaining rows
    * are read and discarded instead.
@@ -359,37 +313,6 @@ export class SqlSession {
     } finally {
       release();
     }
-  }
-
-  /**
-   * Acquires the lock and returns the encoded statement, if the connection is free and no other request has to be sent
-   * first.
-   */
-  #tryLock(
-    type: 'exec' | 'query',
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-  ): Buffer | undefined {
-    if (!this.#lock.isFree || this.#transaction.status !== 'none') return undefined;
-    const frame = this.#frames.ready(type, statement, parameters);
-    return frame !== undefined && this.#lock.tryAcquire() ? frame : undefined;
-  }
-
-  /** Wraps `receiver` so that the lock is released before it is called. */
-  #unlocking<T>(statement: Statement, receiver: Receiver<T>, retry: () => Promise<T>): Receiver<T> {
-    return {
-      done: (result) => {
-        this.#runner.succeeded(statement);
-        this.#lock.release();
-        receiver.done(result);
-      },
-      failed: (reason) => {
-        this.#lock.release();
-        if (!isStatementMissing(reason)) return receiver.failed(reason);
-        this.#frames.clearCache();
-        retry().then(receiver.done, receiver.failed);
-      },
-    };
   }
 
   /** Throws if the statement must not be sent now. */

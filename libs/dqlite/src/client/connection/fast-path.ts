@@ -1,0 +1,135 @@
+/**
+ * Runs a statement outside a transaction without promises. It sends synchronously, and calls the receiver synchronously
+ * when the response arrives, so that the server does not wait for the client's event loop.
+ */
+import type { SqlParameter } from '../../values.js';
+import type { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
+import type { Channel } from './channel.js';
+import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
+import type { Sequence, SequenceResult } from './sequence.js';
+import type { SessionLock } from './session-lock.js';
+import type { StatementFrames } from './statement-frames.js';
+import { isStatementMissing, type ExecResult, type StatementRunner } from './statement-runner.js';
+import type { TransactionState } from './transaction-state.js';
+import type { WriteQueue } from './write-queue.js';
+
+/** The parts of the session that the fast path shares with it. */
+export interface SessionParts {
+  readonly channel: Channel;
+  readonly frames: StatementFrames;
+  readonly transaction: TransactionState;
+  readonly runner: StatementRunner;
+  readonly lock: SessionLock;
+  readonly queue: WriteQueue;
+}
+
+/** The session's own methods, which continue when the first attempt was not enough. */
+export interface OrdinaryPath {
+  exec(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<ExecResult>;
+  query(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<QueryResult>;
+  sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult>;
+}
+
+export class FastPath {
+  readonly #parts: SessionParts;
+  readonly #session: OrdinaryPath;
+
+  constructor(parts: SessionParts, session: OrdinaryPath) {
+    this.#parts = parts;
+    this.#session = session;
+  }
+
+  /**
+   * Sends a plain write.
+   *
+   * @returns false if the fast path does not apply, in which case nothing was sent
+   * @throws DqliteError INVALID_PARAMETER
+   */
+  tryExec(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+    receiver: Receiver<ExecResult>,
+  ): boolean {
+    if (statement.kind !== 'write' || statement.useQuery) return false;
+    const frame = this.#tryLock('exec', statement, parameters);
+    if (frame === undefined) return false;
+    const retry = (): Promise<ExecResult> => this.#session.exec(statement, parameters, deadline);
+    const queueIfBusy = (reason: unknown): void => {
+      if (!this.#parts.queue.needsTransaction(statement, reason)) return receiver.failed(reason);
+      const steps: Sequence = [{ statement, parameters }];
+      this.#session
+        .sequence(steps, deadline)
+        .then(
+          ({ lastInsertId, rowsAffected }) => receiver.done({ lastInsertId, rowsAffected }),
+          receiver.failed,
+        );
+    };
+    const { done, failed } = this.#unlocking(
+      statement,
+      { ...receiver, failed: queueIfBusy },
+      retry,
+    );
+    sendForOne(this.#parts.channel, 'result', frame, 'durable', deadline, {
+      done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
+      failed,
+    });
+    return true;
+  }
+
+  /** Sends a plain read. See {@link tryExec}. */
+  tryQuery(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+    receiver: Receiver<QueryResult>,
+  ): boolean {
+    if (statement.kind !== 'read') return false;
+    const frame = this.#tryLock('query', statement, parameters);
+    if (frame === undefined) return false;
+    const retry = (): Promise<QueryResult> => this.#session.query(statement, parameters, deadline);
+    const unlocking = this.#unlocking(statement, receiver, retry);
+    sendForRows(this.#parts.channel, frame, 'none', deadline, unlocking);
+    return true;
+  }
+
+  /**
+   * Acquires the lock and returns the encoded statement, if the connection is free and no other request has to be sent
+   * first.
+   */
+  #tryLock(
+    type: 'exec' | 'query',
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+  ): Buffer | undefined {
+    if (!this.#parts.lock.isFree || this.#parts.transaction.status !== 'none') return undefined;
+    const frame = this.#parts.frames.ready(type, statement, parameters);
+    return frame !== undefined && this.#parts.lock.tryAcquire() ? frame : undefined;
+  }
+
+  /** Wraps `receiver` so that the lock is released before it is called. */
+  #unlocking<T>(statement: Statement, receiver: Receiver<T>, retry: () => Promise<T>): Receiver<T> {
+    return {
+      done: (result) => {
+        this.#parts.runner.succeeded(statement);
+        this.#parts.lock.release();
+        receiver.done(result);
+      },
+      failed: (reason) => {
+        this.#parts.lock.release();
+        if (!isStatementMissing(reason)) return receiver.failed(reason);
+        this.#parts.frames.clearCache();
+        retry().then(receiver.done, receiver.failed);
+      },
+    };
+  }
+}
