@@ -26,7 +26,7 @@ export class Clients {
       ),
     );
     this.running = places.map(({ workload, member }, client) =>
-      this.work(workload, new Session(client, member), random.fork(`client ${client}`)),
+      this.work(workload, member, client, random.fork(`client ${client}`)),
     );
   }
 
@@ -36,8 +36,18 @@ export class Clients {
     await Promise.all(this.running);
   }
 
-  private async work(workload: Workload, session: Session, random: Random): Promise<void> {
+  private async work(
+    workload: Workload,
+    member: Member,
+    client: number,
+    random: Random,
+  ): Promise<void> {
+    const session = new Session(client, member);
     while (!this.isOver) {
+      if (member.areClientsPaused) {
+        await sleep(PAUSE_MS.most);
+        continue;
+      }
       const before = workload.counts.ok;
       await workload.act(session, random);
       const hasFailed = workload.counts.ok === before;

@@ -14,10 +14,41 @@ const transfer: BankOperation = {
   client: 1,
   began: 0,
   ended: 1,
-  call: { kind: 'transfer', from: 0, to: 1, amount: 5 },
+  call: { kind: 'transfer', id: 1, from: 0, to: 1, amount: 5 },
   outcome: 'unknown',
   reason: 'test',
 };
+
+const ledger = (ids: number[]): BankOperation => ({ ...read(ids), call: { kind: 'ledger' } });
+/** A second transfer, which has seen the transfer `after`. */
+const second = (isAccepted: boolean, after: number): BankOperation => ({
+  ...transfer,
+  call: { kind: 'transfer', id: 2, from: 0, to: 1, amount: 5 },
+  outcome: 'ok',
+  result: { isAccepted, after, hasOverlapped: true },
+});
+
+describe('a ledger', () => {
+  it.each([
+    [second(true, 1), [1, 2]],
+    [second(true, 0), [2]],
+    [second(false, 1), [1]],
+    [second(false, 0), []],
+  ])('is accepted whether or not an unknown transfer is in it (%#)', (operation, ids) => {
+    expect(checkBank([transfer, operation, ledger(ids)], RULES).violations).toEqual([]);
+  });
+
+  it.each<[string, BankOperation, number[]]>([
+    ['is lost', second(true, 1), [1]],
+    ['never committed', second(false, 1), []],
+    ['did not see', second(true, 0), [1, 2]],
+    ['is in the ledger', second(false, 0), [2]],
+    ['is in the ledger', { ...transfer, outcome: 'failed' }, [1]],
+    ['twice', transfer, [1, 1]],
+  ])('reports a violation: %s', (what, operation, ids) => {
+    expect(checkBank([operation, ledger(ids)], RULES).violations[0]?.what).toContain(what);
+  });
+});
 
 describe('a bank', () => {
   it.each([[[10, 10, 10]], [[0, 30, 0]]])('is accepted with %j', (balances) => {

@@ -1,6 +1,7 @@
 /**
  * Checks the bank workload. Transfers move money between accounts, so every read of all accounts must show the same
- * total.
+ * total. Each transfer reports the last entry of the ledger that it saw, so the final ledger shows whether a result
+ * rests on a commit that was lost.
  */
 import type { Operation } from '../history/operation.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
@@ -8,14 +9,25 @@ import { verdict, type Verdict, type Violation } from './violation.js';
 export type BankCall =
   | {
       readonly kind: 'transfer';
+      /** Unique, and above 0. */
+      readonly id: number;
       readonly from: number;
       readonly to: number;
       readonly amount: number;
     }
-  | { readonly kind: 'read' };
+  | { readonly kind: 'read' | 'ledger' };
 
-/** A read returns the balances by account. A transfer returns whether the funds were sufficient. */
-export type BankResult = readonly number[] | boolean;
+export interface Receipt {
+  /** Whether the funds were sufficient. If not, the transaction's callback has thrown. */
+  readonly isAccepted: boolean;
+  /** The last transfer in the ledger when the transaction began, or 0. */
+  readonly after: number;
+  /** Whether it began while another transaction of its member was waiting for its outcome. */
+  readonly hasOverlapped: boolean;
+}
+
+/** A read returns the balances by account. `ledger` runs after all transfers, and returns their IDs in commit order. */
+export type BankResult = readonly number[] | Receipt;
 export type BankOperation = Operation<BankCall, BankResult>;
 
 export interface BankRules {
@@ -24,8 +36,64 @@ export interface BankRules {
 }
 
 export function checkBank(history: readonly BankOperation[], rules: BankRules): Verdict {
+  const receipts = history.flatMap((operation) => receiptOf(operation) ?? []);
+  return verdict([...checkBalances(history, rules), ...checkLedger(history)], {
+    transfers: receipts.filter(({ isAccepted }) => isAccepted).length,
+    rejected: receipts.filter(({ isAccepted }) => !isAccepted).length,
+    'began during a pending commit': receipts.filter(({ hasOverlapped }) => hasOverlapped).length,
+    'with unconfirmed reads': history.filter(
+      (it) => it.outcome === 'failed' && it.reason.includes('READS_UNCONFIRMED'),
+    ).length,
+  });
+}
+
+function receiptOf(operation: BankOperation): Receipt | undefined {
+  return operation.outcome === 'ok' && 'isAccepted' in operation.result
+    ? operation.result
+    : undefined;
+}
+
+function checkLedger(history: readonly BankOperation[]): Violation[] {
+  const final = history.findLast(({ call, outcome }) => call.kind === 'ledger' && outcome === 'ok');
+  if (final?.outcome !== 'ok' || 'isAccepted' in final.result) return [];
+  const ledger = [0, ...final.result];
+  const positions = new Map(ledger.map((id, at) => [id, at]));
+  const violations: Violation[] = [];
+  if (positions.size < ledger.length) {
+    violations.push({ what: 'the ledger has a transfer twice', evidence: [] });
+  }
+  for (const operation of history) {
+    const { call, client, began, outcome } = operation;
+    if (call.kind !== 'transfer' || outcome === 'unknown') continue;
+    const receipt = receiptOf(operation);
+    const what = contradiction(receipt, positions.get(call.id), positions);
+    const result = receipt ? `after ${receipt.after}` : outcome;
+    const evidence = [`client ${client}, ${began.toFixed(1)} ms: transfer ${call.id}, ${result}`];
+    if (what !== undefined) violations.push({ what, evidence });
+  }
+  return violations;
+}
+
+/** @param receipt undefined if the transfer has failed */
+function contradiction(
+  receipt: Receipt | undefined,
+  position: number | undefined,
+  positions: ReadonlyMap<number, number>,
+): string | undefined {
+  if (receipt?.isAccepted !== true) {
+    if (position !== undefined) return 'a failed or rejected transfer is in the ledger';
+    if (receipt === undefined || positions.has(receipt.after)) return undefined;
+    return 'a transfer was rejected because of one that was never committed';
+  }
+  if (position === undefined) return 'an acknowledged transfer is lost';
+  if (positions.get(receipt.after) === position - 1) return undefined;
+  return 'a transfer did not see the one before it';
+}
+
+function checkBalances(history: readonly BankOperation[], rules: BankRules): Violation[] {
   const violations: Violation[] = [];
   for (const operation of history) {
+    if (operation.call.kind !== 'read') continue;
     if (operation.outcome !== 'ok' || !Array.isArray(operation.result)) continue;
     const { result } = operation;
     const balances = result.map(Number);
@@ -44,5 +112,5 @@ export function checkBank(history: readonly BankOperation[], rules: BankRules): 
       violations.push({ what: 'an account was overdrawn', evidence });
     }
   }
-  return verdict(violations);
+  return violations;
 }

@@ -29,6 +29,7 @@ class CreateWorkloads {
     await runner.query('CREATE TABLE "members_of_set" ("element" INTEGER PRIMARY KEY)');
     await runner.query('CREATE TABLE "ballast" ("id" INTEGER PRIMARY KEY, "content" BLOB)');
     await runner.query('CREATE TABLE "accounts" ("id" INTEGER PRIMARY KEY, "balance" INTEGER)');
+    await runner.query('CREATE TABLE "ledger" ("position" INTEGER PRIMARY KEY, "id" INTEGER)');
     await runner.query('CREATE TABLE "counters" ("lock" TEXT PRIMARY KEY, "value" INTEGER)');
     await runner.query(
       `CREATE TABLE "lock_steps" ("position" INTEGER PRIMARY KEY,
@@ -49,37 +50,67 @@ class NameOwners {
   async down() {}
 }
 
+/** Rolls a transaction back, and carries a result that the callback has derived from its reads. */
+class Rejection extends Error {
+  constructor(result) {
+    super('The transaction was rejected');
+    this.result = result;
+  }
+}
+
 class WorkloadController {
+  /** The number of transactions whose callback has ended, and that are waiting for their outcome. */
+  pendingCommits = 0;
+
   constructor(dataSource, state) {
     this.dataSource = dataSource;
     this.state = state;
   }
 
-  register({ kind, key, value, expected, consistency }) {
-    return this.dataSource.withOptions({ consistency }, async () => {
+  /** Runs `work` in a transaction that shares its commit. A `Rejection` becomes a result if `transaction()` reports it. */
+  async transaction(work) {
+    let isPending = false;
+    try {
+      return await this.dataSource.transaction((manager) =>
+        work(manager).finally(() => {
+          isPending = true;
+          this.pendingCommits += 1;
+        }),
+      );
+    } catch (error) {
+      if (error instanceof Rejection) return error.result;
+      throw error;
+    } finally {
+      if (isPending) this.pendingCommits -= 1;
+    }
+  }
+
+  register({ kind, key, value, expected, consistency, inTransaction }) {
+    const run = async (executor) => {
       if (kind === 'write') {
-        await this.dataSource.query(
+        await executor.query(
           'INSERT INTO "registers" VALUES (?, ?) ON CONFLICT DO UPDATE SET "value" = excluded."value"',
           [key, value],
         );
         return null;
       }
       if (kind === 'swap') {
-        const swapped = await this.dataSource.query(
+        const swapped = await executor.query(
           'UPDATE "registers" SET "value" = ? WHERE "key" = ? AND "value" = ?',
           [value, key, expected],
         );
+        if (inTransaction && swapped !== 1) throw new Rejection(false);
         return swapped === 1;
       }
-      const rows = await this.dataSource.query('SELECT "value" FROM "registers" WHERE "key" = ?', [
-        key,
-      ]);
+      const rows = await executor.query('SELECT "value" FROM "registers" WHERE "key" = ?', [key]);
       return rows[0]?.value ?? null;
-    });
+    };
+    return this.dataSource.withOptions({ consistency }, () =>
+      inTransaction ? this.transaction(run) : run(this.dataSource),
+    );
   }
 
-  lists({ steps, consistency }) {
-    const onlyReads = steps.every(({ kind }) => kind === 'read');
+  lists({ steps, consistency, mode }) {
     const run = async (manager) => {
       const seen = [];
       for (const { kind, key, value } of steps) {
@@ -95,21 +126,34 @@ class WorkloadController {
           seen.push(rows.length === 0 ? [] : rows[0].elements.split(',').map(Number));
         }
       }
+      if (mode === 'reject') throw new Rejection(seen);
       return seen;
     };
-    if (onlyReads) return this.dataSource.readTransaction(run, { consistency });
-    return this.dataSource.withOptions({ consistency }, () => this.dataSource.transaction(run));
+    if (mode === 'snapshot') return this.dataSource.readTransaction(run, { consistency });
+    return this.dataSource.withOptions({ consistency }, () => this.transaction(run));
   }
 
-  bank({ kind, from, to, amount }) {
+  async bank({ kind, id, from, to, amount }) {
     if (kind === 'read') return this.balances(this.dataSource);
-    return this.dataSource.transaction(async (manager) => {
+    if (kind === 'ledger') {
+      const rows = await this.dataSource.withOptions({ consistency: 'linearizable' }, () =>
+        this.dataSource.query('SELECT "id" FROM "ledger" ORDER BY "position"'),
+      );
+      return rows.map((row) => row.id);
+    }
+    return this.transaction(async (manager) => {
+      const hasOverlapped = this.pendingCommits > 0;
       const balances = await this.balances(manager);
-      if (balances[from] < amount) return false;
+      const [last] = await manager.query(
+        'SELECT "id" FROM "ledger" ORDER BY "position" DESC LIMIT 1',
+      );
+      const receipt = { isAccepted: balances[from] >= amount, after: last?.id ?? 0, hasOverlapped };
+      if (!receipt.isAccepted) throw new Rejection(receipt);
       const move = 'UPDATE "accounts" SET "balance" = "balance" + ? WHERE "id" = ?';
       await manager.query(move, [-amount, from]);
       await manager.query(move, [amount, to]);
-      return true;
+      await manager.query('INSERT INTO "ledger" ("id") VALUES (?)', [id]);
+      return receipt;
     });
   }
 

@@ -20,6 +20,8 @@ export type Nodes = z.infer<typeof nodes>;
 export type MemberOptions = DaemonOptions & { readonly host: number };
 
 export class Member {
+  /** Whether its clients wait instead of starting their next operation. */
+  areClientsPaused = false;
   readonly host: number;
   readonly name: string;
   readonly address: string;

@@ -10,22 +10,31 @@ import { RecordedWorkload } from './workload.js';
 const ACCOUNTS = 5;
 const BALANCE = 100;
 
-const resultSchema = z.union([z.array(z.number()), z.boolean()]);
+const resultSchema = z.union([
+  z.array(z.number()),
+  z.object({ isAccepted: z.boolean(), after: z.number(), hasOverlapped: z.boolean() }),
+]);
 
 export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
   readonly name = 'bank';
+  override readonly clientFactor = 3;
+  private nextId = 1;
 
   async act(session: Session, random: Random): Promise<void> {
     const [from = 0, to = 1] = random.shuffled([...Array(ACCOUNTS).keys()]);
-    const amount = random.integer(1, BALANCE / 2);
+    const amount = random.integer(1, BALANCE);
+    const id = this.nextId;
+    this.nextId += 1;
     const call: BankCall =
-      random.fraction() < 0.4 ? { kind: 'read' } : { kind: 'transfer', from, to, amount };
+      random.fraction() < 0.4 ? { kind: 'read' } : { kind: 'transfer', id, from, to, amount };
     await this.send(session, call);
   }
 
   async finish(session: Session): Promise<void> {
-    const operation = await this.send(session, { kind: 'read' });
-    if (operation.outcome !== 'ok') throw new Error(operation.reason);
+    for (const kind of ['read', 'ledger'] as const) {
+      const operation = await this.send(session, { kind });
+      if (operation.outcome !== 'ok') throw new Error(operation.reason);
+    }
   }
 
   check(): Verdict {

@@ -11,10 +11,14 @@ const LISTS_AT_A_TIME = 3;
 const TRANSACTIONS_PER_GENERATION = 120;
 const MAX_STEPS = 4;
 
+/** Where the steps run: in `readTransaction()`, or in a `transaction()` whose callback returns or throws. */
+const MODES = ['snapshot', 'commit', 'reject'] as const;
+
 const resultSchema = z.array(z.union([z.array(z.number()), z.null()]));
 
 export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
   readonly name = 'lists';
+  override readonly clientFactor = 3;
   private transactions = 0;
   private nextValue = 1;
 
@@ -26,13 +30,15 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
     );
     const onlyReads = steps.every(({ kind }) => kind === 'read');
     const mayBeStale = onlyReads && random.fraction() < 0.5;
-    await this.send(session, { steps, mayBeStale });
+    // A linearizable transaction waits for the quorum before it begins, so it would not read a commit that gets lost.
+    const readMode = mayBeStale ? random.pick(MODES) : 'snapshot';
+    await this.send(session, { steps, mayBeStale }, onlyReads ? readMode : 'commit');
   }
 
   async finish(session: Session): Promise<void> {
     const keys = new Set(this.history.flatMap(({ call }) => call.steps.map(({ key }) => key)));
     const steps = [...keys].map((key) => ({ kind: 'read', key }) as const);
-    const operation = await this.send(session, { steps, mayBeStale: false });
+    const operation = await this.send(session, { steps, mayBeStale: false }, 'snapshot');
     if (operation.outcome !== 'ok') throw new Error(operation.reason);
   }
 
@@ -47,10 +53,10 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
     return { kind: 'append', key, value };
   }
 
-  private send(session: Session, call: ListCall) {
+  private send(session: Session, call: ListCall, mode: (typeof MODES)[number]) {
     const onlyReads = call.steps.every(({ kind }) => kind === 'read');
     const consistency = onlyReads && !call.mayBeStale ? 'linearizable' : 'leader';
-    const body = { steps: call.steps, consistency };
+    const body = { steps: call.steps, consistency, mode };
     return this.perform(session, call, { path: 'lists', body }, (it) => resultSchema.parse(it));
   }
 }

@@ -1,4 +1,4 @@
-/** Reads, writes and swaps of a few registers, all linearizable. */
+/** Reads, writes and swaps of a few registers, all linearizable. Half of them run in a shared transaction. */
 import { z } from 'zod';
 import { checkRegisters, type RegisterResult, type RegisterCall } from '../checkers/register.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -16,6 +16,7 @@ const resultSchema = z.union([z.number(), z.boolean(), z.null()]);
 
 export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterResult> {
   readonly name = 'register';
+  override readonly clientFactor = 2;
   private operations = 0;
   private nextValue = 1;
 
@@ -23,7 +24,7 @@ export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterRes
     const generation = Math.floor(this.operations / (OPERATIONS_PER_KEY * KEYS_AT_A_TIME));
     this.operations += 1;
     const key = `${generation}-${random.integer(1, KEYS_AT_A_TIME)}`;
-    await this.send(session, this.choose(key, random));
+    await this.send(session, this.choose(key, random), random.fraction() < 0.5);
   }
 
   async finish(session: Session): Promise<void> {
@@ -54,8 +55,8 @@ export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterRes
     return written.length === 0 ? 0 : random.pick(written.slice(-LATEST_VALUES));
   }
 
-  private send(session: Session, call: RegisterCall) {
-    const body = { ...call, consistency: 'linearizable' };
+  private send(session: Session, call: RegisterCall, inTransaction = false) {
+    const body = { ...call, inTransaction, consistency: 'linearizable' };
     return this.perform(session, call, { path: 'register', body }, (it) => resultSchema.parse(it));
   }
 }

@@ -1,6 +1,10 @@
 /** Network faults: partitions of several shapes, delay, packet loss and limited bandwidth. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Link, LinkCondition } from '../../cluster/network/index.js';
 import { always, takeLeader, type Fault, type FaultContext } from '../fault.js';
+
+/** Long enough for the operations of paused clients to finish, unless another fault delays them. */
+const DRAIN_MS = 500;
 
 const both = (one: number, other: number): Link[] => [
   { from: one, to: other },
@@ -31,7 +35,31 @@ const between = (some: readonly number[], others: readonly number[]): Link[] =>
   some.flatMap((one) => others.flatMap((other) => both(one, other)));
 
 async function leaderAlone(context: FaultContext): Promise<LinkCondition[]> {
-  const { host } = await takeLeader(context);
+  return alone(context, (await takeLeader(context)).host);
+}
+
+/**
+ * Partitions the leader while only its own clients write. Their transactions then read commits that will be lost.
+ * Otherwise the write lock usually passes to an unreachable member, and no further transaction begins.
+ */
+const PARTITION_WRITING_LEADER: Fault = {
+  name: 'partition-writing-leader',
+  concerns: 'network',
+  isPossible: always,
+  async begin(context) {
+    const leader = await takeLeader(context);
+    const others = context.cluster.members.filter((member) => member !== leader);
+    for (const member of others) member.areClientsPaused = true;
+    try {
+      await sleep(DRAIN_MS);
+      return await context.cluster.breakLinks(alone(context, leader.host));
+    } finally {
+      for (const member of others) member.areClientsPaused = false;
+    }
+  },
+};
+
+function alone(context: FaultContext, host: number): LinkCondition[] {
   return cut(
     between(
       [host],
@@ -91,6 +119,7 @@ function lossy(context: FaultContext): LinkCondition[] {
 
 export const LINK_FAULTS: readonly Fault[] = [
   onLinks('partition-leader', leaderAlone),
+  PARTITION_WRITING_LEADER,
   onLinks('partition-halves', halves),
   onLinks('partition-ring', ring),
   onLinks('partition-one-way', oneWay),
