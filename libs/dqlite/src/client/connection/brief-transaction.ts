@@ -1,10 +1,11 @@
 /** Brief transactions: the client opens them implicitly, and they never wait for application code. */
 import { performance } from 'node:perf_hooks';
-import { toError } from '../../errors/index.js';
+import { isDqliteError, toError } from '../../errors/index.js';
+import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
-import { classify } from '../sql/statement.js';
+import { classify, type Statement } from '../sql/statement.js';
 import type { Channel } from './channel.js';
-import { CLEAN_UP_MS, type StatementRunner } from './statement-runner.js';
+import { CLEAN_UP_MS, type ExecResult, type StatementRunner } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 import { CHECK_AFTER_MS } from './write-queue.js';
 
@@ -61,6 +62,23 @@ export class BriefTransactions {
     } finally {
       this.#transaction.leaveBrief();
     }
+  }
+
+  /** Runs one statement with the effect that it would have outside a transaction. */
+  async runStatement(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<ExecResult> {
+    const result = await this.run(deadline, () =>
+      this.#runner.command(statement, parameters, deadline).catch((error: unknown) => {
+        // SQLite has undone the statement, except for the rows that OR FAIL keeps.
+        if (isDqliteError(error, 'CONSTRAINT') && this.#transaction.status === 'open') return error;
+        throw error;
+      }),
+    );
+    if (isDqliteError(result)) throw result;
+    return result;
   }
 
   /** Rolls back any open transaction, and closes the connection if that fails. Never throws. */

@@ -5,9 +5,9 @@
 import type { SqlParameter } from '../../values.js';
 import type { Deadline } from '../deadline.js';
 import type { Statement } from '../sql/statement.js';
+import type { BriefTransactions } from './brief-transaction.js';
 import type { Channel } from './channel.js';
 import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
-import type { Sequence, SequenceResult } from './sequence.js';
 import type { SessionLock } from './session-lock.js';
 import type { StatementFrames } from './statement-frames.js';
 import { isStatementMissing, type ExecResult, type StatementRunner } from './statement-runner.js';
@@ -22,9 +22,10 @@ export interface SessionParts {
   readonly runner: StatementRunner;
   readonly lock: SessionLock;
   readonly queue: WriteQueue;
+  readonly brief: BriefTransactions;
 }
 
-/** The session's own methods, which continue when the first attempt was not enough. */
+/** The session's own methods, which continue if the server has lost a prepared statement. */
 export interface OrdinaryPath {
   exec(
     statement: Statement,
@@ -36,7 +37,6 @@ export interface OrdinaryPath {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult>;
-  sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult>;
 }
 
 export class FastPath {
@@ -66,13 +66,10 @@ export class FastPath {
     const retry = (): Promise<ExecResult> => this.#session.exec(statement, parameters, deadline);
     const queueIfBusy = (reason: unknown): void => {
       if (!this.#parts.queue.needsTransaction(statement, reason)) return receiver.failed(reason);
-      const steps: Sequence = [{ statement, parameters }];
-      this.#session
-        .sequence(steps, deadline)
-        .then(
-          ({ lastInsertId, rowsAffected }) => receiver.done({ lastInsertId, rowsAffected }),
-          receiver.failed,
-        );
+      const { lock, brief } = this.#parts;
+      lock
+        .run(deadline, () => brief.runStatement(statement, parameters, deadline))
+        .then(receiver.done, receiver.failed);
     };
     const { done, failed } = this.#unlocking(
       statement,

@@ -80,6 +80,7 @@ export class SqlSession {
         runner: this.#runner,
         lock: this.#lock,
         queue: this.#queue,
+        brief: this.#brief,
       },
       this,
     );
@@ -329,13 +330,13 @@ export class SqlSession {
 
   /** Runs a statement without rows. If it finds the write lock taken, it waits for the lock in a brief transaction. */
   async #command(...call: Parameters<StatementRunner['command']>): Promise<ExecResult> {
-    const [statement, , deadline] = call;
+    const [statement] = call;
     try {
       return await this.#runner.command(...call);
     } catch (error) {
       if (this.#transaction.status !== 'none' || !this.#queue.needsTransaction(statement, error))
         throw error;
-      return this.#brief.run(deadline, () => this.#runner.command(...call));
+      return this.#brief.runStatement(...call);
     }
   }
 

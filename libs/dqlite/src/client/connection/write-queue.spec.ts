@@ -87,6 +87,23 @@ describe.runIf(findLibrary().profile.isPinned)('the write queue', () => {
     expect(writers.map(({ stats }) => stats.retries)).toEqual([0, 0, 0, 0]);
   });
 
+  it('keeps the rows of INSERT OR FAIL after a wait, as it does without one', async () => {
+    await holder.exec('CREATE TABLE kept (a UNIQUE)');
+    await holder.commit();
+    await holder.begin();
+    const write = otherClient()
+      .exec('INSERT OR FAIL INTO kept VALUES (1), (1), (2)')
+      .catch((error: unknown) => error);
+    await expect(
+      otherClient().exec('DELETE FROM t', [], { deadlineMs: 100 }),
+    ).rejects.toMatchObject({ code: 'TIMEOUT' });
+
+    await holder.commit();
+
+    expect(await write).toMatchObject({ code: 'CONSTRAINT' });
+    expect((await client.query('SELECT a FROM kept')).rows).toEqual([[1]]);
+  });
+
   it('does not run a write that has timed out in the queue', async () => {
     const write = otherClient().exec('INSERT INTO t VALUES (1)', [], { deadlineMs: 300 });
     const plain = await connect({ hasExtensions: false });
