@@ -24,7 +24,7 @@
  *                     lone: that transaction from one client
  *   --networks ...    for case m. loopback: no added delay
  *                     1ms: a round trip of 1 ms between the three machines; needs root
- *   --warm-up 5       for case m: seconds of load before a route is measured
+ *   --warm-up 5       for cases g and m: seconds of load before a route is measured
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -173,7 +173,7 @@ async function measureDatabase() {
   }
   if (cases.has('g')) {
     const { measureItems } = await import('./bench/items.mjs');
-    const options = { workerCounts, rounds, durationMs, log };
+    const options = { workerCounts, rounds, durationMs, warmUpMs, log };
     results.push(...(await measureItems(directory, options)));
   }
 }

@@ -11,13 +11,12 @@ import { measureInRounds } from './rounds.mjs';
 
 /** The maximum length of an item's name. */
 const VALUE_BYTES = 255;
-const WARM_UP_REQUESTS = 1_000;
 
 /**
  * @param {string} directory an existing directory
- * @param {{workerCounts: number[], rounds: number, durationMs: number, log: (text: string) => void}} options
+ * @param {{workerCounts: number[], rounds: number, durationMs: number, warmUpMs: number, log: (text: string) => void}} options
  */
-export async function measureItems(directory, { workerCounts, rounds, durationMs, log }) {
+export async function measureItems(directory, { workerCounts, rounds, durationMs, warmUpMs, log }) {
   const program = await obtainEtcd(log);
   if (program === undefined) {
     log('etcd is not installed (apt-get install etcd-server): case g runs without a baseline');
@@ -45,7 +44,7 @@ export async function measureItems(directory, { workerCounts, rounds, durationMs
       const own = caseOf('items', etcd && 'etcd', items);
       return etcd === undefined ? [own] : [caseOf('etcd', undefined, etcd.subject), own];
     });
-    const load = { workers: Math.max(...workerCounts), durationMs: 0, atLeast: WARM_UP_REQUESTS };
+    const load = { workers: Math.max(...workerCounts), durationMs: warmUpMs };
     for (const subject of etcd === undefined ? [items] : [etcd.subject, items]) {
       await underRequests(subject, load);
     }
