@@ -10,6 +10,9 @@
 /*
  * How long staged transactions wait for the next ones, as long as another writer has the write lock. An entry costs
  * more CPU time than a short transaction, so a busy cluster would otherwise spend most of its time on small entries.
+ *
+ * It also limits a client's turn. Turns of equal time let the leader's own client, whose transactions are the shortest,
+ * run more of them, and keep one process busy instead of waking up a different one for each transaction.
  */
 #define COMMIT_DELAY_MS 10
 
@@ -167,6 +170,7 @@ static bool microcluster_after_statement(struct exec *req)
 		return false;
 	}
 
+	bool is_within_delay = db->commit_delay.handle != NULL;
 	if (req->has_staged && queue_empty(&db->staged) && is_leading(leader)) {
 		/* If the timer cannot start, there is no delay. */
 		raft_timer_start(leader->raft, &db->commit_delay, COMMIT_DELAY_MS, 0, end_commit_delay);
@@ -178,6 +182,9 @@ static bool microcluster_after_statement(struct exec *req)
 		raft_timer_stop(leader->raft, &db->commit_delay);
 	} else {
 		db->active_leader = NULL;
+		if (is_within_delay) {
+			extend_turn(leader);
+		}
 		start_next_writer(db);
 	}
 	replicate_if_due(db);

@@ -79,6 +79,26 @@ static int microcluster_stop_waiting(struct exec *req)
 	return microcluster_has_disconnected(req->leader) ? RAFT_BUSY : RAFT_OK;
 }
 
+static uint64_t client_of(const struct leader *leader)
+{
+	return ((const struct gateway *)leader->data)->client_id;
+}
+
+/* Moves the next shared transaction of the client that has just had the lock to the head of the queue. */
+static void extend_turn(struct leader *previous)
+{
+	queue *waiters = &previous->db->pending_queue;
+	queue *item;
+	QUEUE_FOREACH(item, waiters) {
+		struct exec *req = QUEUE_DATA(item, struct exec, queue);
+		if (client_of(previous) != 0 && client_of(req->leader) == client_of(previous) && begins_shared(req)) {
+			queue_remove(item);
+			queue_insert_head(waiters, item);
+			return;
+		}
+	}
+}
+
 static void start_next_writer(struct db *db)
 {
 	struct exec *next = exec_dequeue(db);

@@ -151,9 +151,15 @@ export class DqliteConnection {
     return this.#hasPinnedEngine;
   }
 
-  /** @internal Enables the extensions of the pinned engine, if the server has them. */
-  async identifyEngine(options: WaitOptions): Promise<void> {
+  /**
+   * @internal Enables the extensions of the pinned engine, if the server has them.
+   *
+   * @param clientId connections with the same id share their turns in the write queue
+   */
+  async identifyEngine(options: WaitOptions, clientId?: bigint): Promise<void> {
     this.#hasPinnedEngine = await this.session.enableExtensions(new Deadline(options));
+    if (this.#hasPinnedEngine && clientId !== undefined)
+      await this.#node.register(options, clientId);
   }
 
   /** @internal Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
@@ -174,7 +180,7 @@ export class DqliteConnection {
     return this.#node.leader(options);
   }
 
-  /** Registers this connection as a client. The server ignores it. */
+  /** Registers this connection as a client with the id 0, which has no effect. */
   register(options?: WaitOptions): Promise<void> {
     return this.#node.register(options);
   }

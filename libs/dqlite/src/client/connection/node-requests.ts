@@ -40,8 +40,8 @@ export class NodeRequests {
     return address === '' ? undefined : { id, address };
   }
 
-  async register(options?: WaitOptions): Promise<void> {
-    await this.#request('welcome', { type: 'client', id: 0n }, new Deadline(options));
+  async register(options?: WaitOptions, id = 0n): Promise<void> {
+    await this.#request('welcome', { type: 'client', id }, new Deadline(options));
   }
 
   async cluster(options?: WaitOptions): Promise<NodeInfo[]> {

@@ -1,4 +1,5 @@
 /** A pool of connections to the leader, each with the database open. */
+import { randomInt } from 'node:crypto';
 import { DqliteError } from '../../errors/index.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
@@ -64,6 +65,7 @@ export class LeaderPool {
   readonly #connector: LeaderConnector;
   readonly #database: string;
   readonly #size: number;
+  readonly #clientId = BigInt(randomInt(1, 2 ** 48 - 1));
   readonly #slots: FifoLock;
   readonly #internalSlots = new FifoLock(
     'Waiting for an internal connection to the database',
@@ -235,7 +237,7 @@ export class LeaderPool {
     try {
       if (this.#closed !== undefined) throw this.#closed;
       await connection.open(this.#database, wait);
-      await connection.identifyEngine(wait);
+      await connection.identifyEngine(wait, this.#clientId);
       if (this.#closed !== undefined) throw this.#closed;
     } catch (error) {
       connection.close();
