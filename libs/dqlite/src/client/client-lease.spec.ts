@@ -34,6 +34,7 @@ beforeEach(async () => {
     const request = readRequest(frame);
     if (request.type === 'leader') return response.server(1n, server.address);
     if (request.type === 'open') return response.database();
+    if (request.type === 'client') return response.welcome();
     if (request.type === 'query-sql') return response.rows(['z'], [[wireValue.null()]]);
     if (request.type !== 'exec-sql') return undefined;
     if (sent.length > 0 || request.sql.startsWith('BEGIN')) sent.push(request.sql);
