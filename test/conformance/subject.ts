@@ -229,6 +229,13 @@ export class Subject {
   private async completeBootstrap(): Promise<void> {
     this.openGate();
     await this.bootstrapped;
+    // Health reports are cached for half a second, which is longer than a bootstrap can take.
+    await eventually('the probes to succeed', TIMEOUT_MS, async () => {
+      for (const probe of ['readyz', 'rolloutz']) {
+        const response = await overSocket(this.socketPath, 'GET', `/core/1.0/${probe}`);
+        if (!isOk(response)) throw new Error(response.error);
+      }
+    });
     // A heartbeat round overwrites the trust store with the member table, so add the callers after it.
     const round = await overSocket(this.socketPath, 'POST', '/core/internal/heartbeat', {
       begin_round: true,
