@@ -238,8 +238,8 @@ export const DQLITE_ERRORS = {
   ),
   // Shared commits
   /**
-   * A callback threw an error after it had read the writes of an earlier transaction, and the leader failed before it
-   * confirmed that transaction. The callback's error may rest on data that was never committed.
+   * A callback threw an error after it had read the writes of an earlier transaction, and the leader or the connection
+   * failed before that transaction was confirmed. The callback's error may depend on data that was never committed.
    *
    * @remedy Retry the transaction. See [provisional reads](explanation/shared-commits.md#provisional-reads).
    */

@@ -10,10 +10,18 @@ export function databaseErrorOf(error: unknown): DqliteError | undefined {
 }
 
 /**
- * The error with which a transaction rejects after it was rolled back. The application's error is replaced if it may
- * rest on a provisional read. The database's errors never do.
+ * The error with which a transaction rejects after it was rolled back. If its provisional reads are unconfirmed, this
+ * replaces every error that the application has created, whatever its cause. The database's own errors never depend on
+ * such a read, because the leader delays them.
  */
 export function errorAfterRollback(error: unknown, rollbackError: unknown): unknown {
   const isUnconfirmed = databaseErrorOf(rollbackError)?.code === 'READS_UNCONFIRMED';
-  return isUnconfirmed && databaseErrorOf(error) === undefined ? rollbackError : error;
+  return isUnconfirmed && !isDatabaseError(error) ? rollbackError : error;
+}
+
+/** TypeORM's `QueryFailedError` has the database's error in `driverError`. */
+function isDatabaseError(error: unknown): boolean {
+  return isDqliteError(
+    error instanceof Error && 'driverError' in error ? error.driverError : error,
+  );
 }

@@ -135,6 +135,46 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
     expect(await failing.outcome).toBe(error);
   });
 
+  it("replaces a callback's unconfirmed error even if a database error is its cause", async () => {
+    const release = holdReplication(leader);
+    const earlier = await afterCallback(one, insert(1));
+
+    const failing = observed(
+      one.transaction(async (manager) => {
+        const seen = await values(manager);
+        await one
+          .withOptions({ deadlineMs: 100 }, () => manager.query(ENDLESS_QUERY))
+          .catch((cause: unknown) => {
+            throw new Error(`found ${seen.join()}`, { cause });
+          });
+      }),
+    );
+    const outcome = await failing.outcome;
+    release();
+    await earlier.outcome;
+
+    expect(outcome).toMatchObject(failedWith('READS_UNCONFIRMED'));
+  });
+
+  it('does not report a transaction as rolled back after its commit has timed out', async () => {
+    const release = holdReplication(leader);
+    await afterCallback(one, insert(1));
+    const runner = one.createQueryRunner();
+    await one.withOptions({ sharedCommit: true }, () => runner.startTransaction());
+    await insert(2)(runner.manager);
+
+    const commit = await observed(
+      one.withOptions({ deadlineMs: 200 }, () => runner.commitTransaction()),
+    ).outcome;
+    const rollback = await observed(runner.rollbackTransaction()).outcome;
+    await runner.release();
+    release();
+
+    expect(await other.transaction(values)).toEqual([1, 2]);
+    expect(commit).toMatchObject(failedWith('OUTCOME_UNKNOWN'));
+    expect(rollback).toBeUndefined();
+  });
+
   it('gives a callback the result of an earlier transaction', async () => {
     const release = holdReplication(leader);
     await afterCallback(one, insert(1));

@@ -160,10 +160,13 @@ export class StatementRunner {
   }
 
   /**
+   * Records the effects of a failed statement.
+   *
    * Some errors abort the transaction (ON CONFLICT ROLLBACK, a full disk), and later statements would then autocommit.
    * This method detects that by sending BEGIN, which fails without any effect if the transaction is still open.
    */
   async failed(statement: Statement, error: unknown): Promise<void> {
+    if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.#transaction.mayHaveCommitted();
     if (this.#channel.ended !== undefined || this.#transaction.status !== 'open') return;
     if (!isDqliteError(error, 'CONSTRAINT', 'SQL')) return;
     if (statement === BEGIN) return;

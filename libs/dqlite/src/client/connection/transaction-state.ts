@@ -90,6 +90,11 @@ export class TransactionState {
     }
   }
 
+  /** Records that COMMIT has an unknown outcome. A later rollback must not report that the transaction had no effect. */
+  mayHaveCommitted(): void {
+    this.grant = { ...this.grant, isProvisional: false };
+  }
+
   /** Records that an error aborted the transaction. */
   endedByError(): void {
     this.#reset('ended');
