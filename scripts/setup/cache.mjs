@@ -27,8 +27,8 @@ export async function cacheFolder(root) {
 /**
  * Returns the path of the entry `name`, and calls `fill` first if the entry is missing.
  *
- * An entry appears by a rename, so it is complete or absent. The lock only avoids duplicate work: processes with
- * different temporary folders do not share it.
+ * An entry appears by a rename, so it is complete or absent. The lock only avoids duplicate work: processes in
+ * different network namespaces, such as containers, do not share it.
  *
  * @param {string} cache see {@link cacheFolder}
  * @param {string} name

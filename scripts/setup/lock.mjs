@@ -1,12 +1,17 @@
-/** A lock file that serializes the setup of one folder, so that two concurrent commands do not conflict. */
+/**
+ * Serializes the setup of one folder, so that two concurrent commands do not conflict.
+ *
+ * The lock is an abstract Unix socket. The kernel releases it however its process ends, so it is never stale.
+ */
 import { createHash } from 'node:crypto';
-import { readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 300;
 const GIVE_UP_MS = 20 * 60_000;
+/** Node 20 pads a shorter address with NUL bytes and later versions do not, so they would use different locks. */
+const ADDRESS_BYTES = 108;
 
 /**
  * Runs `work` while holding the lock of `folder`.
@@ -18,47 +23,35 @@ const GIVE_UP_MS = 20 * 60_000;
  * @returns {Promise<T>}
  */
 export async function withLock(folder, work, log) {
-  const name = createHash('sha256').update(folder).digest('hex').slice(0, 16);
-  const file = join(tmpdir(), `microcluster-setup-${name}.lock`);
+  const name = `microcluster-setup-${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`;
   const deadline = performance.now() + GIVE_UP_MS;
-  let told = false;
-  while (!(await take(file))) {
+  let lock = await tryLock(name);
+  if (lock === undefined) log('waiting for another setup of this folder to finish');
+  while (lock === undefined) {
     if (performance.now() > deadline) {
       throw new Error(
-        `Another setup has held "${file}" for 20 minutes. If no setup is running, remove the file`,
+        `Another setup of "${folder}" has been running for 20 minutes. ` +
+          `Find its process with "ss -xlp | grep ${name}", and stop it`,
       );
     }
-    if (!told) log('waiting for another setup of this folder to finish');
-    told = true;
     await sleep(POLL_MS);
+    lock = await tryLock(name);
   }
-  const release = () => rm(file, { force: true });
   try {
     return await work();
   } finally {
-    await release();
+    lock.close();
   }
 }
 
-async function take(file) {
+/** Returns the listening socket, or `undefined` if the lock is held. */
+async function tryLock(name) {
+  const server = createServer((socket) => socket.destroy()).unref();
   try {
-    await writeFile(file, String(process.pid), { flag: 'wx' });
-    return true;
+    await once(server.listen(`\0${name}`.padEnd(ADDRESS_BYTES, '-')), 'listening');
+    return server;
   } catch (error) {
-    if (error.code !== 'EEXIST') throw error;
-  }
-  const owner = await readFile(file, 'utf8').catch(() => '');
-  // Take over the lock of a dead process. An empty file means that the owner has not written its pid yet.
-  if (owner === '' || isAlive(Number(owner))) return false;
-  await rm(file, { force: true });
-  return take(file);
-}
-
-function isAlive(pid) {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return error.code === 'EPERM';
+    if (error.code !== 'EADDRINUSE') throw error;
+    return undefined;
   }
 }
