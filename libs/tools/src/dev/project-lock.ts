@@ -5,6 +5,9 @@ import { realpath } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { ToolError } from '../tool-error.js';
 
+/** Node 20 pads a shorter address with NUL bytes and later versions do not, so they would use different locks. */
+const ADDRESS_BYTES = 108;
+
 /**
  * The lock is an abstract Unix socket, which the kernel releases however this process ends.
  *
@@ -14,7 +17,8 @@ export async function lockProject(directory: string): Promise<() => void> {
   const id = createHash('sha256')
     .update(await realpath(directory))
     .digest('hex');
-  const server = createServer((socket) => socket.destroy()).listen(`\0microcluster-dev-${id}`);
+  const address = `\0microcluster-dev-${id}`.padEnd(ADDRESS_BYTES, '-');
+  const server = createServer((socket) => socket.destroy()).listen(address);
   try {
     await once(server, 'listening');
   } catch (error) {
