@@ -11,7 +11,7 @@
 /* Identifies this build. Increment it when a patch changes. */
 __attribute__((visibility("default"))) int microcluster_engine_revision(void)
 {
-	return 5;
+	return 6;
 }
 
 /* libdqlite does not read a connection during a request, so it does not notice this by itself. Runs on any thread. */

@@ -107,6 +107,15 @@ const SUBSTITUTIONS = [
     find: 'i < f->database->n_pages; i++) {\n\t\tpages[i]',
     replace: 'i < f->database->n_pages && i < page_count; i++) {\n\t\tpages[i]',
   },
+  {
+    // An EXEC request stopped a write with RETURNING at its first row. The write then committed after the response had
+    // reported an error, was not replicated, and kept the write lock.
+    file: 'src/gateway.c',
+    find: '\t\trv = sqlite3_step(exec->stmt);',
+    replace: `\t\tdo {
+\t\t\trv = sqlite3_step(exec->stmt);
+\t\t} while (rv == SQLITE_ROW && !sqlite3_stmt_readonly(exec->stmt));`,
+  },
   ...SHARED_COMMIT_SUBSTITUTIONS,
 ];
 

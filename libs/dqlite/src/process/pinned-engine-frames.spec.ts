@@ -40,10 +40,15 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     return (await (await connect()).query('SELECT a FROM t ORDER BY a')).rows.flat();
   }
 
-  beforeEach(async () => {
-    [host, directory, address] = [new DqliteProcess(), temporaryDirectory(), await freeAddress()];
+  async function start(): Promise<void> {
+    host = new DqliteProcess();
     const transport = { kind: 'tcp' } as const;
     await host.start({ id: BOOTSTRAP_ID, address, directory: directory.path, transport });
+  }
+
+  beforeEach(async () => {
+    [directory, address] = [temporaryDirectory(), await freeAddress()];
+    await start();
     await runUnrestricted('CREATE TABLE t (a UNIQUE, b)');
   });
   afterEach(async () => {
@@ -57,6 +62,15 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     await expect(insert).rejects.toMatchObject({ code: 'CONSTRAINT' });
     await (await connect()).exec('INSERT INTO t (a) VALUES (4)');
     expect(await values()).toEqual([1, 2, 4]);
+  });
+
+  it('commits a write with RETURNING that is sent as an exec, and releases the write lock', async () => {
+    await runUnrestricted('INSERT INTO t (a) VALUES (1), (2) RETURNING a');
+
+    await (await connect()).exec('INSERT INTO t (a) VALUES (3)');
+    await host.stop();
+    await start();
+    expect(await values()).toEqual([1, 2, 3]);
   });
 
   it('commits a transaction that has rolled back spilled pages to a savepoint', async () => {
