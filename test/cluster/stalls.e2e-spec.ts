@@ -98,6 +98,17 @@ describe('a cluster of three', () => {
   });
 });
 
+it('makes the third voter the leader when the daemons of two are frozen', async () => {
+  await using cluster = await TestCluster.form(3);
+  await cluster.settled();
+  const third = cluster.member(3);
+
+  for (const member of [cluster.member(1), cluster.member(2)]) member.signal('SIGSTOP');
+
+  await cluster.leader([third]);
+  expect(await third.request('POST', '/1.0/items', { name: 'a' })).toMatchObject({ status: 200 });
+});
+
 it('reports a database process that does not respond, and restarts it', async () => {
   await using cluster = await TestCluster.form(1, { args: ['--stall-timeout', '30s'] });
   const member = cluster.member(1);

@@ -6,8 +6,8 @@ import type { ParentWatch } from './messages.js';
 interface Actions {
   /** Sends a ping to the daemon. */
   readonly ping: () => void;
-  /** Called while the daemon is silent, one call at a time. */
-  readonly onSilent: () => Promise<void>;
+  /** Called while the daemon is silent, one call at a time. `resumed` aborts when the daemon responds. */
+  readonly onSilent: (resumed: AbortSignal) => Promise<void>;
 }
 
 /**
@@ -22,7 +22,8 @@ export class DeadMansSwitch {
   readonly #timer: NodeJS.Timeout;
   #silentTicks = 0;
   #isWaiting = false;
-  #isActing = false;
+  /** Set while `onSilent` runs. */
+  #action: AbortController | undefined;
 
   constructor(watch: ParentWatch, actions: Actions) {
     this.#watch = watch;
@@ -34,6 +35,7 @@ export class DeadMansSwitch {
   recordPong(): void {
     this.#isWaiting = false;
     this.#silentTicks = 0;
+    this.#action?.abort();
   }
 
   close(): void {
@@ -49,10 +51,10 @@ export class DeadMansSwitch {
     this.#silentTicks += 1;
     const { intervalMs, silenceMs, transactionSilenceMs = silenceMs } = this.#watch;
     const timeoutMs = this.isInTransaction ? transactionSilenceMs : silenceMs;
-    if (this.#silentTicks * intervalMs < timeoutMs || this.#isActing) return;
-    this.#isActing = true;
-    void this.#actions.onSilent().finally(() => {
-      this.#isActing = false;
+    if (this.#silentTicks * intervalMs < timeoutMs || this.#action !== undefined) return;
+    this.#action = new AbortController();
+    void this.#actions.onSilent(this.#action.signal).finally(() => {
+      this.#action = undefined;
     });
   };
 }

@@ -49,12 +49,12 @@ export class EngineRequests {
   }
 
   /**
-   * Transfers leadership to any other voter. Takes up to an election timeout.
+   * Transfers leadership to the voter `id`. Takes up to an election timeout.
    *
    * @throws Error if the transfer fails
    */
-  async transferLeadership(): Promise<void> {
-    await this.#request(REQUEST.transfer, 0n, RESPONSE.empty);
+  async transferLeadership(id: bigint): Promise<void> {
+    await this.#request(REQUEST.transfer, id, RESPONSE.empty);
   }
 
   close(): void {

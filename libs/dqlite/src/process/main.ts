@@ -48,9 +48,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
         send({ type: 'library', library: { ...profile, versionNumber } });
         guard = new DeadMansSwitch(message.watch, {
           ping: () => send({ type: 'ping' }),
-          onSilent: async () => {
-            await runner.giveUpLeadership().catch(() => undefined);
-          },
+          onSilent: (resumed) => runner.giveUpLeadership(resumed).catch(() => undefined),
         });
       });
       break;

@@ -18,10 +18,12 @@ import { EngineRequests } from './engine-requests.js';
 import { InboundGate } from './peers/inbound-gate.js';
 import { RaftWorkarounds } from './compat/raft-workarounds.js';
 import { NodeListener } from './peers/node-listener.js';
-import type { LocalNode } from './compat/local-node.js';
+import { readView, type LocalNode } from './compat/local-node.js';
+import type { PeerDial } from './compat/peer-connection.js';
 import { leaderPollOver, dialOver } from './peers/peer-dial.js';
 import { PeerDialer } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
+import { successorsOf } from './successors.js';
 
 /**
  * How long libdqlite gets to close all connections, and how much of that time clients get to receive their responses.
@@ -36,6 +38,7 @@ const ENGINE_MS = 8_000;
 interface Running {
   readonly node: DqliteNode;
   readonly options: NodeStartOptions;
+  readonly dial: PeerDial;
   readonly dialer: PeerDialer;
   readonly gate: InboundGate | undefined;
   readonly listener: NodeListener | undefined;
@@ -152,34 +155,36 @@ export class NodeRunner {
   }
 
   /**
-   * Transfers leadership if this node is the leader and there is another voter. Disconnects clients first, because a
-   * result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
+   * Makes sure that a hung application blocks no other member, if this node is the leader. Transfers leadership to a
+   * voter that responds. Without one, disconnects the local clients, which may hold the write lock.
    *
-   * @returns whether leadership was transferred
+   * @param resumed aborts when the application responds again, which leaves everything as it is
    */
-  async giveUpLeadership(): Promise<boolean> {
+  async giveUpLeadership(resumed: AbortSignal): Promise<void> {
     const running = this.#require();
     const { address } = running.options;
     const signal = timeLimit(ENGINE_MS);
+    const { leader, members } = await readView(await this.dialLocal(signal), signal);
+    if (leader.address !== address || members.length === 1) return;
+    for await (const { id } of successorsOf(address, members, running.dial)) {
+      if (resumed.aborted || (await this.#transferLeadership(running, id))) return;
+    }
+    if (!resumed.aborted) this.#disconnectLocalClients(running);
+  }
+
+  /** Returns whether the transfer succeeded. It fails if the voter cannot catch up within an election timeout. */
+  async #transferLeadership(running: Running, id: bigint): Promise<boolean> {
+    // A result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
+    this.#disconnectClients(running);
+    const signal = timeLimit(ENGINE_MS);
     const engine = new EngineRequests(await this.dialLocal(signal), signal);
     try {
-      if ((await engine.leader()).address !== address) return false;
-      const others = (await engine.members()).filter((member) => member.address !== address);
-      if (!others.some(({ isVoter }) => isVoter)) {
-        // This node stays the leader, but its local clients must not hold the write lock and block other members.
-        if (others.length > 0) this.#disconnectLocalClients(running);
-        return false;
-      }
+      await engine.transferLeadership(id);
+      return true;
+    } catch {
+      return false;
     } finally {
       engine.close();
-    }
-    this.#disconnectClients(running);
-    const second = new EngineRequests(await this.dialLocal(signal), signal);
-    try {
-      await second.transferLeadership();
-      return true;
-    } finally {
-      second.close();
     }
   }
 
@@ -217,7 +222,7 @@ export class NodeRunner {
       bindAddress: isDirect ? address : '@',
       connect: transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? proxied(to) : proxied,
     });
-    return { node, options, dialer, gate, listener, workarounds };
+    return { node, options, dial, dialer, gate, listener, workarounds };
   }
 
   /** Disconnects local and remote SQL clients. Raft peers stay connected. */

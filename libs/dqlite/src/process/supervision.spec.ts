@@ -55,6 +55,18 @@ describe('DeadMansSwitch', () => {
     guard.close();
   });
 
+  it('aborts its action when the application responds again', async () => {
+    const signals: AbortSignal[] = [];
+    const onSilent = (resumed: AbortSignal) => new Promise<void>(() => signals.push(resumed));
+    const watch = { intervalMs: 1_000, silenceMs: 3_000 };
+    const guard = new DeadMansSwitch(watch, { ping: () => undefined, onSilent });
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+    guard.recordPong();
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+    guard.close();
+  });
+
   it('does not fire while pings get responses, even late ones', async () => {
     const { ping, onSilent, guard } = make();
     for (let second = 0; second < 60; second += 1) {
