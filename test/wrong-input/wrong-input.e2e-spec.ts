@@ -80,6 +80,9 @@ const body = fc.oneof(
   },
 );
 
+/** An item accepts any text as its name, so this body is not invalid. */
+const VALID_ITEM = /^\{"name":"(?:[^"\\]|\\.)+"\}$/;
+
 const envelope = z.object({ type: z.string(), error: z.string(), error_code: z.number() });
 
 describe('a member that receives invalid input', () => {
@@ -98,6 +101,7 @@ describe('a member that receives invalid input', () => {
     const before = await fingerprint(member);
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...withBody), body, async ([method, path], sent) => {
+        fc.pre(path !== '/1.0/items' || !VALID_ITEM.test(sent));
         await expectClear(member, method, path, sent);
       }),
       { numRuns: RUNS },
@@ -107,10 +111,10 @@ describe('a member that receives invalid input', () => {
 
   it('handles unknown names in the same way', async () => {
     const before = await fingerprint(member);
-    const name = fc
-      .oneof(wrongText, fc.constantFrom('nobody', '%2e%2e', '..%2f..', '%00', '%ff', 'a%2fb'))
-      .map((given) => (given.includes('%') ? given : encodeURIComponent(given)))
-      .filter((given) => given !== '');
+    const name = fc.oneof(
+      wrongText.filter((given) => given !== '').map(encodeURIComponent),
+      fc.constantFrom('nobody', '%2e%2e', '..%2f..', '%00', '%ff', 'a%2fb', '%', 'a%z'),
+    );
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...withName), name, async ([method, path], given) => {
         await expectClear(member, method, `${path}${given}`, '');
