@@ -34,6 +34,7 @@ export default defineConfig({
     // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
+    setupFiles: ['libs/dqlite/test/fuzz/seed.fixture.ts'],
     projects: [
       {
         extends: true,
@@ -48,7 +49,6 @@ export default defineConfig({
             'test/faults/**/*.spec.ts',
           ],
           exclude: [FUZZ_SPECS, INTEGRATION_SPECS],
-          setupFiles: ['libs/dqlite/test/fuzz/seed.fixture.ts'],
           // Test files share a process and its modules, so each must restore any global state.
           isolate: false,
           testTimeout: 3 * WAIT_TIMEOUT_MS,
