@@ -38,6 +38,7 @@ async function startMember() {
     version: '1.0.0',
     entities,
     extensionsSchema: migrations,
+    typeorm: { sharedCommit: true },
     servers: { web: { public: true, tls: false, serverConfig: { address: `${host}:${port}` } } },
   });
   let source;

@@ -15,6 +15,8 @@ import { ServicesController, ServicesModule } from './services.mjs';
 
 const ACCOUNTS = 5;
 const BALANCE = 100;
+/** One transaction in this many commits by itself, so that both kinds wait in the same queue. */
+const UNSHARED_INTERVAL = 5;
 
 const { values: flags } = parseArgs({
   options: { 'state-dir': { type: 'string' }, heartbeat: { type: 'string' } },
@@ -61,22 +63,27 @@ class Rejection extends Error {
 class WorkloadController {
   /** The number of transactions whose callback has ended, and that are waiting for their outcome. */
   pendingCommits = 0;
+  transactions = 0;
 
   constructor(dataSource, state) {
     this.dataSource = dataSource;
     this.state = state;
   }
 
-  /** Runs `work` in a transaction that shares its commit. A `Rejection` becomes a result if `transaction()` reports it. */
+  /** Runs `work` in a transaction. A `Rejection` becomes a result if `transaction()` reports it. */
   async transaction(work) {
     let isPending = false;
-    try {
-      return await this.dataSource.transaction((manager) =>
+    this.transactions += 1;
+    const options = this.transactions % UNSHARED_INTERVAL === 0 ? { sharedCommit: false } : {};
+    const run = () =>
+      this.dataSource.transaction((manager) =>
         work(manager).finally(() => {
           isPending = true;
           this.pendingCommits += 1;
         }),
       );
+    try {
+      return await this.dataSource.withOptions(options, run);
     } catch (error) {
       if (error instanceof Rejection) return error.result;
       throw error;
@@ -258,6 +265,7 @@ Module({
       logger,
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       extensionsSchema: [CreateWorkloads, NameOwners].slice(0, release),
+      typeorm: { sharedCommit: true },
       hooks: {
         start: () => note('start'),
         preInit: () => note('preInit'),

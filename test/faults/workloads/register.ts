@@ -1,4 +1,4 @@
-/** Reads, writes and swaps of a few registers, all linearizable. Half of them run in a shared transaction. */
+/** Reads, writes and swaps of a few registers, all linearizable. Half of them run in a transaction. */
 import { z } from 'zod';
 import { checkRegisters, type RegisterResult, type RegisterCall } from '../checkers/register.js';
 import type { Verdict } from '../checkers/violation.js';

@@ -2,7 +2,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../transport/index.js';
 import { readRequest, response, wireValue } from '../wire/server-side.fixture.js';
-import { BEGIN_SHARED } from './connection/write-queue.js';
 import { DqliteClient, type ClientLease } from './index.js';
 import { scriptedServer, type ScriptedServer } from './scripted-server.fixture.js';
 
@@ -166,6 +165,6 @@ describe('a released lease', () => {
 
     expect(client.stats.idleConnections).toBe(1);
     await client.transaction((tx) => tx.exec('INSERT INTO t VALUES (1)'));
-    expect(sent.slice(-3)).toEqual([BEGIN_SHARED, 'INSERT INTO t VALUES (1)', 'COMMIT']);
+    expect(sent.slice(-3)).toEqual(['BEGIN IMMEDIATE', 'INSERT INTO t VALUES (1)', 'COMMIT']);
   });
 });

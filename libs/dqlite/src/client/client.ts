@@ -295,7 +295,7 @@ export class DqliteClient {
       const write = options.mode !== 'deferred';
       const lease = await this.acquire({ ...rest, write, internal: options.internal });
       try {
-        const { consistency, sharedCommit = true } = options;
+        const { consistency, sharedCommit } = options;
         await lease.begin(options.mode, { ...rest, consistency, sharedCommit });
         isStarted = true;
         const result = await rollingBackOnError(lease, work);

@@ -26,8 +26,8 @@ export interface SqlCallOptions {
   readonly internal?: boolean;
   /**
    * Whether a write transaction that is beginning may share its commit with other transactions, and therefore read their
-   * writes before a quorum has stored them. Default true for the data source's `transaction()` and `save()`, and false
-   * otherwise. The embedded engine ignores it.
+   * writes before a quorum has stored them. Default false, or the data source's option of the same name.
+   * The embedded engine ignores it.
    */
   readonly sharedCommit?: boolean;
 }

@@ -1,5 +1,5 @@
 /**
- * Decides whether a query runner's transactions share a commit by default (docs/explanation/shared-commits.md). They do
+ * Applies the data source's option `sharedCommit` to a query runner (docs/explanation/shared-commits.md). It takes effect
  * only within an operation whose outcome the data source delivers itself, so that no provisional read becomes a result.
  */
 import { errorAfterRollback } from '../errors/index.js';
@@ -10,7 +10,7 @@ export class CommitSharing {
 
   /** @param options those of the data source */
   isDefault(options: object): boolean {
-    return this.operations > 0 && Reflect.get(options, 'sharedCommit') !== false;
+    return this.operations > 0 && Reflect.get(options, 'sharedCommit') === true;
   }
 
   /** Runs an operation that begins and ends a transaction, and that ignores the error of its rollback. */

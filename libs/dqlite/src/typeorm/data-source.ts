@@ -32,8 +32,8 @@ export interface DqliteDataSourceOptions extends Omit<
    */
   readonly engine: SqlEngine | (() => SqlEngine);
   /**
-   * Whether `transaction()` and `save()` share their commits with concurrent transactions. Default true. A transaction
-   * then reads the writes of earlier ones before a quorum has stored them. `withOptions()` overrides this option.
+   * Whether `transaction()` and `save()` share their commits with concurrent transactions. A transaction then reads the
+   * writes of earlier ones before a quorum has stored them. Default false. `withOptions()` overrides this option.
    */
   readonly sharedCommit?: boolean;
 }

@@ -1,4 +1,5 @@
 /** Transactions that run while the commits of earlier ones are waiting for Raft (docs/explanation/shared-commits.md). */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { EntitySchema, type EntitySubscriberInterface } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { findLibrary } from '../../src/native/library.js';
@@ -27,6 +28,7 @@ const Row = new EntitySchema<{ a: string }>({
   name: 't',
   columns: { a: { type: 'text', primary: true } },
 });
+const SHARED = { sharedCommit: true };
 const failedWith = (code: string) => ({ driverError: expect.objectContaining({ code }) });
 
 describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
@@ -43,8 +45,8 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
   });
   afterAll(() => stop());
   beforeEach(async () => {
-    one = await dataSourceOn([leader], { entities: [Row] });
-    other = await dataSourceOn([leader]);
+    one = await dataSourceOn([leader], { ...SHARED, entities: [Row] });
+    other = await dataSourceOn([leader], SHARED);
     await one.query('DELETE FROM child');
     await one.query('DELETE FROM t');
   });
@@ -223,6 +225,42 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
     expect(await values(other)).toEqual([1, 2, 4]);
   });
 
+  it('keeps the context and the savepoints of each transaction in a chain that exceeds the pool', async () => {
+    const context = new AsyncLocalStorage();
+    const ids = Array.from({ length: 40 }, (_, id) => id);
+    const calls = [];
+    for (const id of ids) {
+      const work = async () => {
+        await insert(id)(one.manager);
+        if (id % 20 === 19) await calls[id - 1];
+        const nested = one.transaction(async (manager) => {
+          await insert('nested')(manager);
+          throw new Error('undo');
+        });
+        await expect(nested).rejects.toThrow('undo');
+        return context.getStore();
+      };
+      calls.push(context.run(id, () => one.transaction(work)));
+    }
+
+    expect(await Promise.all(calls)).toEqual(ids);
+    expect(await values(other)).toEqual(ids);
+  });
+
+  it('shares the commit of a single transaction that asks for it', async () => {
+    const source = await dataSourceOn([leader]);
+    const release = holdReplication(leader);
+    const first = await source.withOptions(SHARED, () => afterCallback(source, insert(1)));
+
+    const { rows } = await clientOf([leader]).transaction(
+      (lease) => lease.query('SELECT a FROM t').finally(release),
+      SHARED,
+    );
+
+    expect(rows).toEqual([[1]]);
+    expect(await first.outcome).toBe(1);
+  });
+
   it('shares the commit of a save() of several entities', async () => {
     const release = holdReplication(leader);
     const saved = one.getRepository(Row).save([{ a: 'x' }, { a: 'y' }]);
@@ -230,7 +268,7 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
     await eventually('a transaction sees the rows', async () => {
       let seen: unknown[] = [];
       await afterCallback(
-        await dataSourceOn([leader]),
+        await dataSourceOn([leader], SHARED),
         async (manager) => (seen = await values(manager)),
       );
       return seen.length === 2;
@@ -251,7 +289,7 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
     [
       'its data source',
       async () => {
-        const source = await dataSourceOn([leader], { sharedCommit: false });
+        const source = await dataSourceOn([leader]);
         return source.transaction(() => source.readTransaction(values));
       },
     ],
@@ -299,6 +337,27 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
 });
 
 describe.runIf(isPinned)('when the leader loses its quorum', () => {
+  it('by default, shows no callback a write that is never committed', async () => {
+    const voters = await relayedVoters(200);
+    const [writer, source] = [await dataSourceOn(voters, SHARED), await dataSourceOn(voters)];
+    const published: Record<string, unknown[]> = {};
+
+    holdReplication(voters[0]);
+    const lost = await afterCallback(writer, insert('order'));
+    await Promise.allSettled([
+      source.transaction(async (manager) => {
+        published.dataSource = await values(manager);
+      }),
+      clientOf(voters).transaction(async (lease) => {
+        published.client ??= (await lease.query('SELECT a FROM t')).rows.flat();
+      }),
+    ]);
+
+    expect(await lost.outcome).toMatchObject(failedWith('OUTCOME_UNKNOWN'));
+    expect(await values(source)).toEqual([]);
+    expect(published).toEqual({ dataSource: [], client: [] });
+  });
+
   it('reports no result that rests on a lost commit, and calls no callback twice', async () => {
     const voters = await relayedVoters(200);
     const [former, ...others] = voters;
@@ -312,8 +371,8 @@ describe.runIf(isPinned)('when the leader loses its quorum', () => {
     };
     let [isSubscriberDone, rollbacks, calls] = [false, 0, 0];
     const [source, saver] = [
-      await dataSourceOn(voters),
-      await dataSourceOn(voters, { entities: [Row] }),
+      await dataSourceOn(voters, SHARED),
+      await dataSourceOn(voters, { ...SHARED, entities: [Row] }),
     ];
     saver.subscribers.push(rejectsDuplicates);
     await source.query('CREATE UNIQUE INDEX unique_a ON t (a)');
@@ -361,7 +420,7 @@ describe.runIf(isPinned)('when the leader loses its quorum', () => {
 it.runIf(isPinned)('leaves every member with the same pages after shared commits', async () => {
   const voters = await relayedVoters(300);
   const [leader] = voters;
-  const source = await dataSourceOn(voters);
+  const source = await dataSourceOn(voters, SHARED);
   const work = async (worker: number): Promise<void> => {
     for (let i = 0; i < 20; i += 1) {
       const outcome = source.transaction(async (manager) => {

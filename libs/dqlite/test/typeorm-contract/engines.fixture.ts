@@ -110,7 +110,13 @@ class TestDatabases {
       ...(poolSize !== undefined && { poolSize }),
       ...(deadlineMs !== undefined && { deadlineMs }),
     });
-    const dataSource = new DqliteDataSource({ synchronize: true, ...rest, engine });
+    // Only the pinned engine shares commits, so the runs on other libraries cover separate commits.
+    const dataSource = new DqliteDataSource({
+      synchronize: true,
+      sharedCommit: true,
+      ...rest,
+      engine,
+    });
     await dataSource.initialize();
     this.opened.push(dataSource);
     return dataSource;

@@ -221,7 +221,8 @@ export interface TypeormArgs {
   readonly relationLoadStrategy?: TypeormOption<'relationLoadStrategy'>;
   /**
    * Lets `transaction()` and `save()` share their commits with concurrent transactions, whose writes they can then read
-   * before a quorum has stored them. Default `true`.
+   * before a quorum has stored them. Enable it only if no transaction passes what it reads to another system before it
+   * has committed. Default `false`.
    */
   readonly sharedCommit?: boolean;
   /** Classes decorated with `@EventSubscriber()`. Default: none. */

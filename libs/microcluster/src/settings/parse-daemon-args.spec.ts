@@ -119,6 +119,7 @@ describe('the options of a daemon', () => {
       /^typeorm.entities cannot be set here: use the entities option/,
     ],
     [{ typeorm: { autoLoadEntities: 1 } }, /^typeorm.autoLoadEntities must be true or false$/],
+    [{ typeorm: { sharedCommit: 'true' } }, /^typeorm.sharedCommit must be true or false$/],
     [{ timeouts: { probe: 1 } }, /^timeouts.probe must be at least 50 ms$/],
     [{ updateTrialTimeout: -1 }, /^updateTrialTimeout must be at least 0 ms$/],
     [{ timeouts: { handover: null } }, /^timeouts.handover must be a number/],

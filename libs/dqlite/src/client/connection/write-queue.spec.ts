@@ -117,26 +117,31 @@ describe.runIf(findLibrary().profile.isPinned)('the write queue', () => {
     expect(await values()).toEqual([3]);
   });
 
-  it('serves other writers while one client has an endless supply of transactions', async () => {
-    const busy = otherClient();
-    const stop = new AbortController();
-    const load = Array.from({ length: 8 }, async () => {
-      while (!stop.signal.aborted)
-        await busy.transaction((lease) => lease.exec('INSERT INTO t VALUES (0)'));
-    });
-    await holder.commit();
-    const plain = await connect({ hasExtensions: false });
+  it.each([false, true])(
+    'serves others beside a busy client (shared: %s)',
+    async (sharedCommit) => {
+      const busy = otherClient();
+      const stop = new AbortController();
+      const load = Array.from({ length: 8 }, async () => {
+        while (!stop.signal.aborted)
+          await busy.transaction((lease) => lease.exec('INSERT INTO t VALUES (0)'), {
+            sharedCommit,
+          });
+      });
+      await holder.commit();
+      const plain = await connect({ hasExtensions: false });
 
-    try {
-      for (let i = 0; i < 5; i += 1) {
-        await client.exec('INSERT INTO t VALUES (1)');
-        await plain.exec('INSERT INTO t VALUES (2)');
+      try {
+        for (let i = 0; i < 5; i += 1) {
+          await client.exec('INSERT INTO t VALUES (1)');
+          await plain.exec('INSERT INTO t VALUES (2)');
+        }
+      } finally {
+        stop.abort();
+        await Promise.all(load);
       }
-    } finally {
-      stop.abort();
-      await Promise.all(load);
-    }
 
-    expect((await values()).filter((a) => a !== 0)).toEqual([1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
-  });
+      expect((await values()).filter((a) => a !== 0)).toEqual([1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
+    },
+  );
 });

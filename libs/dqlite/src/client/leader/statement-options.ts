@@ -21,7 +21,7 @@ export interface StatementOptions {
   readonly internal?: boolean | undefined;
   /**
    * Whether an immediate transaction that is beginning may share its commit with other transactions, and therefore read
-   * their writes before a quorum has stored them. Default true for `transaction()`, and false for `begin()`.
+   * their writes before a quorum has stored them. Default false.
    */
   readonly sharedCommit?: boolean | undefined;
 }
