@@ -2,8 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { DqliteConnection } from '../client/index.js';
+import { DqliteProcess } from '../process/index.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/index.js';
 import { REQUEST_TYPE } from '../wire/constants.js';
@@ -176,24 +177,28 @@ describe('rounds', () => {
   });
 
   it('keep calling the hook during a slow promotion', async () => {
+    let isHolding = false;
+    const held: Duplex[] = [];
+    // The leader reuses its connection, so the interception must begin before the cluster forms.
+    const { dialLocal } = DqliteProcess.prototype;
+    using dial = vi.spyOn(DqliteProcess.prototype, 'dialLocal');
+    dial.mockImplementation(async function (this: DqliteProcess, signal) {
+      const stream = await dialLocal.call(this, signal);
+      const write = stream.write.bind(stream);
+      stream.write = (request: Buffer, ...others: never[]) => {
+        if (isHolding && isPromotion(request)) held.push(stream.pause());
+        return write(request, ...others);
+      };
+      return stream;
+    });
     let calls = 0;
     await using cluster = await TestCluster.of(3, {
       onRound: ({ isLeader }) => void (calls += isLeader ? 1 : 0),
     });
-    const { app, host } = await cluster.leader();
+    const { app } = await cluster.leader();
     const other = cluster.members.find((member) => member.app !== app);
     if (other === undefined) throw new Error('no other member');
-    const held: Duplex[] = [];
-    const dial = host.dialLocal.bind(host);
-    host.dialLocal = async (signal) => {
-      const stream = await dial(signal);
-      const write = stream.write.bind(stream);
-      stream.write = (request: Buffer, ...others: never[]) => {
-        if (isPromotion(request)) held.push(stream.pause());
-        return write(request, ...others);
-      };
-      return stream;
-    };
+    isHolding = true;
 
     await app.assign(other.app.id, 'spare');
     await eventually('the leader gives the vote back', async () => held.length > 0);

@@ -334,6 +334,7 @@ export class DqliteApp {
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
     await this.#loop.stop();
+    this.#context.connector.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
     await this.#context.options.host.stop();
     for (const result of closed) if (result.status === 'rejected') throw result.reason;

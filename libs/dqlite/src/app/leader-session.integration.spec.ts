@@ -1,4 +1,5 @@
-/** Tests membership changes that were already made by another client, as the leader's adjustment can do at any time. */
+/** Tests a member's requests to the leader on real nodes. */
+import type { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
 import { LeaderConnector } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
@@ -29,4 +30,34 @@ it('treats a change that was already made as successful, and does not try the ne
 
     await expect(session.assign(demoted.id, 'voter')).rejects.toMatchObject({ code: 'MEMBERSHIP' });
   });
+});
+
+it('reads the member list over one connection, which follows the leader and closes with the app', async () => {
+  await using cluster = await TestCluster.of(2, {
+    adjustIntervalMs: 3_600_000,
+    networkLatencyMs: 1_000,
+  });
+  const [first, second] = cluster.members;
+  const dialed: { address: string; stream: Duplex }[] = [];
+  const { app } = await cluster.join({
+    dial: async (address, signal) => {
+      const stream = await dialTcp(address, signal);
+      dialed.push({ address, stream });
+      return stream;
+    },
+  });
+  const open = () => dialed.filter(({ stream }) => !stream.destroyed).map(({ address }) => address);
+
+  const before = dialed.length;
+  for (let reads = 0; reads < 50; reads += 1) expect(await app.members()).toHaveLength(3);
+  // A slow response makes the search dial other members too.
+  expect(dialed.length - before).toBeLessThan(25);
+  await expect.poll(open).toEqual([first.address]);
+
+  await first.app.transfer(second.app.id);
+  expect(await app.leader()).toMatchObject({ address: second.address });
+  await expect.poll(open).toEqual([second.address]);
+
+  await app.close();
+  await expect.poll(open).toEqual([]);
 });

@@ -24,7 +24,7 @@ export interface LeaderSessionOptions {
   readonly searchTimeoutMs: number;
 }
 
-/** Connects to the leader, runs `work`, and disconnects. Rejects with NO_LEADER if there is no leader. */
+/** Runs `work` on a connection to the leader. Rejects with NO_LEADER if there is no leader. */
 export async function withLeaderSession<T>(
   options: LeaderSessionOptions,
   work: (session: LeaderSession) => Promise<T>,
@@ -32,9 +32,12 @@ export async function withLeaderSession<T>(
   const { connector, signal, prober, searchTimeoutMs } = options;
   const connection = await connector.connect({ signal, deadlineMs: searchTimeoutMs });
   try {
-    return await work(new LeaderSession(connection, prober, signal));
-  } finally {
+    const result = await work(new LeaderSession(connection, prober, signal));
+    connector.release(connection);
+    return result;
+  } catch (error) {
     connection.close();
+    throw error;
   }
 }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { dialTcp } from '../../transport/index.js';
 import type { NodeRole } from '../../values.js';
 import { response } from '../../wire/server-side.fixture.js';
@@ -44,6 +44,85 @@ it('finds a leader that is elected while the previous one is silent', async () =
   const found = await connector.connect({ deadlineMs: 30_000 });
   found.close();
   expect(found.address).toBe(voter.address);
+});
+
+describe('a released connection', () => {
+  /** A connector that has connected to the first server, and has got that connection back. */
+  async function afterRelease(...servers: { address: string }[]) {
+    let known = servers.slice(0, 1);
+    const connector = new LeaderConnector({
+      dial: dialTcp,
+      servers: () => known.map(({ address }) => ({ address, role: 'voter' })),
+      staggerMs: 5,
+      attemptTimeoutMs: 600_000,
+    });
+    const released = await connector.connect();
+    connector.release(released);
+    known = servers;
+    return { connector, released };
+  }
+
+  it('serves one caller at a time, and only one is kept', async () => {
+    await using leader = await scriptedServer(() => response.server(1n, leader.address));
+    const { connector, released } = await afterRelease(leader);
+
+    const both = await Promise.all([connector.connect(), connector.connect()]);
+    expect(both.map((connection) => connection === released)).toEqual([true, false]);
+
+    for (const connection of both) connector.release(connection);
+    expect(both.filter(({ closed }) => closed)).toHaveLength(1);
+  });
+
+  it.each(['silent', 'reset'])('is replaced if it is %s', async (fault) => {
+    let firstSocket;
+    await using leader = await scriptedServer((_type, count, socket) => {
+      firstSocket ??= socket;
+      if (count === 1 || socket !== firstSocket) return response.server(1n, leader.address);
+      if (fault === 'reset') socket.resetAndDestroy();
+      return undefined;
+    });
+    await using follower = await scriptedServer(() => response.server(1n, leader.address));
+    const { connector, released } = await afterRelease(leader, follower);
+
+    expect(await connector.connect()).toMatchObject({ address: leader.address, closed: false });
+    await expect.poll(() => released.closed).toBe(true);
+  });
+
+  it('is replaced a minute after it was opened, even if it is used often', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await using leader = await scriptedServer(() => response.server(1n, leader.address));
+    const { connector, released } = await afterRelease(leader);
+
+    vi.advanceTimersByTime(59_000);
+    expect(await connector.connect()).toBe(released);
+    connector.release(released);
+    vi.advanceTimersByTime(2_000);
+    expect(await connector.connect()).not.toBe(released);
+    expect(released.closed).toBe(true);
+  });
+
+  it('is closed if its caller has abandoned a request', async () => {
+    await using leader = await scriptedServer(() => response.server(1n, leader.address));
+    const { connector } = await afterRelease(leader);
+    const connection = await connector.connect();
+    const abandoned = connection.leader();
+
+    connector.release(connection);
+
+    await expect(abandoned).rejects.toMatchObject({ code: 'CLOSED' });
+  });
+
+  it('is closed if the connector is closed', async () => {
+    await using leader = await scriptedServer(() => response.server(1n, leader.address));
+    const { connector } = await afterRelease(leader);
+    const inUse = await connector.connect();
+
+    connector.close();
+    connector.release(inUse);
+
+    expect(inUse.closed).toBe(true);
+  });
 });
 
 describe('non-voters', () => {

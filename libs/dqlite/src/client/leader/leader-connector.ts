@@ -5,6 +5,7 @@ import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { Dial, NodeInfo, NodeRole } from '../../values.js';
 import { DqliteConnection, type ConnectOptions } from '../connection/connection.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
+import { IdleConnection } from './idle-connection.js';
 
 export interface LeaderConnectorOptions {
   readonly dial: Dial;
@@ -58,6 +59,7 @@ interface RoundState {
 
 export class LeaderConnector {
   readonly #options: LeaderConnectorOptions;
+  readonly #idle = new IdleConnection();
   #lastLeader: string | undefined;
   /** When the first of the current run of failed searches began, on the monotonic clock. */
   #missingSince: number | undefined;
@@ -113,6 +115,19 @@ export class LeaderConnector {
       );
       backoff = Math.min(backoff * 2, Math.max(maxBackoff, longBackoff));
     }
+  }
+
+  /**
+   * @internal Takes back a connection that has no database open. The next search polls its node over this connection
+   * instead of a new one.
+   */
+  release(connection: DqliteConnection): void {
+    this.#idle.keep(connection);
+  }
+
+  /** @internal Closes the released connection, and any that is released later. */
+  close(): void {
+    this.#idle.close();
   }
 
   /**
@@ -208,7 +223,7 @@ export class LeaderConnector {
   ): Promise<DqliteConnection | string | undefined> {
     const deadlineMs = this.#options.attemptTimeoutMs ?? 2000;
     const { dial, connection: options } = this.#options;
-    const connection = await DqliteConnection.connect({
+    const connection = await this.#idle.takeOrConnect({
       ...options,
       dial,
       address,
