@@ -5,6 +5,8 @@ import { Member } from './member.mjs';
 import { freeAddresses } from './ports.mjs';
 
 const HEARTBEAT = '1s';
+/** Short, so that another member takes over a killed member's job within seconds. */
+const JOB_TTL_MS = '3000';
 
 /**
  * @param {string} directory receives the state directories and the logs
@@ -27,7 +29,12 @@ export async function createMembers(directory, { single, withConsole }) {
       stateDir: join(directory, name),
       logFile: join(directory, `${name}.log`),
       arguments: ['--heartbeat', HEARTBEAT, '--services', ...consoleFlags],
-      env: { ...process.env, MICROCLUSTER_ENGINE: single ? 'sqlite' : 'dqlite', NO_COLOR: '1' },
+      env: {
+        ...process.env,
+        MICROCLUSTER_ENGINE: single ? 'sqlite' : 'dqlite',
+        DOCUMENTS_JOB_TTL_MS: JOB_TTL_MS,
+        NO_COLOR: '1',
+      },
     });
   });
 }

@@ -16,10 +16,12 @@ import { Uploads } from './uploads.js';
 import { WordCounter } from './word-counter.js';
 
 /**
- * Short, so that the demo sees a takeover within seconds. In production, keep the default of 60 s: an election that
- * outlasts the TTL also interrupts the jobs of healthy members.
+ * How long a queued job and its lock outlive their member. The demo sets 3 s, so that it sees a takeover soon. In
+ * production, keep the default: an election or an overload that outlasts the TTL also interrupts healthy members' jobs.
  */
-const LEASE_TTL_MS = 3_000;
+const JOB_TTL_MS = Number(process.env['DOCUMENTS_JOB_TTL_MS'] ?? 60_000);
+/** Short, because the next run replaces an interrupted summary a second later. */
+const SUMMARY_TTL_MS = 3_000;
 
 @Module({
   imports: [
@@ -30,9 +32,9 @@ const LEASE_TTL_MS = 3_000;
     }),
     TypeOrmModule.forFeature([Document]),
     ClusterFilesModule.forRoot(),
-    ClusterLocksModule.forRoot({ ttlMs: LEASE_TTL_MS }),
-    ClusterQueueModule.forRoot({ leaseTtlMs: LEASE_TTL_MS }),
-    ClusterScheduleModule.forRoot({ leaseTtlMs: LEASE_TTL_MS }),
+    ClusterLocksModule.forRoot({ ttlMs: JOB_TTL_MS }),
+    ClusterQueueModule.forRoot({ leaseTtlMs: JOB_TTL_MS }),
+    ClusterScheduleModule.forRoot({ leaseTtlMs: SUMMARY_TTL_MS }),
   ],
   controllers: [DocumentsController],
   providers: [DocumentList, Summaries, Uploads, WordCounter],

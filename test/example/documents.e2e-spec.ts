@@ -125,6 +125,10 @@ describe('microctl', () => {
     await expect
       .poll(() => c2.control('locks', 'list'), SLOWLY)
       .toMatch(/\| document:c\.txt +\| c[12] /);
+    // A short lease could expire on a busy machine before the test breaks it.
+    expect(await rows('locks', 'list')).toContainEqual(
+      including({ name: 'document:c.txt', ttlMs: 60_000 }),
+    );
 
     expect(await c2.control('locks', 'break', 'document:c.txt', '--yes')).toContain('Broke');
 
