@@ -27,6 +27,7 @@ async function reap(
   probe: () => Promise<never>,
   checks = 1,
   pauses: readonly number[] = Array.from({ length: checks }, (_, at) => (at === 0 ? HOUR : 0)),
+  heartbeatIntervalMs = 10_000,
 ): Promise<readonly string[]> {
   let now = 0;
   const peers = {
@@ -35,7 +36,8 @@ async function reap(
     others: () => [],
   };
   const leader = leaderOf(database, { hosts: [1], peers, hooks: { run: async () => undefined } });
-  const reaper = new Reaper({ ...leader, now: () => now });
+  const args = { ...leader.args, heartbeatIntervalMs };
+  const reaper = new Reaper({ ...leader, args, now: () => now });
   const round = { isLeader: true, leader: at(1), members: leader.nodes };
   const { signal } = new AbortController();
   await reaper.check(round, signal);
@@ -55,6 +57,11 @@ const silence = async (): Promise<never> => {
 
 it('removes a joiner that has died', async () => {
   expect(await reap(unreachable)).toEqual(['cert-1']);
+});
+
+it('gives a joiner a minute to restart, even with a short heartbeat interval', async () => {
+  expect(await reap(unreachable, 1, [MINUTE - 1], 500)).toEqual(['cert-1', 'cert-2']);
+  expect(await reap(unreachable, 1, [MINUTE], 500)).toEqual(['cert-1']);
 });
 
 it('removes an unresponsive joiner only after three consecutive timeouts', async () => {

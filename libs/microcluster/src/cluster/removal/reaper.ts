@@ -15,11 +15,11 @@ import {
 import type { NetworkEffectsDeps } from './removal-effects.js';
 import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
-/** A suspect's grace periods in heartbeat rounds, and their minimums in milliseconds. */
+/** A suspect's grace periods in heartbeat rounds. */
 const ABSENT_ROUNDS = 6;
-const ABSENT_LEAST = 15_000;
 const UNFINISHED_ROUNDS = 30;
-const UNFINISHED_LEAST = 60_000;
+/** Reaping spends the joiner's token, so a crashed joiner needs time to restart, however short the rounds are. */
+const MIN_GRACE_MS = 60_000;
 /** A suspect must time out in this many consecutive checks, because an overloaded machine responds late. */
 const MAX_PROBE_TIMEOUTS = 3;
 
@@ -51,8 +51,8 @@ export class Reaper {
     this.now = deps.now ?? (() => performance.now());
     const interval = deps.args.heartbeatIntervalMs;
     this.gracePeriods = {
-      absentMs: Math.max(ABSENT_LEAST, ABSENT_ROUNDS * interval),
-      unfinishedMs: Math.max(UNFINISHED_LEAST, UNFINISHED_ROUNDS * interval),
+      absentMs: Math.max(MIN_GRACE_MS, ABSENT_ROUNDS * interval),
+      unfinishedMs: Math.max(MIN_GRACE_MS, UNFINISHED_ROUNDS * interval),
     };
   }
 
