@@ -12,6 +12,13 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Member } from './demo/member.mjs';
 import { waitFor } from './demo/wait.mjs';
+import {
+  createApiToken,
+  expectLock,
+  SERVICE_QUERIES,
+  SERVICE_SETTINGS,
+  useServices,
+} from './golden/services.mjs';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
 import { run } from './setup/run.mjs';
@@ -23,6 +30,7 @@ const ADDRESSES = {
   spare: '127.87.65.2:18443',
   sqlite: '127.87.65.3:18443',
 };
+const MANAGEMENT_PORT = 18_444;
 const ITEMS = ['anvil', 'bellows', 'crucible'];
 /** A new member takes its first snapshot after about 2,000 log entries. */
 const MAX_WRITES = 10_000;
@@ -43,8 +51,12 @@ const QUERIES = {
     'SELECT value FROM counter',
     'SELECT label, quote(value) FROM samples ORDER BY rowid',
     "SELECT type, name FROM sqlite_master WHERE name LIKE '%sample%' ORDER BY name",
+    ...SERVICE_QUERIES.application,
   ],
-  cluster: ['SELECT name, address FROM core_cluster_members ORDER BY name'],
+  cluster: [
+    'SELECT name, address FROM core_cluster_members ORDER BY name',
+    ...SERVICE_QUERIES.cluster,
+  ],
 };
 
 try {
@@ -85,8 +97,12 @@ async function generate(checkout, directory, output) {
       stateDir: join(directory, name),
       logFile: join(directory, `${name}.log`),
       root: checkout,
-      arguments: ['--heartbeat', '1s'],
-      env: { ...process.env, NO_COLOR: '1', MICROCLUSTER_ENGINE: engine },
+      arguments: [
+        '--heartbeat=1s',
+        '--services',
+        `--management-address=${ADDRESSES[name].replace(/\d+$/, MANAGEMENT_PORT)}`,
+      ],
+      env: { ...process.env, ...SERVICE_SETTINGS, NO_COLOR: '1', MICROCLUSTER_ENGINE: engine },
     });
   const dqlite = member('dqlite', 'dqlite');
   const spare = member('spare', 'dqlite');
@@ -100,6 +116,13 @@ async function generate(checkout, directory, output) {
     await sql(founder, SAMPLES);
   }
   await addSpareAndToken(dqlite, spare);
+  await spare.control('shutdown');
+  await spare.waitUntilGone();
+  const apiTokens = {};
+  for (const founder of founders) {
+    apiTokens[founder.name] = await createApiToken(founder);
+    await useServices(founder);
+  }
   await writeUntilSnapshot(dqlite);
   await writeGroupCommit(dqlite);
 
@@ -107,20 +130,20 @@ async function generate(checkout, directory, output) {
   for (const founder of founders) {
     // On dqlite, only the log after the snapshot has this row.
     await sql(founder, "INSERT INTO samples VALUES ('last', 'written last')");
-    const commits = founder === dqlite ? ['SELECT count(*) FROM core_commits'] : [];
+    const commits = founder === dqlite ? ['SELECT count(*) > 0 FROM core_commits'] : [];
     expected[founder.name] = {
       application: await resultsOf(founder, QUERIES.application),
       cluster: await resultsOf(founder, [...QUERIES.cluster, ...commits]),
+      apiToken: apiTokens[founder.name],
     };
     await founder.control('backup', join(output, `${founder.name}-online.mcb`));
   }
   await writeFile(join(output, 'expected.json'), `${JSON.stringify(expected, null, 2)}\n`);
 
-  for (const one of [spare, dqlite, sqlite]) {
-    await one.control('shutdown');
-    await one.waitUntilGone();
-  }
   for (const founder of founders) {
+    // A graceful shutdown would release the leases of the running job.
+    await expectLock(founder);
+    await founder.killHard();
     await pack(directory, founder.name, join(output, `${founder.name}.tar.gz`));
     await founder.control('backup', join(output, `${founder.name}-offline.mcb`));
   }
@@ -167,7 +190,10 @@ async function sql(member, query) {
 
 async function resultsOf(member, queries) {
   const results = {};
-  for (const query of queries) results[query] = await sql(member, query);
+  for (const query of queries) {
+    results[query] = await sql(member, query);
+    if (!results[query]?.length) throw new Error(`${member.name} has no rows for: ${query}`);
+  }
   return results;
 }
 

@@ -185,7 +185,7 @@ async function findJob(member, id) {
 }
 
 /** Sends the request of a `microctl` command. For polling, this is much cheaper than starting the program. */
-async function rowsOf(member, command, args = [], options = {}) {
+export async function rowsOf(member, command, args = [], options = {}) {
   const path = `/core/control/commands/${command}`;
   return (await member.overSocket('POST', path, { args, options })).rows;
 }

@@ -2,12 +2,14 @@
  * Checks that this version opens the state directories of every release with all their data, and restores their
  * backups.
  */
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freeAddress } from '@microcluster/dqlite/free-address';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { TestCluster } from '../support/cluster.js';
@@ -24,6 +26,10 @@ const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
   .map(({ name }) => name);
 const ADDRESSES = { dqlite: '127.87.65.1:18443', sqlite: '127.87.65.3:18443' };
 const ITEMS = ['anvil', 'bellows', 'crucible'];
+/** These releases had neither the services nor the management server. */
+const WITHOUT_SERVICES = ['0.1.0', '0.1.0-5f95f7c'];
+const withServices = versions.filter((version) => !WITHOUT_SERVICES.includes(version));
+const argsFor = (version: string) => (withServices.includes(version) ? ['--services'] : []);
 
 const named = z.array(z.object({ name: z.string() }));
 const namesOf = (metadata: unknown) => named.parse(metadata).map(({ name }) => name);
@@ -33,7 +39,10 @@ type Engine = (typeof ENGINES)[number];
 
 /** Rows by query. */
 const results = z.record(z.string(), z.unknown());
-const recorded = z.record(z.enum(ENGINES), z.object({ application: results, cluster: results }));
+const recorded = z.record(
+  z.enum(ENGINES),
+  z.object({ application: results, cluster: results, apiToken: z.string().optional() }),
+);
 const sqlBatch = z.object({ Results: z.tuple([z.object({ rows: z.unknown() })]) });
 
 /** The query results that the release recorded for its own data. The first release recorded none. */
@@ -49,6 +58,26 @@ async function expectResults(daemon: Daemon, expected: Record<string, unknown>):
     const { error, metadata } = await daemon.request('POST', '/core/internal/sql', { query });
     expect(sqlBatch.safeParse(metadata).data?.Results[0].rows, `${query} ${error}`).toEqual(rows);
   }
+}
+
+/** The files have their content, and the jobs that were running or waiting complete once the queue is resumed. */
+async function expectServicesToContinue(daemon: Daemon): Promise<void> {
+  const query = 'SELECT key, sha256 FROM cluster_files';
+  const { metadata } = await daemon.request('POST', '/core/internal/sql', { query });
+  const files = z.array(z.array(z.string())).parse(sqlBatch.parse(metadata).Results[0].rows);
+  for (const [key, sha256] of files) {
+    const { text } = await daemon.request('GET', `/1.0/documents/files/${key}`);
+    expect(createHash('sha256').update(text).digest('hex'), key).toBe(sha256);
+  }
+  await daemon.control('queue', 'resume', 'count-words');
+  await eventually('the unfinished jobs to complete', 2 * TIMEOUT_MS, async () => {
+    expect((await daemon.request('GET', '/1.0/documents')).metadata).toMatchObject([
+      { name: 'binary.txt', words: null },
+      { name: 'long.txt', words: 35_000 },
+      { name: 'running.txt', words: 2 },
+      { name: 'waiting.txt', words: 3 },
+    ]);
+  });
 }
 
 let turn: Server;
@@ -74,7 +103,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 
-async function open(version: string, engine: Engine): Promise<Daemon> {
+async function open(version: string, engine: Engine, ...args: string[]): Promise<Daemon> {
   const archive = join(import.meta.dirname, version, `${engine}.tar.gz`);
   await runFile('tar', ['--extract', '--file', archive, '--directory', directory]);
   member = new Daemon({
@@ -83,6 +112,7 @@ async function open(version: string, engine: Engine): Promise<Daemon> {
     stateDir: join(directory, engine),
     logFile: join(directory, `${engine}.log`),
     engine,
+    args: [...argsFor(version), ...args],
   });
   await member.start();
   return member;
@@ -113,6 +143,23 @@ describe.each(versions)('a member of version %s', (version) => {
   );
 });
 
+describe.each(withServices)('a member of version %s with the services', (version) => {
+  it.each(ENGINES)('on %s continues its jobs, and accepts its API token', async (engine) => {
+    const url = `http://${await freeAddress()}`;
+    const opened = await open(version, engine, '--management-address', url);
+    await expectServicesToContinue(opened);
+
+    const { apiToken } = await recordedBy(version, engine);
+    const audit = await fetch(`${url}/core/1.0/audit?limit=1000`, {
+      headers: { authorization: `Bearer ${apiToken}` },
+    });
+    const creation = { action: 'api-token.create', target: 'golden', outcome: 'succeeded' };
+    expect(await audit.json()).toMatchObject({
+      metadata: { entries: expect.arrayContaining([expect.objectContaining(creation)]) },
+    });
+  });
+});
+
 const backups = versions.flatMap((version) =>
   readdirSync(join(import.meta.dirname, version))
     .filter((name) => name.endsWith('.mcb'))
@@ -123,11 +170,12 @@ describe.each(ENGINES)('a new cluster on %s', (engine) => {
   it.each(backups)(
     'restores $name of version $version',
     async ({ version, name, source }) => {
-      await using cluster = await TestCluster.form(1, { engine });
+      await using cluster = await TestCluster.form(1, { engine, args: argsFor(version) });
       const target = cluster.member(1);
       await target.control('restore', join(import.meta.dirname, version, name), '--yes');
       await expectResults(target, (await recordedBy(version, source)).application);
       expect((await target.request('POST', '/1.0/items', { name: 'new' })).status).toBe(200);
+      if (withServices.includes(version)) await expectServicesToContinue(target);
     },
     3 * TIMEOUT_MS,
   );
