@@ -120,6 +120,11 @@ describe('Microcluster', () => {
     }
   });
 
+  it.each(['requestTimeoutMs', 'questionMs'])('applies %s to a diagnosis', async (option) => {
+    server.respond = () => undefined;
+    expect(JSON.stringify(await app.diagnose({ [option]: 123 }))).toContain('123 ms');
+  });
+
   it('requires a state directory', () => {
     expect(() => new Microcluster('')).toThrow('Missing state directory');
   });

@@ -94,7 +94,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * Compares the state of all members and reports problems, as `microctl doctor` does. It queries the members
    * concurrently, and checks what it can even if the daemon or the database is down.
    *
-   * @param options.questionMs the timeout of each request, in milliseconds. Default 5,000.
+   * @param options.requestTimeoutMs the timeout of each request, in milliseconds. Default 5,000.
    */
   async diagnose(options?: CollectOptions): Promise<Diagnosis> {
     const { collectFacts } = await import('./operations/doctor/collect.js');

@@ -44,6 +44,8 @@ export interface CollectOptions {
   readonly signal?: AbortSignal;
   /** The timeout of each request, in milliseconds. Default 5,000. All members are queried concurrently. */
   readonly requestTimeoutMs?: number;
+  /** @deprecated Use `requestTimeoutMs`. */
+  readonly questionMs?: number;
   /** Called with a description of each step. */
   readonly onProgress?: (step: string) => void;
 }
@@ -58,7 +60,7 @@ export async function collectFacts(
   daemon: LocalDaemon,
   options: CollectOptions = {},
 ): Promise<Facts> {
-  const call = { timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
+  const call = { timeoutMs: requestTimeoutOf(options), ...signalOf(options) };
   options.onProgress?.('Querying the local daemon');
   const [config, trusted, files] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
@@ -306,6 +308,10 @@ export function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
       found.push({ name, address });
   }
   return found;
+}
+
+export function requestTimeoutOf({ requestTimeoutMs, questionMs }: CollectOptions): number {
+  return requestTimeoutMs ?? questionMs ?? REQUEST_TIMEOUT_MS;
 }
 
 function signalOf({ signal }: CollectOptions): { readonly signal?: AbortSignal } {

@@ -4,7 +4,12 @@ import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { errorMessage } from '../../errors/causes.js';
 import { sameAddress } from '../../protocol/address.js';
 import { enginesOf } from '../doctor/check-database-processes.js';
-import { collectFacts, type CollectOptions, type LocalDaemon } from '../doctor/collect.js';
+import {
+  collectFacts,
+  requestTimeoutOf,
+  type CollectOptions,
+  type LocalDaemon,
+} from '../doctor/collect.js';
 import { diagnose } from '../doctor/diagnose.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
 import { memberReportSchema, REPORT_PATH } from '../doctor/report.js';
@@ -13,8 +18,6 @@ import { allowedFacts, allowedMember, allowedReport } from './allowlist.js';
 import { ArchiveContents } from './archive-contents.js';
 import { collectMember, type Call } from './collect-member.js';
 import { collectState } from './collect-state.js';
-
-const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Tells the reader where to find what no archive contains. */
 const NEVER_COLLECTED = [
@@ -30,8 +33,8 @@ export async function collectSupport(
   daemon: LocalDaemon,
   options: CollectOptions,
 ): Promise<ArchiveContents> {
-  const { signal = new AbortController().signal, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
-  const call = { signal, timeoutMs: requestTimeoutMs };
+  const { signal = new AbortController().signal } = options;
+  const call = { signal, timeoutMs: requestTimeoutOf(options) };
   const facts = allowedFacts(await collectFacts(daemon, options));
   const contents = new ArchiveContents();
   const findings = diagnose(facts).map(({ fix: _fix, ...finding }) => finding);
