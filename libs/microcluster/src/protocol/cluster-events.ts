@@ -111,7 +111,7 @@ export const featureEventSchema = z.object({
   data: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])),
 });
 
-/** One event. */
+/** One event. Programs switch over these types, so publish any new kind of event as a `feature` event. */
 export const clusterEventSchema = z.discriminatedUnion('type', [
   memberJoined,
   memberLeft,
@@ -150,7 +150,7 @@ export const streamedEventSchema = z.discriminatedUnion('type', [
 ]);
 export type StreamedEvent = ClusterEvent | EventGap;
 
-/** Whether this release knows the event's type. Newer releases may add types. */
+/** Whether this release knows the event's type. */
 export function isKnownEvent(value: unknown): boolean {
   const type: unknown = Object(value)['type'];
   return streamedEventSchema.options.some((option) => option.shape.type.value === type);

@@ -1,0 +1,71 @@
+/** Compiles the example programs of every release against today's packages, and runs them. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { run } from '../../scripts/setup/run.mjs';
+import { freeAddresses } from '../support/addresses.js';
+import { TestCluster } from '../support/cluster.js';
+import { REPOSITORY } from '../support/programs.js';
+import { RELEASES, unpack, type UnpackedRelease } from './releases.js';
+
+const TIMEOUT_MS = 120_000;
+const COMPILER = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
+
+/** The one known break, which docs/compatibility.md describes. Do not add another. */
+const KNOWN_ERRORS: Record<string, string[]> = {
+  '39f849c': ['src/microctl/commands/events.ts(37,44): error TS2366'],
+};
+
+describe.each(RELEASES)('release %s', (release) => {
+  let unpacked: UnpackedRelease;
+  beforeAll(async () => {
+    unpacked = await unpack(release);
+  });
+  afterAll(() => unpacked[Symbol.asyncDispose]());
+
+  const node = (...args: string[]) =>
+    run(process.execPath, args, { cwd: unpacked.directory, timeoutMs: TIMEOUT_MS });
+
+  const compile = (project: string) =>
+    node(COMPILER, '--project', project, '--pretty', 'false', '--checkers', '1');
+
+  it('microd and microctl compile, bootstrap a cluster, store an item and shut down', async () => {
+    // `extends` does not inherit the references to the release's own libraries.
+    const project = { extends: './src/tsconfig.app.json', compilerOptions: { outDir: 'dist' } };
+    await writeFile(join(unpacked.directory, 'tsconfig.json'), JSON.stringify(project));
+    const { output } = await compile('tsconfig.json');
+    expect(output.match(/^.*error TS\d+/gm) ?? [], output).toEqual(KNOWN_ERRORS[release] ?? []);
+
+    const program = join(unpacked.directory, 'dist/microd/main.js');
+    await using cluster = await TestCluster.prepare(1, { program });
+    const member = cluster.member(1);
+    const microctl = async (...args: string[]) => {
+      const result = await node('dist/microctl/main.js', '--state-dir', member.stateDir, ...args);
+      expect(result.code, result.output).toBe(0);
+      return result.output;
+    };
+    await member.start();
+    await microctl('init', member.name, member.address, '--bootstrap');
+    expect((await member.request('POST', '/1.0/items', { name: 'anvil' })).status).toBe(200);
+    expect(await microctl('sql', 'SELECT name FROM items')).toContain('anvil');
+    expect(await microctl('cluster', 'list')).toContain(member.address);
+    await microctl('shutdown');
+    expect(await member.exit()).toEqual({ code: 0, signal: null });
+  });
+
+  it('examples/notes compiles, bootstraps a cluster and serves its first note', async () => {
+    const compiled = await compile('examples/notes/tsconfig.build.json');
+    expect(compiled).toEqual({ code: 0, output: '' });
+
+    const program = join(unpacked.directory, 'examples/notes/dist/main.js');
+    await using cluster = await TestCluster.prepare(1, { program });
+    const member = cluster.member(1);
+    const [reports = ''] = await freeAddresses(1);
+    Object.assign(member.nextEnvironment, { STATE_DIR: member.stateDir, REPORTS_ADDRESS: reports });
+    await member.start();
+    await member.bootstrap();
+    const notes = await member.request('GET', '/1.0/notes');
+    expect(notes.metadata, notes.text).toEqual([{ id: 1, text: 'Welcome' }]);
+    expect(await member.stop()).toEqual({ code: 0, signal: null });
+  });
+});
