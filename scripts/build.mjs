@@ -54,9 +54,9 @@ export async function build({ log = console.log, tests = false } = {}) {
 async function compileAndBundle(log, tests) {
   log('building');
   const compiler = 'node_modules/@typescript/native/bin/tsc';
-  const { code, output } = await run(process.execPath, [compiler, '-b', 'tsconfig.json'], {
-    cwd: root,
-  });
+  // Each checker resolves the types of Nest, TypeORM and zod again. The default of four doubles the CPU time.
+  const args = [compiler, '-b', 'tsconfig.json', '--checkers', '1'];
+  const { code, output } = await run(process.execPath, args, { cwd: root });
   if (code !== 0) throw new Error(`The build failed:\n${tail(output, 40)}`);
   const sources = (await fingerprint()) + (await buildConsoleUi());
   const wanted = Object.keys(BUNDLES).filter((name) => tests || name !== 'test');
