@@ -5,14 +5,13 @@ import { defineConfig } from 'vitest/config';
 const FUZZ_SPECS = 'libs/*/{src,test}/**/*.fuzz.spec.ts';
 /** Tests that start real processes or clusters, and take seconds each. */
 const INTEGRATION_SPECS = '{libs/*/src,libs/*/test,scripts,test/faults}/**/*.integration.spec.ts';
-/** A tour of every feature on real daemons. `npm test` runs it along with the unit tests. */
+/** The main features on real daemons. These files start along with the unit tests. */
 const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
 /** Tests that need the whole machine. They run one at a time, after all others. */
 const LONE_SPECS = 'test/**/*.alone.e2e-spec.ts';
 /** A generous timeout for conditions that hold immediately on an idle machine. It only delays failures. */
 const WAIT_TIMEOUT_MS = 60_000;
-/** Cluster tests often wait for elections and heartbeats, which leaves CPU time for one more worker. */
-const CLUSTER_WORKERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } };
+const AFTER_UNIT_TESTS = { sequence: { groupOrder: 1 } };
 const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
 /** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
 const FAKEABLE_CLOCK = [
@@ -29,8 +28,8 @@ export default defineConfig({
   oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
   test: {
     pool: 'forks',
-    // The default is one less than the number of CPUs, which leaves a single worker on two cores.
-    maxWorkers: '100%',
+    // Tests often wait for the disk, elections and heartbeats, which leaves CPU time for one more worker.
+    maxWorkers: availableParallelism() + 1,
     // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
@@ -72,7 +71,7 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: [INTEGRATION_SPECS],
-          ...CLUSTER_WORKERS,
+          ...AFTER_UNIT_TESTS,
           testTimeout: 6 * WAIT_TIMEOUT_MS,
           hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },
@@ -92,7 +91,7 @@ export default defineConfig({
           name: 'e2e',
           include: ['test/**/*.e2e-spec.ts'],
           exclude: [TOUR_SPECS, LONE_SPECS],
-          ...CLUSTER_WORKERS,
+          ...AFTER_UNIT_TESTS,
           testTimeout: 6 * WAIT_TIMEOUT_MS,
           hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },

@@ -1,25 +1,41 @@
 /**
  * Runs the setup, the build and the tests.
  *
- *   npm test            the unit tests, and a tour of every feature on real daemons
- *   npm run test:all    all tests
- *   npm test -- ARGS    passes the arguments to Vitest, for example: --project e2e test/cli
+ *   npm test                        the group `quick`: fast unit tests, and a tour of a cluster of real daemons
+ *   npm test -- --group core,http   the files of these groups, from test-groups.mjs
+ *   npm run test:all                all test files
+ *   npm test -- test/cli            the files that Vitest selects; all other arguments go to Vitest too
  */
 import { spawn } from 'node:child_process';
 import { build } from './build.mjs';
 import { root, setUp } from './setup.mjs';
-import { QUICK, SLOW } from './test-projects.mjs';
+import { filesOf } from './test-groups.mjs';
 
-const named = (projects) => projects.map((name) => `--project=${name}`);
-/** The Vitest arguments for each of this script's own flags. */
-const CHOICES = { '--all': [], '--quick': named(QUICK), '--rest': named(SLOW) };
-
-const [first = '--quick', ...others] = process.argv.slice(2);
-const args = first in CHOICES ? [...CHOICES[first], ...others] : [first, ...others];
 const log = (text) => console.log(text.replaceAll(/^/gm, '[setup] '));
 
+/** Replaces this script's own option, which must come first, with the files that it selects. */
+async function vitestArguments(args) {
+  const [first = '', ...others] = args;
+  if (first === '--all') return others;
+  if (/^--group(?:=|$)/.test(first)) {
+    const names = first.split('=')[1] ?? others.shift() ?? '';
+    return [...filesOf(names.split(',')), ...others];
+  }
+  return (await selectsFiles(args)) ? args : [...filesOf(['quick']), ...args];
+}
+
+async function selectsFiles(args) {
+  if (args.length === 0) return false;
+  // Imported here because this script is loaded before the packages are installed.
+  const { parseCLI } = await import('vitest/node');
+  const { filter, options } = parseCLI(['vitest', 'run', ...args]);
+  return filter.length > 0 || options.project !== undefined;
+}
+
+let args;
 try {
   await setUp({ log });
+  args = await vitestArguments(process.argv.slice(2));
   await build({ log, tests: true });
 } catch (error) {
   console.error(`Error: ${error.message}`);

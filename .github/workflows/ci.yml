@@ -3,19 +3,26 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ['v*']
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150
+    env:
+      # Every group runs at night, on request, and for the tag of a release.
+      FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag' }}
     # The setup downloads the engine's source and the other builds of libdqlite from Debian 12's archive.
     container:
       image: debian:12
@@ -46,6 +53,7 @@ jobs:
           node-version: 20
 
       - uses: mamba-org/setup-micromamba@v2
+        if: env.FULL == 'true'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -53,3 +61,8 @@ jobs:
           post-cleanup: none
 
       - run: .ci/run
+        if: env.FULL != 'true'
+        timeout-minutes: 30
+
+      - run: .ci/run --full
+        if: env.FULL == 'true'
