@@ -23,7 +23,17 @@ export function isWithinDates(
   return Date.parse(certificate.validFrom) <= now && now <= Date.parse(certificate.validTo);
 }
 
+/** The subject alternative names, as in `DNS:a, IP Address:b`. Empty if the extension is missing or malformed. */
+export function alternativeNamesOf(certificate: X509Certificate): string {
+  try {
+    return certificate.subjectAltName ?? '';
+  } catch {
+    // For a malformed extension, Node 22 and later throw, and Node 20 returns null.
+    return '';
+  }
+}
+
 /** The first DNS name in the subject alternative names; undefined when there is none. */
 export function firstDnsName(certificate: X509Certificate): string | undefined {
-  return /(?:^|, )DNS:(?<name>[^,"]+)/.exec(certificate.subjectAltName ?? '')?.groups?.['name'];
+  return /(?:^|, )DNS:(?<name>[^,"]+)/.exec(alternativeNamesOf(certificate))?.groups?.['name'];
 }

@@ -1,6 +1,7 @@
 /** Validates an externally supplied key pair before it is used (protocol.md, "Certificates"). */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
@@ -103,7 +104,7 @@ function nameFault({ certificate }: KeyPair, { names }: KeyPairRequirements): st
       ? undefined
       : 'the certificate has no DNS name among its alternative names; add one, because members verify it';
   }
-  return new X509Certificate(certificate).subjectAltName === undefined
+  return alternativeNamesOf(new X509Certificate(certificate)) === ''
     ? 'the certificate has no alternative name; add a DNS name or an IP address'
     : undefined;
 }

@@ -6,6 +6,7 @@ import {
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
+import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { certificateBlocks, labelsIn, privateKeyIn } from '../../protocol/pem.js';
@@ -48,12 +49,14 @@ export function publicKeyIdOf(pem: string): string | undefined {
 
 /** The attributes of the subject, such as `O=LXD`. */
 export function subjectOf(pem: string): readonly string[] {
-  return parseCertificate(pem).subject.split('\n');
+  // Contrary to its type, an empty subject is undefined on Node 20.
+  const { subject } = parseCertificate(pem);
+  return subject ? subject.split('\n') : [];
 }
 
 /** The DNS names in the subject alternative name extension, in order. */
 export function dnsNamesOf(pem: string): string[] {
-  return splitAlternativeNames(parseCertificate(pem).subjectAltName ?? '').flatMap((entry) =>
+  return splitAlternativeNames(alternativeNamesOf(parseCertificate(pem))).flatMap((entry) =>
     entry.startsWith('DNS:') ? [unquote(entry.slice('DNS:'.length))] : [],
   );
 }
