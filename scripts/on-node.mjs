@@ -1,5 +1,5 @@
 /**
- * Runs a command on another version of Node from the npm registry: `node scripts/on-node.mjs 22 npm test -- --rest`.
+ * Runs a command on another version of Node from the npm registry: `node scripts/on-node.mjs 22 npm test`.
  * Run `npm run setup` first.
  */
 import { existsSync } from 'node:fs';
