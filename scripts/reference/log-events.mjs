@@ -144,9 +144,15 @@ export const WARNING_EVENTS = {
     description: 'The member runs a library with a known bug that can lose an acknowledged write.',
     hint: '[Move the cluster to the pinned engine](how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).',
   },
+  'database-engine-untested': {
+    description:
+      'The engine was built from a later release of libdqlite than the pinned one. The patches were not tested with that release.',
+    hint: 'In production, use an engine that was [built from the pinned release](install.md#build-the-engine).',
+  },
   'database-process-restarting': {
-    description: 'The database process crashed, or was killed because it did not respond.',
-    hint: 'No action needed if it happens once. Otherwise read the reason, and check for low memory, a slow disk or an endless statement.',
+    description:
+      'The database process crashed, or was killed because it did not respond or had stopped applying committed entries.',
+    hint: 'No action needed if it happens once. Otherwise read the reason, and check for low memory, a slow disk or an endless statement. If the event has a `backtrace`, include it in your bug report.',
   },
   'database-suspended-on-full-disk': {
     description: 'The disk is full, so this member serves only reads.',

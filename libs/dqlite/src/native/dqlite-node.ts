@@ -114,6 +114,15 @@ export class DqliteNode {
   }
 
   /**
+   * The index of the first committed entry that this node has not applied. It is 0 if there is none, if the node is not
+   * a running leader, or if the library does not report it.
+   */
+  get waitingIndex(): bigint {
+    if (this.#state !== 'running') return 0n;
+    return BigInt(this.#library.waitingIndex?.(this.#pointer) ?? 0);
+  }
+
+  /**
    * Applies the options, binds and starts the node. Resolves when the node has loaded its snapshot and log, and accepts
    * connections.
    *

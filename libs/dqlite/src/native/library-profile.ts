@@ -9,6 +9,8 @@ export interface LibraryProfile {
   readonly file: string;
   /** Whether it is the pinned engine: this project's patched build. */
   readonly isPinned: boolean;
+  /** `true` if the patches were applied to a later release than the pinned one. `isPinned` is then `true` too. */
+  readonly isUntested?: boolean;
   /**
    * Whether we know its Raft messages and log files. The workarounds that synthesize a message or repair a file are
    * disabled otherwise.
@@ -19,7 +21,10 @@ export interface LibraryProfile {
 }
 
 /** What the loaded libdqlite reports about itself. */
-export interface LibraryIdentity extends Pick<LibraryProfile, 'name' | 'file' | 'isPinned'> {
+export interface LibraryIdentity extends Pick<
+  LibraryProfile,
+  'name' | 'file' | 'isPinned' | 'isUntested'
+> {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;
 }
@@ -44,6 +49,7 @@ export function profileOf({
   name,
   file,
   isPinned,
+  isUntested = false,
   versionNumber,
 }: LibraryIdentity): LibraryProfile {
   const hasKnownFormats = versionNumber >= VERSION_1_11 && versionNumber < FIRST_UNKNOWN[name];
@@ -55,7 +61,15 @@ export function profileOf({
     ...(versionNumber < VERSION_1_15 ? [STALE_RESPONSE] : []),
   ];
   const version = versionText(versionNumber);
-  return { name, version, file, isPinned, hasKnownFormats, dataLossRisks };
+  return {
+    name,
+    version,
+    file,
+    isPinned,
+    ...(isUntested && { isUntested }),
+    hasKnownFormats,
+    dataLossRisks,
+  };
 }
 
 function versionText(number: number): string {

@@ -42,11 +42,23 @@ export interface LoadedLibrary {
    */
   readonly recover: (node: NodePointer, members: BigUint64Array, count: number) => number;
   readonly errorMessage: (node: NodePointer) => string | null;
+  /**
+   * On a leader, the index of the first committed entry that it has not applied, as of Raft's last tick; otherwise 0.
+   * Does not block. Only the pinned engine has it.
+   */
+  readonly waitingIndex?: (node: NodePointer) => number | bigint;
+  /** Makes this process write a backtrace to stderr when it gets a fatal signal. Only the pinned engine has it. */
+  readonly reportCrashes?: () => void;
 }
 
 const SYSTEM_LIBRARIES = ['libdqlite.so.0', 'libcowsql.so.0'];
 /** Exported only by the pinned engine. */
 const PINNED_SYMBOL = 'microcluster_engine_revision';
+/** Exported only if the patches were applied to a later release than the pinned one. */
+const UNTESTED_SYMBOL = 'microcluster_engine_is_untested';
+/** Older builds of the pinned engine lack these two. */
+const WAITING_INDEX_SYMBOL = 'microcluster_waiting_index';
+const REPORT_CRASHES_SYMBOL = 'microcluster_report_crashes';
 
 const found = new Map<string, LoadedLibrary>();
 
@@ -101,10 +113,11 @@ function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'):
   const callback = ffi.pointer(ffi.proto('int', ['void *', 'const char *', 'void *']));
   const versionNumber: number = bindFunction('version_number', 'int', [])();
   const isPinned = hasSymbol(handle, PINNED_SYMBOL);
+  const isUntested = hasSymbol(handle, UNTESTED_SYMBOL);
   return {
     file,
     versionNumber,
-    profile: profileOf({ name: `lib${prefix}`, file, isPinned, versionNumber }),
+    profile: profileOf({ name: `lib${prefix}`, file, isPinned, isUntested, versionNumber }),
     connectCallback: callback,
     create: bindFunction('node_create', 'int', ['uint64_t', 'str', 'str', 'void *']),
     destroy: bindFunction('node_destroy', 'void', ['void *']),
@@ -126,5 +139,11 @@ function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'):
     stop: bindFunction('node_stop', 'int', ['void *']),
     recover: bindFunction('node_recover_ext', 'int', ['void *', 'void *', 'int']),
     errorMessage: bindFunction('node_errmsg', 'str', ['void *']),
+    ...(hasSymbol(handle, WAITING_INDEX_SYMBOL) && {
+      waitingIndex: handle.func(WAITING_INDEX_SYMBOL, 'uint64_t', ['void *']),
+    }),
+    ...(hasSymbol(handle, REPORT_CRASHES_SYMBOL) && {
+      reportCrashes: handle.func(REPORT_CRASHES_SYMBOL, 'void', []),
+    }),
   };
 }

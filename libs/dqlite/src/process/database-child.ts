@@ -10,11 +10,18 @@ import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
+import { CrashOutput } from './crash-output.js';
 import { deserializeError } from './serialized-error.js';
 import { parseFromChild, TRANSACTION_STATE, type ToChild } from './messages.js';
 
+/** What a response carries, depending on the request. */
+interface Result {
+  readonly socket?: Socket | undefined;
+  readonly index?: bigint;
+}
+
 interface Pending {
-  readonly settle: (error: Error | undefined, socket?: Socket) => void;
+  readonly settle: (outcome: Error | Result) => void;
 }
 
 type Request = Extract<ToChild, { readonly request: number }>;
@@ -25,8 +32,6 @@ export type ChildRequest = Request extends infer R
     : never
   : never;
 
-/** How many characters of the process's stderr are kept to explain a crash. */
-const KEPT_OUTPUT = 4_096;
 /** The timeouts for a graceful stop, for the exit that follows, and for reading the rest of stderr. */
 const STOP_MS = 20_000;
 const EXIT_MS = 5_000;
@@ -56,7 +61,10 @@ const BUNDLED = new URL(`./database-process${extname(import.meta.url)}`, import.
 
 /** A running database process and the IPC channel to it. */
 export class DatabaseChild {
-  /** Resolves when the process has exited, with an error that describes the cause. */
+  /**
+   * Resolves when the process has exited, with an error that describes why. After a crash of the pinned engine, the
+   * error's `cause` is an array with the frames of the backtrace.
+   */
   readonly exited: Promise<DqliteError>;
   readonly #process: ChildProcess;
   readonly #pending = new Map<number, Pending>();
@@ -66,8 +74,8 @@ export class DatabaseChild {
   readonly #queuedSockets = new Map<Socket, SocketHandle | undefined>();
   /** The handle that was sent last. Node leaks it if the child exits before acknowledging it. */
   #unconfirmed: SocketHandle | undefined;
+  readonly #output = new CrashOutput();
   #nextRequest = 1;
-  #output = '';
   #library: LibraryProfile | undefined;
   #killReason: string | undefined;
 
@@ -79,11 +87,11 @@ export class DatabaseChild {
     // A write fails only if the process has exited, which `exited` reports.
     child.stdin?.on('error', () => undefined);
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#output = (this.#output + text).slice(-KEPT_OUTPUT);
+      this.#output.append(text);
     });
     this.exited = new Promise((resolve) => {
       const onEnd = (reason: string) => {
-        const error = new DqliteError('NODE_CRASHED', { reason });
+        const error = new DqliteError('NODE_CRASHED', { reason }, { cause: this.#output.frames });
         for (const pending of this.#pending.values()) pending.settle(error);
         for (const [socket, handle] of this.#queuedSockets) {
           socket.destroy();
@@ -143,7 +151,7 @@ export class DatabaseChild {
 
   /** Returns a socket that is connected directly to the engine. Its data bypasses the child's event loop. */
   async dial(signal: AbortSignal): Promise<Socket> {
-    const socket = await this.#request({ type: 'dial' }, signal);
+    const { socket } = await this.#request({ type: 'dial' }, signal);
     if (socket === undefined) {
       throw new DqliteError('CONNECTION_LOST', {
         address: 'the local node',
@@ -152,6 +160,12 @@ export class DatabaseChild {
     }
     socket.on('error', () => socket.destroy());
     return socket;
+  }
+
+  /** Returns the index of the first committed entry that the leader has not applied; 0 if there is none. */
+  async waitingIndex(signal: AbortSignal): Promise<bigint> {
+    const { index = 0n } = await this.#request({ type: 'waiting-index' }, signal);
+    return index;
   }
 
   /**
@@ -197,7 +211,7 @@ export class DatabaseChild {
     clearTimeout(timer);
   }
 
-  #request(message: ChildRequest, signal: AbortSignal): Promise<Socket | undefined> {
+  #request(message: ChildRequest, signal: AbortSignal): Promise<Result> {
     return new Promise((resolve, reject) => {
       const request = this.#nextRequest++;
       const onAbort = () => {
@@ -205,11 +219,11 @@ export class DatabaseChild {
         pending.settle(new DqliteError('ABORTED', { what }, { cause: signal.reason }));
       };
       const pending: Pending = {
-        settle: (error, socket) => {
+        settle: (outcome) => {
           this.#pending.delete(request);
           signal.removeEventListener('abort', onAbort);
-          if (error === undefined) resolve(socket);
-          else reject(error);
+          if (outcome instanceof Error) reject(outcome);
+          else resolve(outcome);
         },
       };
       this.#pending.set(request, pending);
@@ -242,15 +256,17 @@ export class DatabaseChild {
     if (pending === undefined) {
       // The request was aborted in the meantime.
       socket?.destroy();
+    } else if (message.type === 'waiting-index') {
+      pending.settle({ index: message.index });
     } else {
-      pending.settle(message.type === 'failed' ? deserializeError(message) : undefined, socket);
+      pending.settle(message.type === 'failed' ? deserializeError(message) : { socket });
     }
   }
 
   #describeExit(code: number | null, signal: string | null): string {
     if (this.#killReason !== undefined) return this.#killReason;
     const how = signal === null ? `exit code ${code}` : `signal ${signal}`;
-    const lastLine = this.#output.trim().split('\n').at(-1) ?? '';
+    const { lastLine } = this.#output;
     return lastLine === '' ? how : `${how}: ${lastLine}`;
   }
 }

@@ -20,7 +20,7 @@ import { AcceptedStreams } from './peers/accepted-streams.js';
 import { Backoff } from './backoff.js';
 import { DatabaseChild } from './database-child.js';
 import type { ParentWatch } from './messages.js';
-import { StallWatch } from './stall-watch.js';
+import { StallWatch, type StallCause } from './stall-watch.js';
 import { StatusReport } from './status-report.js';
 import { Suspension } from './suspension.js';
 import { Trust } from './peers/trust.js';
@@ -38,7 +38,10 @@ export interface DqliteProcessOptions {
    * database process of a killed application needs a moment to stop gracefully.
    */
   readonly lockWaitMs?: number;
-  /** How long the engine may be unresponsive before its process is restarted, in milliseconds. Default 60,000. */
+  /**
+   * How long the engine may be unresponsive, or a leader may leave a committed entry unapplied, before its process is
+   * restarted, in milliseconds. Default 60,000.
+   */
   readonly stallTimeoutMs?: number;
 }
 
@@ -46,11 +49,18 @@ export interface DqliteProcessOptions {
 export interface StallReport {
   /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
   readonly unresponsiveMs: number;
-  /** The process is restarted when `unresponsiveMs` reaches this value. */
+  /**
+   * How long the leader has left the same committed entry unapplied, in milliseconds; 0 while it makes progress. Only the
+   * pinned engine reports it.
+   */
+  readonly notApplyingMs?: number;
+  /** The process is restarted when `unresponsiveMs` or `notApplyingMs` reaches this value. */
   readonly timeoutMs: number;
   /** The number of restarts that stalls have caused. */
   readonly restarts: number;
   readonly msSinceRestart: number | undefined;
+  /** The kind of stall that caused the last restart. */
+  readonly lastCause?: 'unresponsive' | 'not-applying' | undefined;
 }
 
 const DEFAULT_WATCH: ParentWatch = {
@@ -94,6 +104,7 @@ export class DqliteProcess implements NodeHost {
   #stallRestarts = 0;
   /** From `performance.now()`. */
   #lastStallAt: number | undefined;
+  #lastStallCause: StallCause | undefined;
 
   constructor({
     watch = DEFAULT_WATCH,
@@ -123,9 +134,11 @@ export class DqliteProcess implements NodeHost {
     const at = this.#lastStallAt;
     return {
       unresponsiveMs: this.#run?.stallWatch?.unresponsiveMs ?? 0,
+      notApplyingMs: this.#run?.stallWatch?.notApplyingMs ?? 0,
       timeoutMs: this.#stallTimeoutMs,
       restarts: this.#stallRestarts,
       msSinceRestart: at === undefined ? undefined : performance.now() - at,
+      lastCause: this.#lastStallCause,
     };
   }
 
@@ -308,11 +321,14 @@ export class DqliteProcess implements NodeHost {
     const timeoutMs = this.#stallTimeoutMs;
     return new StallWatch({
       dial: (signal) => this.dialLocal(signal),
+      waitingIndex: (signal) => child.waitingIndex(signal),
       timeoutMs,
-      onStalled: () => {
+      onStalled: (cause) => {
         this.#stallRestarts += 1;
         this.#lastStallAt = performance.now();
-        child.kill(`it was killed because it had not responded for ${timeoutMs} ms`);
+        this.#lastStallCause = cause;
+        const failure = cause === 'unresponsive' ? 'responded' : 'applied a committed entry';
+        child.kill(`it was killed because it had not ${failure} for ${timeoutMs} ms`);
       },
     });
   }

@@ -18,6 +18,7 @@ const PARENT_CHECK_MS = 1_000;
 
 const parent = process.ppid;
 let isExiting = false;
+let isReportingCrashes = false;
 
 const runner = new NodeRunner();
 let guard: DeadMansSwitch | undefined;
@@ -39,10 +40,18 @@ async function respond(request: number, act: () => Promise<void> | void): Promis
   }
 }
 
+/** Not called at startup, because a failure to load the library must be the response to a request. */
+function reportCrashes(): void {
+  if (isReportingCrashes) return;
+  findLibrary().reportCrashes?.();
+  isReportingCrashes = true;
+}
+
 async function handle(message: ToChild, socket: Socket | undefined): Promise<void> {
   switch (message.type) {
     case 'start':
       await respond(message.request, async () => {
+        reportCrashes();
         await runner.start(message.options);
         const { profile, versionNumber } = findLibrary();
         send({ type: 'library', library: { ...profile, versionNumber } });
@@ -57,7 +66,10 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       await respond(message.request, () => runner.stop());
       break;
     case 'recover':
-      await respond(message.request, () => runner.recover(message.directory, message.members));
+      await respond(message.request, () => {
+        reportCrashes();
+        runner.recover(message.directory, message.members);
+      });
       break;
     case 'trust':
       await respond(message.request, () => runner.updateTrust(message.trust));
@@ -68,6 +80,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       } catch (error) {
         send({ type: 'failed', request: message.request, ...serializeError(error) });
       }
+      break;
+    case 'waiting-index':
+      send({ ...message, index: runner.waitingIndex });
       break;
     case 'accept':
       if (socket !== undefined) runner.acceptRaw(socket, Buffer.from(message.head));

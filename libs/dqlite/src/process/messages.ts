@@ -40,6 +40,8 @@ export type ToChild =
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
   /** The response is `dialed`, with a socket. */
   | { readonly type: 'dial'; readonly request: number }
+  /** The response has the same type. */
+  | { readonly type: 'waiting-index'; readonly request: number }
   /** Sent with a socket. */
   | { readonly type: 'accept'; readonly head: Uint8Array }
   | { readonly type: 'pong' };
@@ -55,6 +57,7 @@ export const TRANSACTION_STATE = { closed: 0, open: 1 } as const;
 export type FromChild =
   | { readonly type: 'done'; readonly request: number }
   | { readonly type: 'dialed'; readonly request: number }
+  | { readonly type: 'waiting-index'; readonly request: number; readonly index: bigint }
   | {
       readonly type: 'failed';
       readonly request: number;
@@ -79,6 +82,7 @@ export function parseToChild(value: unknown): ToChild {
       };
     case 'stop':
     case 'dial':
+    case 'waiting-index':
       return { type, request: numberIn(fields, 'request') };
     case 'recover':
       return {
@@ -110,6 +114,8 @@ export function parseFromChild(value: unknown): FromChild {
     case 'done':
     case 'dialed':
       return { type, request: numberIn(fields, 'request') };
+    case 'waiting-index':
+      return { type, request: numberIn(fields, 'request'), index: bigintIn(fields, 'index') };
     case 'failed':
       return {
         type,
@@ -166,6 +172,7 @@ function parseLibrary(value: unknown): LibraryIdentity {
     name: stringIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
     file: stringIn(fields, 'file'),
     isPinned: booleanIn(fields, 'isPinned'),
+    isUntested: fields['isUntested'] === true,
     versionNumber: numberIn(fields, 'versionNumber'),
   };
 }

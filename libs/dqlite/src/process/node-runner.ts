@@ -51,6 +51,11 @@ export class NodeRunner {
   #trust: Trust | undefined;
   #isDraining = false;
 
+  /** See {@link DqliteNode.waitingIndex}. */
+  get waitingIndex(): bigint {
+    return this.#running?.node.waitingIndex ?? 0n;
+  }
+
   /** @throws DqliteError from {@link checkSocketApi}, {@link DqliteNode.create} or {@link DqliteNode.start}; leaks nothing */
   async start(options: NodeStartOptions): Promise<void> {
     if (this.#running !== undefined) {

@@ -1,4 +1,7 @@
-/** Detects a database process that is alive but does not respond: deadlocked, stopped, or stuck in a statement. */
+/**
+ * Detects a database process that is alive but makes no progress. Either it does not respond (deadlocked, stopped, or
+ * stuck in a statement), or it is a leader that has stopped applying committed entries.
+ */
 import type { Duplex } from 'node:stream';
 import { sleep as pause } from '../timers.js';
 import { EngineRequests } from './engine-requests.js';
@@ -6,12 +9,16 @@ import { EngineRequests } from './engine-requests.js';
 /** The longest interval between two probes, in milliseconds. */
 const PROBE_INTERVAL_MS = 1_000;
 
+export type StallCause = 'unresponsive' | 'not-applying';
+
 export interface StallWatchOptions {
   /** Opens a connection to the engine. */
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
+  /** Reads the index of the first committed entry that the leader has not applied; 0 if there is none. */
+  readonly waitingIndex: (signal: AbortSignal) => Promise<bigint>;
   readonly timeoutMs: number;
-  /** Called once, when the engine has not responded for `timeoutMs`. The watch ends then. */
-  readonly onStalled: () => void;
+  /** Called once, when a stall has lasted for `timeoutMs`. The watch ends then. */
+  readonly onStalled: (cause: StallCause) => void;
 }
 
 /** Counts intervals instead of reading a clock, so that a pause of this process or of the machine is not a stall. */
@@ -21,6 +28,8 @@ export class StallWatch {
   #engine: EngineRequests | undefined;
   #isProbing = false;
   #unresponsiveMs = 0;
+  #waitingIndex = 0n;
+  #notApplyingMs = 0;
 
   constructor(options: StallWatchOptions) {
     this.#options = options;
@@ -33,6 +42,11 @@ export class StallWatch {
     return this.#unresponsiveMs;
   }
 
+  /** How long the same committed entry has waited to be applied, in milliseconds; 0 while the leader makes progress. */
+  get notApplyingMs(): number {
+    return this.#notApplyingMs;
+  }
+
   close(): void {
     this.#closing.abort();
     this.#engine?.close();
@@ -41,22 +55,27 @@ export class StallWatch {
   async #watch(): Promise<void> {
     const { timeoutMs, onStalled } = this.#options;
     const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
-    while (this.#unresponsiveMs < timeoutMs) {
+    while (this.#unresponsiveMs < timeoutMs && this.#notApplyingMs < timeoutMs) {
       await pause(intervalMs, undefined, { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) this.#unresponsiveMs += intervalMs;
-      else void this.#probe();
+      else void this.#probe(intervalMs);
     }
     this.close();
-    onStalled();
+    onStalled(this.#unresponsiveMs < timeoutMs ? 'not-applying' : 'unresponsive');
   }
 
-  async #probe(): Promise<void> {
+  async #probe(intervalMs: number): Promise<void> {
     const { signal } = this.#closing;
     this.#isProbing = true;
     try {
       this.#engine ??= new EngineRequests(await this.#options.dial(signal), signal);
       await this.#engine.leader();
+      const index = await this.#options.waitingIndex(signal);
       this.#unresponsiveMs = 0;
+      // Only a probe with a response counts, because the index of an unresponsive engine is stale.
+      const isSameEntry = index !== 0n && index === this.#waitingIndex;
+      this.#notApplyingMs = isSameEntry ? this.#notApplyingMs + intervalMs : 0;
+      this.#waitingIndex = index;
     } catch {
       // Clients are disconnected before a leadership transfer. The next probe connects again.
       this.#engine?.close();

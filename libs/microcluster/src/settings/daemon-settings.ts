@@ -79,7 +79,8 @@ export interface DaemonTimeouts {
   readonly statement?: number;
   /**
    * How long the database process may be unresponsive before it is restarted, 1,000 to 3,600,000. Default 60,000. With
-   * a libdqlite other than the pinned engine, this also limits how long a statement can run.
+   * a libdqlite other than the pinned engine, this also limits how long a statement can run. With the pinned engine, it
+   * also limits how long a leader may leave a committed entry unapplied.
    */
   readonly stall?: number;
   /**

@@ -9,7 +9,8 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
   let logged: string | undefined;
   host.onStatus((status, error) => {
     if (status === 'restarting' && error !== undefined) {
-      logger.warn({ event: 'database-process-restarting', error });
+      const backtrace = Array.isArray(error.cause) ? error.cause : undefined;
+      logger.warn({ event: 'database-process-restarting', error, ...(backtrace && { backtrace }) });
     }
     const { library } = host;
     if (status !== 'running' || library === undefined) return;
@@ -18,6 +19,14 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
     if (engine === logged) return;
     logged = engine;
     logger.log({ event: 'database-engine', engine, file: library.file });
+    if (library.isUntested === true) {
+      logger.warn({
+        event: 'database-engine-untested',
+        engine,
+        advice:
+          'build the engine from the pinned release of libdqlite before you use it in production',
+      });
+    }
     if (library.dataLossRisks.length === 0) return;
     logger.warn({
       event: 'database-engine-can-lose-data',

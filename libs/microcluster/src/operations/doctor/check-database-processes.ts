@@ -1,4 +1,4 @@
-/** Checks which libdqlite build each member runs, and whether its database process responds. */
+/** Checks which libdqlite build each member runs, and whether its database process makes progress. */
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -11,6 +11,8 @@ type DatabaseProcess = NonNullable<MemberReport['database_process']>;
 const STALLED_SECONDS = 5;
 /** How long a restart stays a warning. */
 const RECENT_SECONDS = 3_600;
+const REPORT_ENGINE_BUG =
+  'This indicates a bug in the engine. Report it with the log and the statements that ran before it';
 
 /** The engine of one member. */
 export interface MemberEngine {
@@ -50,6 +52,7 @@ function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseP
 
 function stall(member: string, process: DatabaseProcess): Finding[] {
   const { unresponsive_seconds: unresponsiveSeconds, seconds_since_stall_restart: ago } = process;
+  const { not_applying_seconds: notApplyingSeconds = 0 } = process;
   const cause = `On ${member}, check for a statement that never finishes, a slow disk, or a stopped process`;
   const about = { check: 'database', member } as const;
   if (unresponsiveSeconds >= STALLED_SECONDS) {
@@ -57,9 +60,16 @@ function stall(member: string, process: DatabaseProcess): Finding[] {
     const repair = `The daemon restarts it after timeouts.stall. ${cause}`;
     return [{ severity: 'critical', ...about, problem, repair }];
   }
+  if (notApplyingSeconds >= STALLED_SECONDS) {
+    const problem = `The leader ${member} has not applied a committed entry for ${notApplyingSeconds} s, so no write can complete`;
+    const repair = `The daemon restarts its database process after timeouts.stall. ${REPORT_ENGINE_BUG}`;
+    return [{ severity: 'critical', ...about, problem, repair }];
+  }
   if (process.stall_restarts === 0) return [];
-  const problem = `The database process of ${member} was restarted ${ago} s ago because it did not respond`;
-  return [
-    { severity: ago < RECENT_SECONDS ? 'warning' : 'info', ...about, problem, repair: cause },
-  ];
+  const [reason, repair] =
+    process.last_stall_cause === 'not-applying'
+      ? ['had stopped applying committed entries', REPORT_ENGINE_BUG]
+      : ['did not respond', cause];
+  const problem = `The database process of ${member} was restarted ${ago} s ago because it ${reason}`;
+  return [{ severity: ago < RECENT_SECONDS ? 'warning' : 'info', ...about, problem, repair }];
 }

@@ -13,6 +13,7 @@ import {
 } from './facts.fixture.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
+import type { MemberReport } from './report.js';
 
 const members = (first = machine(1), second = machine(2), third = machine(3)) => ({
   members: [first, second, third],
@@ -29,7 +30,42 @@ interface Case {
 
 const unresolved = { kind: 'unreachable', reason: 'no answer', isUnresolved: true } as const;
 
+/** A cluster in which `c1` reports these facts about its database process, and omits the optional ones. */
+function withDatabaseProcess(changes: Partial<MemberReport['database_process']>): Facts {
+  const process = {
+    library: 'dqlite',
+    data_loss_risks: [],
+    unresponsive_seconds: 0,
+    stall_restarts: 0,
+    seconds_since_stall_restart: 0,
+    ...changes,
+  };
+  return healthy(members(machine(1, reported(report(1, { database_process: process })))));
+}
+
 const cases: readonly Case[] = [
+  {
+    when: 'the leader has stopped applying committed entries',
+    facts: withDatabaseProcess({ not_applying_seconds: 5 }),
+    found: [
+      {
+        severity: 'critical',
+        check: 'database',
+        problem:
+          'The leader c1 has not applied a committed entry for 5 s, so no write can complete',
+      },
+    ],
+  },
+  {
+    when: 'a database process was restarted because it had stopped applying',
+    facts: withDatabaseProcess({ stall_restarts: 1, last_stall_cause: 'not-applying' }),
+    found: [{ severity: 'warning', problem: expect.stringContaining('had stopped applying') }],
+  },
+  {
+    when: 'an earlier release reports a restart without its cause',
+    facts: withDatabaseProcess({ stall_restarts: 1 }),
+    found: [{ severity: 'warning', problem: expect.stringContaining('did not respond') }],
+  },
   {
     when: 'this machine has lost its address, and so reaches no member',
     facts: healthy(

@@ -151,8 +151,10 @@ export class ReportBuilder {
         library: libraryLabel(library),
         data_loss_risks: [...library.dataLossRisks],
         unresponsive_seconds: Math.floor(stalls.unresponsiveMs / 1_000),
+        not_applying_seconds: Math.floor((stalls.notApplyingMs ?? 0) / 1_000),
         stall_restarts: stalls.restarts,
         seconds_since_stall_restart: Math.floor((stalls.msSinceRestart ?? 0) / 1_000),
+        ...(stalls.lastCause !== undefined && { last_stall_cause: stalls.lastCause }),
       },
     };
   }

@@ -48,9 +48,13 @@ const databaseProcessSchema = goObject({
   data_loss_risks: z.array(textSchema),
   /** How long the process has been unresponsive; 0 while it responds. */
   unresponsive_seconds: countSchema,
+  /** How long the leader has left the same committed entry unapplied. Earlier releases omit it. */
+  not_applying_seconds: countSchema.optional(),
   /** The number of restarts after a stall, and the time since the last one. */
   stall_restarts: countSchema,
   seconds_since_stall_restart: countSchema,
+  /** `unresponsive` or `not-applying`. Earlier releases omit it, and detect only the first. */
+  last_stall_cause: textSchema.optional(),
 });
 
 /** The summary of the finding that replaces the results of a check that has thrown or timed out. */

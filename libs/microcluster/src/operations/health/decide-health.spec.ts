@@ -111,6 +111,19 @@ describe('liveness', () => {
     expect(failuresOf(report)).toBe('database-process: the database process could not be started');
   });
 
+  it.each([
+    [{ notApplyingMs: 29_000 }, undefined],
+    [{ notApplyingMs: 30_000 }, 'it has not applied a committed entry for 30 s'],
+    [{ unresponsiveMs: 30_000 }, 'it has not responded for 30 s'],
+  ])('fails after half of the stall timeout: %o', (stall, reason) => {
+    const none = { unresponsiveMs: 0, timeoutMs: 60_000, restarts: 0, msSinceRestart: undefined };
+    const stalls = { ...none, ...stall };
+    const { checks } = healthReport(decideLive({ databaseProcess: 'running', stalls, eventLoop }));
+    expect(checks.find(({ status }) => status !== 'ok')?.reason).toBe(
+      reason && `${reason}, and is restarted after 60 s`,
+    );
+  });
+
   it('fails when the event loop was blocked', () => {
     const stalled = { delayMs: 5_000, timeoutMs: 5_000 };
     const report = healthReport(decideLive({ databaseProcess: 'running', eventLoop: stalled }));

@@ -104,12 +104,15 @@ function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthChe
   if (databaseProcess === undefined) return ok(name, 'no database is open');
   if (databaseProcess === 'failed')
     return failed(name, 'the database process could not be started');
-  if (stalls !== undefined && stalls.unresponsiveMs >= stalls.timeoutMs / 2) {
-    const [unresponsive, limit] = [stalls.unresponsiveMs / 1_000, stalls.timeoutMs / 1_000];
-    return failed(
-      name,
-      `it has not responded for ${unresponsive} s, and is restarted after ${limit} s`,
-    );
+  if (stalls !== undefined) {
+    const { unresponsiveMs, notApplyingMs = 0, timeoutMs } = stalls;
+    const stalled = (failure: string, ms: number) =>
+      failed(
+        name,
+        `it has not ${failure} for ${ms / 1_000} s, and is restarted after ${timeoutMs / 1_000} s`,
+      );
+    if (unresponsiveMs >= timeoutMs / 2) return stalled('responded', unresponsiveMs);
+    if (notApplyingMs >= timeoutMs / 2) return stalled('applied a committed entry', notApplyingMs);
   }
   const restarts = stalls?.restarts ? `; restarts after a stall: ${stalls.restarts}` : '';
   return ok(name, `it is ${databaseProcess}${restarts}`);
