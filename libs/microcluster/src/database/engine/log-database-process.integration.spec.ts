@@ -1,0 +1,61 @@
+import { DqliteProcess, findLibrary } from '@microcluster/dqlite';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { BOOTSTRAP_ID } from '../../../../dqlite/src/native/node-id.js';
+import { freeAddress, temporaryDirectory } from '../../../../dqlite/src/native/node.fixture.js';
+import { wrappedEngine } from '../../../../dqlite/src/native/wrapped-engine.fixture.js';
+import { eventLogger } from '../../logging/event-logger.js';
+import { logDatabaseProcess } from './log-database-process.js';
+
+async function start() {
+  const directory = temporaryDirectory();
+  const host = new DqliteProcess();
+  onTestFinished(async () => {
+    await host.stop();
+    directory.remove();
+  });
+  const warnings: unknown[] = [];
+  logDatabaseProcess(host, eventLogger({ warn: (event) => warnings.push(event) }));
+  const address = await freeAddress();
+  await host.start({
+    id: BOOTSTRAP_ID,
+    address,
+    directory: directory.path,
+    transport: { kind: 'tcp' },
+  });
+  return { host, warnings };
+}
+
+describe.runIf(findLibrary().profile.isPinned)('the log of the pinned engine', () => {
+  it('has the backtrace of a crash', async () => {
+    const { host, warnings } = await start();
+    if (host.pid === undefined) throw new Error('no process');
+
+    process.kill(host.pid, 'SIGSEGV');
+
+    await expect.poll(() => warnings.length).toBeGreaterThan(0);
+    expect(warnings).toMatchObject([
+      {
+        event: 'database-process-restarting',
+        error: { message: 'The database process ended unexpectedly (signal SIGSEGV)' },
+        backtrace: expect.arrayContaining([expect.stringMatching(/libdqlite.*\[0x[\da-f]+\]$/)]),
+      },
+    ]);
+  });
+
+  it('warns at startup about a build from a later release', async () => {
+    const directory = temporaryDirectory();
+    onTestFinished(() => {
+      vi.unstubAllEnvs();
+      directory.remove();
+    });
+    const source = `int microcluster_engine_is_untested(void) { return 1; }
+      int dqlite_version_number(void) { return 11899; }`;
+    vi.stubEnv('MICROCLUSTER_LIBDQLITE', wrappedEngine(directory.path, source));
+
+    const { warnings } = await start();
+
+    expect(warnings).toMatchObject([
+      { event: 'database-engine-untested', engine: 'libdqlite 1.18.99 (patched, untested)' },
+    ]);
+  });
+});
