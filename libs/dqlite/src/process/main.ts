@@ -89,6 +89,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'pong':
       guard?.recordPong();
+      runner.recordResponse();
       break;
   }
 }

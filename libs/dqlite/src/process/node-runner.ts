@@ -50,6 +50,8 @@ export class NodeRunner {
   #running: Running | undefined;
   #trust: Trust | undefined;
   #isDraining = false;
+  /** Whether this node has transferred leadership since its application last responded. */
+  #hasGivenUp = false;
 
   /** See {@link DqliteNode.waitingIndex}. */
   get waitingIndex(): bigint {
@@ -171,10 +173,21 @@ export class NodeRunner {
     const signal = timeLimit(ENGINE_MS);
     const { leader, members } = await readView(await this.dialLocal(signal), signal);
     if (leader.address !== address || members.length === 1) return;
-    for await (const { id } of successorsOf(address, members, running.dial)) {
-      if (resumed.aborted || (await this.#transferLeadership(running, id))) return;
+    // Outside a tunnel, a voter with a hung application responds too, and would return leadership without end.
+    if (!this.#hasGivenUp || running.options.transport.kind === 'tunnel') {
+      for await (const { id } of successorsOf(address, members, running.dial)) {
+        if (resumed.aborted) return;
+        if (!(await this.#transferLeadership(running, id))) continue;
+        this.#hasGivenUp = !resumed.aborted;
+        return;
+      }
     }
     if (!resumed.aborted) this.#disconnectLocalClients(running);
+  }
+
+  /** Call this when the application responds. */
+  recordResponse(): void {
+    this.#hasGivenUp = false;
   }
 
   /** Returns whether the transfer succeeded. It fails if the voter cannot catch up within an election timeout. */
