@@ -4,7 +4,8 @@ import { defineConfig } from 'vitest/config';
 
 const FUZZ_SPECS = 'libs/*/{src,test}/**/*.fuzz.spec.ts';
 /** Tests that start real processes or clusters, and take seconds each. */
-const INTEGRATION_SPECS = '{libs/*/src,libs/*/test,scripts,test/faults}/**/*.integration.spec.ts';
+const INTEGRATION_SPECS =
+  '{libs/*/src,libs/*/test,libs/engine,scripts,test/faults}/**/*.integration.spec.ts';
 /** The main features on real daemons. These files start along with the unit tests. */
 const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
 /** Tests that need the whole machine. They run one at a time, after all others. */
@@ -43,6 +44,7 @@ export default defineConfig({
           include: [
             'libs/*/{src,test}/**/*.spec.ts',
             'libs/console/ui/**/*.spec.ts',
+            'libs/engine/*.spec.ts',
             'src/**/*.spec.ts',
             'scripts/**/*.spec.ts',
             'test/faults/**/*.spec.ts',

@@ -4,7 +4,7 @@
  * The other scripts build it when it is missing. Run this one to bundle the distribution's current libuv, liblz4 and
  * SQLite after a security update.
  */
-import { engineFolderOf, installEngine } from './engine/cache.mjs';
+import { engineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { optionsOf } from './options.mjs';
 import { root } from './setup.mjs';
 

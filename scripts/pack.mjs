@@ -7,7 +7,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { build } from './build.mjs';
-import { EngineBuildError, engineFolderOf, gitEngineFolderOf } from './engine/cache.mjs';
+import { EngineBuildError, engineFolderOf, gitEngineFolderOf } from '../libs/engine/cache.mjs';
 import { run, tail } from './setup/run.mjs';
 import { root, setUp } from './setup.mjs';
 

@@ -7,7 +7,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { build } from './build.mjs';
-import { gitEngineFolderOf, installEngine } from './engine/cache.mjs';
+import { gitEngineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
 import { root } from './setup.mjs';
 

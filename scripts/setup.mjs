@@ -8,8 +8,13 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cachedEngine, engineFolderOf, installEngine, isEngineInstalled } from './engine/cache.mjs';
-import { missingTools } from './engine/dependencies.mjs';
+import {
+  cachedEngine,
+  engineFolderOf,
+  installEngine,
+  isEngineInstalled,
+} from '../libs/engine/cache.mjs';
+import { missingTools } from '../libs/engine/dependencies.mjs';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';

@@ -61,6 +61,7 @@ export const GROUPS = {
     tools: ['chromium'],
   },
   quick: { files: [UNIT_TEST, 'test/tour/'] },
+  engine: { files: ['libs/engine/', 'libs/dqlite/test/engine/'] },
   database: {
     files: ['libs/dqlite/', 'test/cluster/', 'test/faults/', 'test/kill/'],
   },

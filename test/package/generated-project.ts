@@ -108,7 +108,7 @@ async function sharedInstallation(): Promise<string> {
 /** A hash of the packages' files, the engine's recipe and the versions of the dependencies. */
 async function fingerprint(): Promise<string> {
   const hash = createHash('sha256').update(await readFile(join(REPOSITORY, 'package-lock.json')));
-  for (const folder of ['libs', 'scripts/engine']) {
+  for (const folder of ['libs']) {
     for (const name of (await readdir(join(REPOSITORY, folder), { recursive: true })).sort()) {
       // The compiler's `.tsbuildinfo` covers the sources and the compiled files.
       const isCovered = /^[^/]+\/(src|test|dist|api|node_modules)\//.test(name);

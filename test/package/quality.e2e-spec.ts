@@ -118,7 +118,8 @@ it('the search for any finds one', () => {
 it('all packages share the version, the license and the Node range of the repository', () => {
   const read = (...path) => readFileSync(join(REPOSITORY, ...path), 'utf8');
   const { version, license, engines } = JSON.parse(read('package.json'));
-  for (const name of readdirSync(join(REPOSITORY, 'libs'))) {
+  // The recipe generates the manifest of the engine's package, which has libdqlite's license.
+  for (const name of readdirSync(join(REPOSITORY, 'libs')).filter((it) => it !== 'engine')) {
     const manifest = JSON.parse(read('libs', name, 'package.json'));
     expect(manifest, name).toMatchObject({ version, license, engines });
     expect(read('libs', name, 'LICENSE'), name).toBe(read('LICENSE'));

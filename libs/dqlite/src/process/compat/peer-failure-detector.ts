@@ -13,7 +13,7 @@ const REPORT_EVERY = 4;
 /** After this many checks, the peer counts as lost. With a lower value, packet loss causes elections. */
 const LOST_AFTER = 8;
 /** Raft's election timeout, in checks. */
-const ELECTION_TIMEOUT = 15;
+export const ELECTION_TIMEOUT = 15;
 /** The shortest interval between two checks, in milliseconds. */
 export const MIN_CHECK_INTERVAL_MS = 20;
 

@@ -2,7 +2,8 @@
  * Resolves the deadlock that occurs when a member crashes just as it is promoted to be the second voter.
  *
  * The first voter now needs the second one's vote to be elected. The second never received the promotion, considers
- * itself a non-voter, and denies the vote. No leader can be elected.
+ * itself a non-voter, and denies the vote. No leader can be elected. The pinned engine grants that vote, but the second
+ * member may run another build. The resolver therefore acts only after a real vote would have arrived.
  *
  * Nothing can have been committed without the first voter, and no other node can have been elected. Its log is
  * therefore complete, and the missing vote is safe. Once the second node confirms that it does not know of its
@@ -13,10 +14,15 @@ import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';
 import { injectMessage, readView, type EngineView, type LocalNode } from './local-node.js';
+import { ELECTION_TIMEOUT } from './peer-failure-detector.js';
 import { grantedVote } from './raft-messages.js';
 
 /** The interval between two checks. */
 const POLL_MS = 2_000;
+/**
+ * In election timeouts. A patched non-voter forgets its leader within two, and a candidate asks again within two more.
+ */
+const REAL_VOTE_TIMEOUTS = 5;
 /** The timeout of a request to an engine. */
 const RESPONSE_MS = 1_000;
 /**
@@ -29,9 +35,13 @@ const ELECTION_POLL_MS = 50;
 export class PromotionDeadlockResolver {
   readonly #node: LocalNode;
   readonly #closing = new AbortController();
+  readonly #realVoteMs: number;
+  /** How long the second node has been confirming the deadlock. Counted in checks, so that a pause adds nothing. */
+  #deadlockedMs = 0;
 
-  constructor(node: LocalNode) {
+  constructor(node: LocalNode, latencyMs: number) {
     this.#node = node;
+    this.#realVoteMs = REAL_VOTE_TIMEOUTS * ELECTION_TIMEOUT * latencyMs;
   }
 
   /** Checks periodically. While there is a leader, a check costs only a request to the local engine. */
@@ -51,11 +61,15 @@ export class PromotionDeadlockResolver {
 
   async #check(): Promise<void> {
     const { address, dial } = this.#node;
+    const deadlockedMs = this.#deadlockedMs;
+    this.#deadlockedMs = 0;
     const pair = pairOf(await this.#readEngineView(), address);
     if (pair === undefined) return;
     const timeout = this.#timeout();
     const { stream } = await dial(pair.other.address, timeout);
-    if (knowsNoOtherVoter(await readView(stream, timeout), address)) await this.#elect(pair);
+    if (!knowsNoOtherVoter(await readView(stream, timeout), address)) return;
+    this.#deadlockedMs = deadlockedMs + POLL_MS;
+    if (deadlockedMs >= this.#realVoteMs) await this.#elect(pair);
   }
 
   /**

@@ -36,7 +36,7 @@ export class RaftWorkarounds {
     const detector = new PeerFailureDetector(latencyMs, checkLeader);
     this.#detector = detector;
     this.#leaderMonitor = new LeaderMonitor(node, detector);
-    this.#promotionDeadlock = new PromotionDeadlockResolver(node);
+    this.#promotionDeadlock = new PromotionDeadlockResolver(node, latencyMs);
     this.#busyEngine = library.isPinned
       ? new BusyEngineMonitor(node, () => dialer.links, detector, latencyMs)
       : undefined;

@@ -44,7 +44,7 @@ export const METRICS = {
   ),
   stallRestarts: counter(
     'microcluster_database_stall_restarts_total',
-    'Restarts of the database process because it did not respond',
+    'Restarts of the database process because it stalled',
   ),
   databaseOpen: gauge(
     'microcluster_database_open',

@@ -1,0 +1,40 @@
+import { existsSync } from 'node:fs';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { root } from '../../scripts/setup.mjs';
+import { applyPatches } from './apply-patches.mjs';
+import { SERIES } from './series.mjs';
+
+const MAX_INSERTED_LINES = 7;
+const filesOf = async (folder) => (await readdir(join(import.meta.dirname, folder))).sort();
+
+it.each([
+  ['is missing', 'other\n'],
+  ['occurs twice', 'anchor\nanchor\n'],
+])('fails, and names the patch and the file, when an anchor %s', async (_, source) => {
+  const tree = await temporaryFolder();
+  await writeFile(join(tree, 'a.c'), source);
+  const patch = { name: 'example', edits: [{ file: 'a.c', after: 'anchor', insert: '!' }] };
+
+  await expect(applyPatches(tree, [patch])).rejects.toThrow(
+    'The patch example does not apply to a.c',
+  );
+  expect(await readFile(join(tree, 'a.c'), 'utf8')).toBe(source);
+});
+
+it('has every patch in the series, and every C file in one patch', async () => {
+  expect(SERIES.map(({ name }) => `${name}.mjs`).sort()).toEqual(await filesOf('patches'));
+  expect(SERIES.flatMap(({ files = [] }) => files).sort()).toEqual(await filesOf('c'));
+});
+
+it('names only tests that exist', () => {
+  const tests = SERIES.flatMap(({ test }) => test ?? []);
+  expect(tests.filter((test) => !existsSync(join(root, test)))).toEqual([]);
+});
+
+it('keeps longer code in C files', () => {
+  const texts = SERIES.flatMap(({ edits = [] }) => edits.map((it) => it.insert ?? it.replace));
+  expect(texts.filter((text) => text.trim().split('\n').length > MAX_INSERTED_LINES)).toEqual([]);
+});

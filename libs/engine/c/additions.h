@@ -1,0 +1,42 @@
+/* Declares what the patches call. The Makefile includes this file in every translation unit. */
+#include "staging.h"
+
+#define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
+
+struct conn;
+struct leader;
+struct raft;
+struct uv_loop_s;
+struct uv_work_s;
+
+/* crc32.c */
+unsigned microcluster_crc32_words(unsigned crc, const unsigned char *bytes, unsigned long words);
+
+/* loop-thread.c */
+int microcluster_run_loop(struct uv_loop_s *loop);
+int microcluster_queue_work(int is_writer,
+			    struct uv_loop_s *loop,
+			    struct uv_work_s *work,
+			    void (*run)(struct uv_work_s *),
+			    void (*done)(struct uv_work_s *, int));
+
+/* empty-page.c */
+void microcluster_init_pages(void **pages, size_t from, size_t to);
+
+/* interrupt.c */
+void microcluster_attach_client(struct conn *c);
+bool microcluster_has_disconnected(struct leader *leader);
+void microcluster_watch_statement(struct leader *leader);
+
+/* pragmas.c */
+bool microcluster_is_harmless_pragma(const char *name, const char *value);
+bool microcluster_endangers_process(int action, const char *third, const char *fourth);
+
+/* read-only.inc.h */
+void microcluster_set_read_only(struct sqlite3 *conn, bool is_read_only);
+
+/* unread-result.c */
+void microcluster_disconnect_if_blocking(struct conn *c);
+
+/* waiting-index.c */
+void microcluster_update_waiting_index(struct raft *r);

@@ -1,0 +1,38 @@
+/** A copy of the scripts, run by an unprivileged user who has no writable home directory. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmod, cp, mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { ProcessGroups } from '../../test/support/process-group.js';
+import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { root } from '../../scripts/setup.mjs';
+
+const UNPRIVILEGED = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
+
+export async function unprivilegedClone() {
+  const folder = await temporaryFolder();
+  const groups = new ProcessGroups('the scripts');
+  onTestFinished(() => groups.destroy());
+  for (const name of ['scripts', 'libs/engine', 'package.json']) {
+    await cp(join(root, name), join(folder, name), { recursive: true });
+  }
+  // The original may be in a folder that only its owner can read.
+  await cp(process.execPath, join(folder, 'node'));
+  await mkdir(join(folder, 'home'), { mode: 0o555 });
+  await chmod(folder, 0o777);
+  const env = { ...process.env, HOME: join(folder, 'home'), TMPDIR: folder, XDG_CACHE_HOME: '' };
+
+  const start = (args: readonly string[], variables: NodeJS.ProcessEnv = {}) => {
+    const options = { ...UNPRIVILEGED, cwd: folder, detached: true, env: { ...env, ...variables } };
+    const child = spawn(join(folder, 'node'), args, options);
+    groups.add(child);
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding('utf8').on('data', (chunk: string) => (output += chunk));
+    }
+    const ended = once(child, 'close').then(() => ({ code: child.exitCode, output }));
+    return { child, ended, output: () => output };
+  };
+  return { folder, start };
+}

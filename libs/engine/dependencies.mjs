@@ -1,0 +1,76 @@
+/** Finds what a build of libdqlite needs: the tools, and the libraries that it links to and that the package bundles. */
+import { existsSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PrivateApt } from '../../scripts/setup/apt.mjs';
+import { run, runOrThrow } from '../../scripts/setup/run.mjs';
+import { hasProgram } from '../../scripts/setup/system-packages.mjs';
+
+/** `runtime` is an apt pattern, because newer releases call one package `libuv1t64`. */
+const LIBRARIES = [
+  { soname: 'libuv.so.1', header: 'uv.h', dev: 'libuv1-dev', runtime: '^libuv1(t64)?$' },
+  { soname: 'liblz4.so.1', header: 'lz4frame.h', dev: 'liblz4-dev', runtime: 'liblz4-1' },
+  {
+    soname: 'libsqlite3.so.0',
+    header: 'sqlite3.h',
+    dev: 'libsqlite3-dev',
+    runtime: 'libsqlite3-0',
+  },
+];
+
+/** The programs that the build needs and that are not on the PATH. */
+export async function missingTools() {
+  const tools = ['cc', 'make'];
+  const found = await Promise.all(tools.map(hasProgram));
+  return tools.filter((_, at) => !found[at]);
+}
+
+/**
+ * Uses the installed libraries if all their headers are installed. Otherwise unpacks the distribution's packages
+ * into `folder`.
+ *
+ * @param {string} folder
+ * @returns {Promise<{env: NodeJS.ProcessEnv, libraries: {soname: string, file: string, license?: string}[]}>}
+ *   the environment for the compiler, and the files to bundle
+ */
+export async function findDependencies(folder) {
+  const root = (await hasHeaders()) ? '/' : await unpackPackages(folder);
+  const triplet = root === '/' ? '' : (await runOrThrow('cc', ['-print-multiarch'])).trim();
+  const libraryFolder = join(root, 'usr/lib', triplet);
+  const headerFolders = [join(root, 'usr/include'), join(root, 'usr/include', triplet)];
+  const env =
+    root === '/'
+      ? process.env
+      : { ...process.env, CPATH: headerFolders.join(':'), LIBRARY_PATH: libraryFolder };
+  const libraries = [];
+  for (const { soname, dev } of LIBRARIES) {
+    const file =
+      root === '/'
+        ? (await runOrThrow('cc', [`-print-file-name=${soname}`])).trim()
+        : join(libraryFolder, soname);
+    const license = join(root, 'usr/share/doc', dev, 'copyright');
+    libraries.push({ soname, file: await realpath(file), ...(existsSync(license) && { license }) });
+  }
+  return { env, libraries };
+}
+
+async function hasHeaders() {
+  const input = LIBRARIES.map(({ header }) => `#include <${header}>\n`).join('');
+  return (await run('cc', ['-E', '-o', '/dev/null', '-'], { input })).code === 0;
+}
+
+async function unpackPackages(folder) {
+  const root = join(folder, 'root');
+  try {
+    const apt = await PrivateApt.open(join(folder, 'apt'));
+    await apt.unpack(
+      LIBRARIES.flatMap(({ dev, runtime }) => [dev, runtime]),
+      root,
+    );
+    return root;
+  } catch (cause) {
+    const names = LIBRARIES.map(({ dev }) => dev).join(' ');
+    const advice = `Install the headers of libuv, liblz4 and SQLite (on Debian: ${names})`;
+    throw new Error(`${advice}. They could not be downloaded: ${cause.message}`, { cause });
+  }
+}

@@ -1,0 +1,78 @@
+/** The recipe with real downloads from the machine's Debian archive, and a real compiler. */
+import { existsSync } from 'node:fs';
+import { cp, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { findLibrary } from '@microcluster/dqlite';
+import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { debianArchive } from '../../scripts/setup/apt.mjs';
+import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { root } from '../../scripts/setup.mjs';
+import { cachedEngine, engineFolderOf, isEngineInstalled } from './cache.mjs';
+import { unprivilegedClone } from './clone.fixture.js';
+import { findDependencies } from './dependencies.mjs';
+import { obtainSource, ORIGINS } from './source.mjs';
+
+const DOWNLOAD_TIMEOUT_MS = 180_000;
+const INSTALL = [
+  '--input-type=module',
+  '--eval',
+  "import { installEngine } from './libs/engine/cache.mjs'; await installEngine(process.cwd());",
+];
+
+const isDebian = await debianArchive().then(Boolean, () => false);
+const profileOf = (file: string) => findLibrary({ MICROCLUSTER_LIBDQLITE: file }).profile;
+
+describe.runIf(isDebian)('on Debian', () => {
+  it('uses the signed source of a later release when the pinned one has left the archive', async () => {
+    const { 'the upstream release': _, ...origins } = ORIGINS;
+    const release = { version: '1.18.0', sha256: 'unknown' };
+
+    const source = await obtainSource(await temporaryFolder(), { release, origins, localFile: '' });
+
+    expect(source.origin).toBe('a later release in the Debian archive');
+    expect(source.version).toMatch(/^1\.18\.[1-9]/);
+    expect(await runOrThrow('tar', ['-tf', source.file])).toContain('/src/raft/election.c');
+  });
+
+  it('recovers from a killed build, and builds once for two processes, without root or a home', async () => {
+    const { folder, start } = await unprivilegedClone();
+    const killed = start(INSTALL);
+    await expect.poll(killed.output, { timeout: DOWNLOAD_TIMEOUT_MS }).toContain('compiling');
+    process.kill(-Number(killed.child.pid), 'SIGKILL');
+    await killed.ended;
+    expect(await isEngineInstalled(folder)).toBe(false);
+
+    const results = await Promise.all([start(INSTALL).ended, start(INSTALL).ended]);
+
+    expect(results).toMatchObject([{ code: 0 }, { code: 0 }]);
+    expect(results.filter(({ output }) => output.includes('compiling'))).toHaveLength(1);
+    expect(await isEngineInstalled(folder)).toBe(true);
+    expect(profileOf(join(engineFolderOf(folder), 'lib/libdqlite.so.0')).isPinned).toBe(true);
+  });
+
+  it("builds the package's source with the commands in its README", async () => {
+    const folder = await temporaryFolder();
+    await cp(await cachedEngine(root), folder, { recursive: true });
+    const [, commands = ''] =
+      /```sh\n(.*?)```/s.exec(await readFile(join(folder, 'README.md'), 'utf8')) ?? [];
+    const { env } = await findDependencies(await temporaryFolder());
+
+    await runOrThrow('sh', ['-ec', commands], { cwd: folder, env });
+
+    const built = await runOrThrow('sh', ['-c', 'ls dqlite-*/libdqlite.so.0'], { cwd: folder });
+    // The engine's own libuv, liblz4 and SQLite may be the only ones on the machine.
+    await cp(join(folder, built.trim()), join(folder, 'lib/rebuilt.so'));
+    expect(profileOf(join(folder, 'lib/rebuilt.so')).isPinned).toBe(true);
+  });
+});
+
+it('says what to install when there is no compiler', async () => {
+  const { folder, start } = await unprivilegedClone();
+
+  const { code, output } = await start(['scripts/engine.mjs'], { PATH: folder }).ended;
+
+  expect(code).toBe(1);
+  expect(output).toContain('Cannot find cc and make. Install a C compiler and make');
+  expect(existsSync(engineFolderOf(folder))).toBe(false);
+});

@@ -1,0 +1,47 @@
+/** The patch series on the downloaded source. */
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { run, runOrThrow } from '../../scripts/setup/run.mjs';
+import { root } from '../../scripts/setup.mjs';
+import { prepareTree } from './recipe.mjs';
+import { SERIES } from './series.mjs';
+import { obtainSource } from './source.mjs';
+
+const writeDiffs = (out) =>
+  run(process.execPath, ['scripts/engine-patches.mjs', '--out', out], { cwd: root });
+
+it('writes diffs that turn the release into the source that is built', async () => {
+  const [folder, diffs, cwd] = [
+    await temporaryFolder(),
+    await temporaryFolder(),
+    await temporaryFolder(),
+  ];
+  const source = await obtainSource(folder);
+  await prepareTree(source, join(folder, 'built'));
+  await runOrThrow('tar', ['-xf', source.file, '--strip-components=1'], { cwd });
+
+  expect(await writeDiffs(diffs)).toMatchObject({ code: 0 });
+  const files = (await readdir(diffs)).sort();
+  for (const file of files) await runOrThrow('git', ['apply', join(diffs, file)], { cwd });
+
+  expect(files).toHaveLength(SERIES.length);
+  expect(await run('diff', ['-r', cwd, join(folder, 'built')])).toEqual({ code: 0, output: '' });
+  expect(await writeDiffs(diffs)).toEqual({
+    code: 1,
+    output: expect.stringContaining('is not empty'),
+  });
+});
+
+it('marks only a build from a later release as untested', async () => {
+  const source = await obtainSource(await temporaryFolder());
+  const isUntested = async (version) => {
+    const cwd = await temporaryFolder();
+    await prepareTree({ ...source, version }, cwd);
+    const code = await runOrThrow('cc', ['-E', 'microcluster/identity.c'], { cwd });
+    return code.includes('microcluster_engine_is_untested');
+  };
+
+  expect([await isUntested(source.version), await isUntested('1.18.99')]).toEqual([false, true]);
+});

@@ -1,0 +1,57 @@
+/** Our changes to libdqlite. Each is a file in patches/. */
+
+/**
+ * The anchor (`find`, `before` or `after`) must occur exactly once in its file, so that a release that has changed there
+ * fails the build.
+ *
+ * @typedef {{file: string} & ({find: string, replace: string} | {before: string, insert: string} |
+ *   {after: string, insert: string})} Edit
+ */
+
+/**
+ * @typedef {object} Patch
+ * @property {string} title
+ * @property {string} reason
+ * @property {string | null} test its test file, relative to the repository
+ * @property {boolean} suitsUpstream false if it serves only this project's client, supervisor or build
+ * @property {readonly string[]} [files] the files of c/ that it adds to the folder microcluster/ of the tree
+ * @property {readonly Edit[]} [edits]
+ */
+
+/** In the order in which they are applied. */
+const NAMES = [
+  'build',
+  'one-vote-per-term',
+  'pre-vote-term',
+  'vote-before-promotion',
+  'silent-promotee',
+  'compacted-entries',
+  'snapshot-while-busy',
+  'raft-message-size',
+  'no-automatic-checkpoint',
+  'publish-before-unlock',
+  'wal-index-order',
+  'spilled-frames',
+  'shrunk-database',
+  'page-at-one-gib',
+  'exec-with-returning',
+  'interrupt-abandoned',
+  'finish-abandoned-query',
+  'unread-result',
+  'allowed-pragmas',
+  'wal-pages-pragma',
+  'checkpoint-connection',
+  'shared-commits',
+  'read-only-statements',
+  'waiting-index',
+  'backtrace',
+  'no-crash-trace',
+  'faster-checksum',
+  'follower-connection',
+  'loop-thread',
+];
+
+/** @type {readonly (Patch & {name: string})[]} */
+export const SERIES = await Promise.all(
+  NAMES.map(async (name) => ({ name, ...(await import(`./patches/${name}.mjs`)).default })),
+);

@@ -1,0 +1,29 @@
+/**
+ * Writes the engine's patches as unified diffs: `npm run engine:patches -- --out DIR`. Builds the engine first, unless
+ * it is cached.
+ *
+ *   --out DIR   a new or empty folder; the default, build/patches, is replaced
+ */
+import { cp, mkdir, readdir, rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { cachedEngine } from '../libs/engine/cache.mjs';
+import { optionsOf } from './options.mjs';
+import { root } from './setup.mjs';
+
+const { out } = optionsOf(import.meta.filename, { out: { type: 'string' } });
+try {
+  // npm runs scripts in the repository, not in the folder in which it was called.
+  const target =
+    out === undefined
+      ? join(root, 'build', 'patches')
+      : resolve(process.env['INIT_CWD'] ?? '.', out);
+  if (out === undefined) await rm(target, { recursive: true, force: true });
+  await mkdir(target, { recursive: true });
+  if ((await readdir(target)).length > 0)
+    throw new Error(`${target} is not empty. Specify another folder`);
+  await cp(join(await cachedEngine(root), 'source', 'patches'), target, { recursive: true });
+  console.log(`The patches are in ${target}. Apply them in order with: patch -p1 < FILE`);
+} catch (error) {
+  console.error(`Error: ${error.message}`);
+  process.exitCode = 1;
+}
