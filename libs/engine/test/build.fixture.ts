@@ -1,0 +1,64 @@
+/** Builds test programs from the patched source of libdqlite, in a temporary folder. */
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { availableParallelism, tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll } from 'vitest';
+import { runOrThrow } from '../../../scripts/setup/run.mjs';
+import { findDependencies } from '../dependencies.mjs';
+import { prepareTree } from '../recipe.mjs';
+import { obtainSource } from '../source.mjs';
+
+export const TEST_FOLDER = dirname(fileURLToPath(import.meta.url));
+
+/** Upstream's tests ignore TMPDIR, and leave their files behind when they fail. */
+const FILES_WITH_TMP_PATH = ['test/lib/fs.h', 'test/raft/lib/dir.c', 'test/unit/test_vfs.c'];
+
+export interface Build {
+  /** The source tree, which contains the programs. */
+  readonly tree: string;
+  /** The environment in which the programs find their libraries. */
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** Obtains the source and the libraries once for a test file. Returns a function that builds in a new tree. */
+export function useBuilder(): (programs: readonly string[], cflags: string) => Promise<Build> {
+  let folder: string;
+  let source: Awaited<ReturnType<typeof obtainSource>>;
+  let env: NodeJS.ProcessEnv;
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'microcluster-engine-'));
+    source = await obtainSource(folder);
+    ({ env } = await findDependencies(folder));
+    env = { ...env, LD_LIBRARY_PATH: env['LIBRARY_PATH'] ?? env['LD_LIBRARY_PATH'] };
+  });
+  afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
+
+  return async (programs, cflags) => {
+    const tree = await mkdtemp(join(folder, 'tree-'));
+    await prepareTree(source, tree);
+    await addTestFiles(tree);
+    const jobs = `--jobs=${availableParallelism()}`;
+    const makefile = join(TEST_FOLDER, 'tests.mk');
+    await runOrThrow('make', ['--silent', jobs, '-f', makefile, `CFLAGS=${cflags}`, ...programs], {
+      cwd: tree,
+      env,
+    });
+    return { tree, env };
+  };
+}
+
+async function addTestFiles(tree: string): Promise<void> {
+  await copyFile(join(TEST_FOLDER, 'node-host.c'), join(tree, 'node-host.c'));
+
+  const automake = await readFile(join(tree, 'Makefile.am'), 'utf8');
+  const lists = automake.replaceAll('\\\n', '').match(/^\w+_sources \+?=.*$/gim) ?? [];
+  await writeFile(join(tree, 'upstream-sources.mk'), `${lists.join('\n')}\n`);
+
+  await mkdir(join(tree, 'tmp'));
+  for (const file of FILES_WITH_TMP_PATH) {
+    const text = await readFile(join(tree, file), 'utf8');
+    await writeFile(join(tree, file), text.replaceAll('"/tmp', `"${tree}/tmp`));
+  }
+}
