@@ -11,6 +11,8 @@ export interface FaultContext {
   readonly membership: MembershipLog;
   /** Members that another simultaneous fault already affects. */
   readonly taken: Set<Member>;
+  /** Whether another simultaneous fault has cut a link. */
+  isPartitioned?: boolean;
 }
 
 /** Heals the fault. Resolves when the member runs again or the network is restored. Called once. */

@@ -24,7 +24,11 @@ function onLinks(
     name,
     concerns: 'network',
     isPossible: always,
-    begin: async (context) => context.cluster.breakLinks(await choose(context)),
+    async begin(context) {
+      const conditions = await choose(context);
+      if (conditions.some(({ isCut }) => isCut)) context.isPartitioned = true;
+      return context.cluster.breakLinks(conditions);
+    },
   };
 }
 

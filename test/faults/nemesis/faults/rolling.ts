@@ -16,9 +16,11 @@ function rolling(
     name,
     concerns: 'members',
     isPossible: always,
-    async begin({ cluster, taken, random }: FaultContext) {
+    async begin({ cluster, taken, random, isPartitioned }: FaultContext) {
       // With another member down, a restarting member would wait for a quorum that cannot form.
       if (taken.size > 0) throw new Error('another fault already affects a member');
+      if (isPartitioned)
+        throw new Error('a partition would keep a restarted member from its quorum');
       const members = random.shuffled(cluster.members);
       for (const member of members) taken.add(member);
       await carryOut(members, cluster);
