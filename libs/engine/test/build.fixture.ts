@@ -56,6 +56,10 @@ async function addTestFiles(tree: string): Promise<void> {
   const lists = automake.replaceAll('\\\n', '').match(/^\w+_sources \+?=.*$/gim) ?? [];
   await writeFile(join(tree, 'upstream-sources.mk'), `${lists.join('\n')}\n`);
 
+  // Skips the tests that use up the machine's AIO contexts, which fails the disk writes of every other node.
+  const aio = join(tree, 'test/raft/lib/aio.c');
+  await writeFile(aio, (await readFile(aio, 'utf8')).replace('if (used > 2)', 'if (1)'));
+
   await mkdir(join(tree, 'tmp'));
   for (const file of FILES_WITH_TMP_PATH) {
     const text = await readFile(join(tree, file), 'utf8');
