@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SERIES } from '../../libs/engine/series.mjs';
 import { expectTutorialOutput } from '../docs/tutorial.js';
 import { REPOSITORY } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
@@ -82,6 +83,7 @@ describe('a tarball', () => {
       'licenses/libuv.txt',
       'package.json',
       expect.stringMatching(/^source\/dqlite-1\.18\.\d+\.tar\.gz$/),
+      ...SERIES.map(({ name }) => expect.stringMatching(`^source/patches/\\d{4}-${name}\\.patch$`)),
     ]);
   });
 });
