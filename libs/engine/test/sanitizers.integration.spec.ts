@@ -110,6 +110,7 @@ function operations(acknowledged: number[]): ((client: DqliteClient) => Promise<
     );
     acknowledged.push(id);
   };
+  // Limits the rate of an operation, so that it leaves time for the shared commits. No assertion depends on the pause.
   const occasionally =
     (operation: (client: DqliteClient) => Promise<unknown>) => async (client: DqliteClient) => {
       await sleep(100);
