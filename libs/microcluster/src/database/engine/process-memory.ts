@@ -24,6 +24,17 @@ export async function processMemory(pid: number): Promise<ProcessMemory> {
 }
 
 /**
+ * The memory of this daemon and its database process together.
+ *
+ * @param databasePid `undefined` if no database process is running
+ */
+export async function memberMemory(databasePid: number | undefined): Promise<ProcessMemory> {
+  const { used, available } = await processMemory(process.pid);
+  const database = databasePid === undefined ? 0 : (await processMemory(databasePid)).used;
+  return { used: used + database, available };
+}
+
+/**
  * The smallest remaining allowance of the process's cgroup and its ancestors. A cgroup v1 line names its controller,
  * and a v2 line does not.
  */

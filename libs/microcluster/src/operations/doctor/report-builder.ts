@@ -1,6 +1,7 @@
 /** Builds this member's report for the doctor. Fields that cannot be read are left empty. */
 import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
+import { totalmem } from 'node:os';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
@@ -11,6 +12,7 @@ import type { ClusterRecords, Tables } from '../../cluster/records/cluster-recor
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import type { EngineView } from '../../database/engine/engine-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
+import { memberMemory } from '../../database/engine/process-memory.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
@@ -27,9 +29,10 @@ import { SharedCall } from './shared-call.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
+const DATABASE_SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
 
 /** The parts of a report that depend on the leader. */
-interface ClusterPart extends Pick<MemberReport, 'leader' | 'nodes'> {
+interface ClusterPart extends Pick<MemberReport, 'leader' | 'nodes' | 'database_size'> {
   readonly exposures: readonly Exposure[];
   readonly findings: ReportedFinding[];
 }
@@ -40,6 +43,7 @@ export class ReportBuilder {
   /** Every member with a management server asks for a report after the same event, so they share the queries. */
   private readonly view = new SharedCall(() => this.readView());
   private readonly exposures = new SharedCall(() => this.readExposures());
+  private readonly size = new SharedCall(() => this.readSize());
   private readonly findings = new SharedCall(() => this.checks.findings());
 
   constructor(
@@ -76,6 +80,7 @@ export class ReportBuilder {
       askLocalNode(this.runtime, signal),
     ]);
     const exposed = await this.exposedKeys(exposures);
+    const memory = await this.memory();
     const formation = [...this.formation.findings];
     const backups = this.backups.status;
     const status = this.daemon.databaseStatus();
@@ -106,6 +111,7 @@ export class ReportBuilder {
       certificates: this.certificates(),
       exposed_keys: exposed,
       ...disk,
+      ...memory,
       ...(features.length > 0 && { features }),
       ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
       // Without a leader, every check that uses the database would only repeat that problem.
@@ -118,16 +124,18 @@ export class ReportBuilder {
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
   private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
     const { open } = this.daemon.databaseStatus();
-    const [view, exposures, findings] = await Promise.all([
+    const [view, exposures, findings, size] = await Promise.all([
       this.view.result(signal),
       open ? this.exposures.resultOrPrevious(signal) : [],
       open ? this.findings.resultOrPrevious(signal) : [],
+      open ? this.size.resultOrPrevious(signal) : undefined,
     ]);
     return {
       leader: view?.leader ?? '',
       nodes: (view?.members ?? []).map(({ id, address, role }) => ({ id, address, role })),
       exposures: exposures ?? [],
       findings: findings ?? [],
+      ...(size !== undefined && { database_size: size }),
     };
   }
 
@@ -137,6 +145,12 @@ export class ReportBuilder {
 
   private readExposures(): Promise<readonly Exposure[]> {
     return this.records.read((tables) => tables.exposedKeys.list(), { signal: this.queryLimit() });
+  }
+
+  private async readSize(): Promise<number> {
+    const options = { signal: this.queryLimit(), internal: true };
+    const { rows } = await this.runtime.opened.sql.run(DATABASE_SIZE, [], options);
+    return Number(rows[0]?.[0]);
   }
 
   private queryLimit(): AbortSignal {
@@ -186,6 +200,17 @@ export class ReportBuilder {
     const { certificate } = this.management;
     if (certificate !== undefined) pairs.push([MANAGEMENT_CERTIFICATE, certificate]);
     return pairs.map(([name = '', pem = '']) => describeCertificate(name, pem));
+  }
+
+  private async memory(): Promise<Pick<MemberReport, 'memory'>> {
+    const { processId } = this.runtime.isOpen ? this.runtime.opened : {};
+    // Without a limit, Node reports 0 or a huge number, depending on its version.
+    const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+    try {
+      return { memory: { ...(await memberMemory(processId)), total } };
+    } catch {
+      return {};
+    }
   }
 
   private async disk(): Promise<Pick<MemberReport, 'disk_free' | 'disk_total'>> {

@@ -109,6 +109,19 @@ export const memberReportSchema = goObject({
   /** The free and total bytes of the state directory's file system. */
   disk_free: countSchema,
   disk_total: countSchema,
+  /** In bytes. Absent if it cannot be read, and in the reports of earlier releases. */
+  memory: z
+    .object({
+      /** The resident memory of the daemon and its database process. */
+      used: countSchema,
+      /** What they can still allocate. Other processes use the rest of `total`. */
+      available: countSchema,
+      /** The cgroup's limit, or the machine's memory. */
+      total: countSchema,
+    })
+    .optional(),
+  /** The last known size of the database in bytes. Absent while it is closed, and in the reports of earlier releases. */
+  database_size: countSchema.optional(),
   /** The names of the release's features. This field and the next two are absent if they would be empty. */
   features: z.array(textSchema).optional(),
   /** The members whose upgrade this member is waiting for. */

@@ -32,6 +32,8 @@ export const REPORT_FIELDS: readonly string[] = [
   'exposed_keys',
   'disk_free',
   'disk_total',
+  'memory',
+  'database_size',
   'features',
   'waiting_for',
   'formation',
