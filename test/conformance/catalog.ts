@@ -150,6 +150,7 @@ export const catalog: readonly Row[] = [
   }),
   // Our additions. This daemon has no formation settings; `test/formation` tests one that has.
   row('POST',   '/core/internal/formation',               ['N'],    true,  true,  { reached: { closed: notFound, open: notFound } }),
+  row('GET',    '/core/control/formation/admissions',     local,    false, false, { reached: { open: { status: 200 } } }),
   row('PUT',    '/core/control/formation/admissions/{name}', local, false, false, {
     sent: '/core/control/formation/admissions/nobody',
     reached: { open: noFounders },

@@ -1,8 +1,10 @@
-/** The exchange between machines that form a cluster, and the operator's two commands (protocol.md, "Formation"). */
+/** The exchange between machines that form a cluster, and the operator's commands (protocol.md, "Formation"). */
 import { TLSSocket } from 'node:tls';
 import { Inject, Injectable } from '@nestjs/common';
+import { readRoster } from '../cluster/formation/admissions.js';
 import { FORMATION } from '../cluster/formation/formation-status.js';
 import type { Formation } from '../cluster/formation/formation.js';
+import { ClusterRecords } from '../cluster/records/cluster-records.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CORE_LISTENER, FORMATION_LISTENER } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
@@ -17,7 +19,10 @@ import { parseValue } from '../protocol/parse-body.js';
 
 @Injectable()
 export class FormationEndpoints {
-  constructor(@Inject(FORMATION) private readonly formation: Formation | null) {}
+  constructor(
+    @Inject(FORMATION) private readonly formation: Formation | null,
+    private readonly records: ClusterRecords,
+  ) {}
 
   /** The shared secret authenticates the caller, whose certificate is unknown. */
   @CoreRoute('POST', FORMATION_PATH, {
@@ -37,6 +42,18 @@ export class FormationEndpoints {
     }
     const { sealed } = parseValue(sealedSchema, body, 'formation request');
     return { sealed: [await this.formation.answer(sealed, channelBindingOf(socket), signal)] };
+  }
+
+  @CoreRoute('GET', '/core/control/formation/admissions', {
+    scope: 'members',
+    doc: {
+      summary: 'List the removed members that need an admission to join with the shared secret',
+    },
+  })
+  async admissions({ signal }: CoreRequest): Promise<{ readonly removed: readonly string[] }> {
+    if (this.formation === null) return { removed: [] };
+    const { removed } = await this.records.read(readRoster, { signal });
+    return { removed };
   }
 
   @CoreRoute('PUT', '/core/control/formation/admissions/{name}', {
