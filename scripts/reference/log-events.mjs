@@ -384,6 +384,11 @@ export const WARNING_EVENTS = {
       'A shutdown hook did not finish while background work was waiting for a closed database.',
     hint: 'No action needed. The queue delivers the job again.',
   },
+  'start-delayed': {
+    description:
+      'This member has not reached a quorum within `timeouts.ready`. It has a management server, so it keeps waiting instead of exiting.',
+    hint: 'Run `microctl doctor` here and on another member.',
+  },
   'start-hooks-slow': {
     description:
       "The application's Nest lifecycle hooks have been using the database for a long time.",

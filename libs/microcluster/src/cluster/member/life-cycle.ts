@@ -15,6 +15,8 @@ export type LifeCycleState =
       readonly name: 'starting';
       /** Why the start cannot continue yet. */
       readonly obstacle?: string;
+      /** Set if the start has exceeded its timeout, and waits for other members without one. */
+      readonly isOverdue?: true;
     }
   | {
       readonly name: 'waiting';
@@ -34,7 +36,7 @@ export type LifeCycleEvent =
   /** The start found no member in the state directory. */
   | { readonly type: 'uninitialised' }
   /** The start cannot continue yet, or, without an obstacle, continues. */
-  | { readonly type: 'delay'; readonly obstacle: string | undefined }
+  | { readonly type: 'delay'; readonly obstacle: string | undefined; readonly isOverdue?: true }
   /** The database waits until the named members are upgraded, or until failed migrations can be applied. */
   | { readonly type: 'wait'; readonly blockedBy: readonly string[]; readonly failure?: string }
   | { readonly type: 'opened' }
@@ -81,6 +83,7 @@ export function nextState(
       return {
         name: 'starting',
         ...(event.obstacle !== undefined && { obstacle: event.obstacle }),
+        ...(event.isOverdue && { isOverdue: true }),
       };
     case 'wait':
       return {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
+import type { OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';
 import { statusOf } from '../../errors/error-mapping.js';
@@ -46,6 +47,7 @@ export interface RestartDeps {
   readonly peers: Peers;
   readonly records: ClusterRecords;
   readonly life: Pick<DaemonState, 'accepts' | 'transition'>;
+  readonly management: { readonly isEnabled: boolean };
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
 }
@@ -126,19 +128,37 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
 
 /** If this member has abandoned a move, a leader may have removed its node. It then moves to its old address. */
 async function openDatabase(
-  { runtime }: RestartDeps,
+  deps: RestartDeps,
   move: MemberMove,
   signal: AbortSignal,
 ): Promise<void> {
+  const { runtime, management } = deps;
+  // An exit would close the management server, which the operator needs most while the quorum is missing.
+  const plan: OpenPlan = {
+    kind: 'restart',
+    ...(management.isEnabled && { onReadyTimeout: () => reportOverdue(deps, signal) }),
+  };
   try {
-    await runtime.openDatabase({ kind: 'restart' }, signal);
+    await runtime.openDatabase(plan, signal);
   } catch (error) {
     if (signal.aborted || !isRemovalError(error) || !(await move.wasRequested())) throw error;
     await runtime.close();
     await move.run(signal, { hasLostNode: true });
     await runtime.openListener();
-    await runtime.openDatabase({ kind: 'restart' }, signal);
+    await runtime.openDatabase(plan, signal);
   }
+  const resumed = { type: 'delay', obstacle: undefined } as const;
+  if (deps.life.accepts(resumed)) deps.life.transition(resumed);
+}
+
+/** Only the log gets the certificate faults, because the application's clients can read the obstacle. */
+async function reportOverdue(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const obstacle = 'this member has not reached a quorum yet';
+  const event = { type: 'delay', obstacle, isOverdue: true } as const;
+  if (!deps.life.accepts(event)) return;
+  deps.life.transition(event);
+  const faults = await certificateFaults({ ...deps, probeMs: deps.args.timeouts.probe }, signal);
+  deps.logger.warn({ event: 'start-delayed', reason: [obstacle, ...faults].join('; ') });
 }
 
 /** Runs `work`, and aborts it if the peers show in the meantime that this member was removed. */

@@ -15,7 +15,11 @@ import type { EngineName } from '../../settings/daemon-settings.js';
 export type OpenPlan =
   | { readonly kind: 'bootstrap' }
   | { readonly kind: 'join'; readonly addresses: readonly string[] }
-  | { readonly kind: 'restart' };
+  | {
+      readonly kind: 'restart';
+      /** If set, a running node that is not ready after `timeouts.ready` calls it, and keeps waiting. */
+      readonly onReadyTimeout?: () => Promise<void>;
+    };
 
 /** The options for opening the engine. */
 export interface OpenOptions {

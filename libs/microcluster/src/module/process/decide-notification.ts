@@ -17,7 +17,8 @@ export interface NotificationFacts {
 
 /**
  * A member that waits for other members to be upgraded counts as ready. Otherwise, a rolling upgrade would wait for
- * this member before it upgrades the members that this member is waiting for.
+ * this member before it upgrades the members that this member is waiting for. The same applies to an overdue start,
+ * which the service manager would otherwise kill.
  */
 export function decideNotification(facts: NotificationFacts): Notification {
   const { state, name, address, formation } = facts;
@@ -27,7 +28,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
     case 'starting':
       return {
         status: `Starting: ${state.obstacle ?? 'connecting to the other members'}`,
-        extendMs: facts.startTimeoutMs,
+        ...(state.isOverdue ? { ready: true } : { extendMs: facts.startTimeoutMs }),
       };
     case 'waiting':
       return { ready: true, status: databaseStatus(state).text };

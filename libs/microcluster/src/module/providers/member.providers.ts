@@ -21,6 +21,7 @@ import { ApplicationDataSource } from '../../database/application/application-da
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { Features } from '../../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -88,6 +89,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       SchemaGate,
       ClusterRecords,
       MemberRuntime,
+      ManagementServer,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -104,6 +106,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       schema: SchemaGate,
       records: ClusterRecords,
       runtime: MemberRuntime,
+      management: ManagementServer,
     ) => {
       const { logger } = args;
       const startupDeps = { args, state, identity, trust, failpoints, runtime, logger };
@@ -125,7 +128,11 @@ export const MEMBER_PROVIDERS: Provider[] = [
           return isInitialized(state);
         },
         restart: (signal, waiting) =>
-          restartMember({ ...startupDeps, peers, schema, records, life }, signal, waiting),
+          restartMember(
+            { ...startupDeps, peers, schema, records, life, management },
+            signal,
+            waiting,
+          ),
       });
     },
   },
