@@ -1,8 +1,8 @@
 /** Sends an ordinary HTTP response to an upgrade request, after Node's parser has released its socket. */
-import { ServerResponse, type IncomingMessage } from 'node:http';
+import { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { requireMethods } from '../require-api.js';
+import { requireApi, requireMethods } from '../require-api.js';
 
 const SWITCHING_PROTOCOLS = 101;
 
@@ -44,8 +44,18 @@ export function closeAfterResponse(response: ServerResponse, socket: Socket): vo
   });
 }
 
+/** Whether a response to an earlier request still uses `socket`. Attaching a second response would throw. */
+export function hasResponse(socket: Duplex): boolean {
+  return Reflect.get(socket, '_httpMessage') instanceof ServerResponse;
+}
+
 /** @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if a response cannot be attached to a socket */
 export function checkDetachedResponse(): void {
   const methods = ['assignSocket', 'detachSocket'];
   requireMethods(ServerResponse.prototype, methods, 'Node.js', 'ServerResponse');
+  const socket = new Socket();
+  new ServerResponse(new IncomingMessage(socket)).assignSocket(socket);
+  const isAttached = hasResponse(socket);
+  socket.destroy();
+  requireApi(isAttached, 'Node.js', 'socket._httpMessage');
 }

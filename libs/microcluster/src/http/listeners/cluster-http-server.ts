@@ -11,6 +11,7 @@ import { respondWithError } from '../../protocol/raw-response.js';
 import { endLingering, lingerOnClose } from './lingering-close.js';
 import type { RequestSink } from './listener-adapter.js';
 import type { ListenerLimits } from './listener-limits.js';
+import { serveInOrder } from './pipelining.js';
 import { UpgradableRequest } from './upgradable-request.js';
 
 /** Creates an HTTP server that never listens. Pass connections to it with `emit('connection')`. */
@@ -26,11 +27,11 @@ export function createClusterHttpServer(sink: RequestSink, limits: ListenerLimit
       // Node's own response to a missing Host header has no body.
       requireHostHeader: false,
     },
-    (request, response) => {
+    serveInOrder((request, response) => {
       lingerOnClose(request);
       if (isWithoutHost(request)) rejectRequest(response, 400, NO_HOST);
       else sink.dispatch(request, response);
-    },
+    }),
   );
   server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => {
     lingerOnClose(request);

@@ -4,6 +4,7 @@ import { createServer, type ListenOptions, type Server, type Socket } from 'node
 import type { TLSSocket } from 'node:tls';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
+import { hasResponse } from '../../compat/node/detached-response.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { BodyDeadlines } from './body-deadlines.js';
@@ -195,6 +196,8 @@ export class Listener {
         next.dispatch(request, response);
       },
       dispatchUpgrade: (request, socket, head) => {
+        // A pipelined upgrade would take the socket away from the responses before it.
+        if (hasResponse(socket)) return void socket.destroy();
         this.recordActivity(this.connections.upgrade(request, socket));
         next.dispatchUpgrade(request, socket, head);
       },

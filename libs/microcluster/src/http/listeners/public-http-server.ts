@@ -1,9 +1,10 @@
 /** The HTTP server of a public listener. Its connections behave as they would on the application's own server. */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
 import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';
 import type { ApplicationServer, RequestSink } from './listener-adapter.js';
+import { limitPipelining, MAX_QUEUED_PUBLIC } from './pipelining.js';
 import { RoutedRequest } from './request-observer.js';
 
 /** Creates an HTTP server that never listens, has the settings of `application`, and passes its requests to `sink`. */
@@ -22,9 +23,7 @@ export function createPublicHttpServer(application: ApplicationServer, sink: Req
 
   const server = createServer(
     { ...options, IncomingMessage: PublicRequest },
-    (request: IncomingMessage, response: ServerResponse) => {
-      sink.dispatch(request, response);
-    },
+    limitPipelining(MAX_QUEUED_PUBLIC, (request, response) => sink.dispatch(request, response)),
   );
   server.keepAliveTimeout = http.keepAliveTimeout;
   server.headersTimeout = http.headersTimeout;

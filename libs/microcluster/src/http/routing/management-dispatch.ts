@@ -47,12 +47,6 @@ export class ManagementDispatch {
   constructor(private readonly core: CoreRouter) {}
 
   serve(request: IncomingMessage, response: ServerResponse, view: DaemonView): void {
-    // A pipelined request waits for its turn. Until then, Node would not tell its response of a disconnect, so its
-    // handler and the watch on its credential would never end.
-    if (response.socket === null) {
-      response.once('socket', () => queueMicrotask(() => this.serve(request, response, view)));
-      return;
-    }
     for (const [name, value] of DEFAULT_HEADERS) response.setHeader(name, value);
     const target = requestTarget(request);
     const host = target.authority ?? request.headers.host;

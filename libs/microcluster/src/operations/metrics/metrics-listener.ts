@@ -5,6 +5,7 @@ import type { LoggerService, OnApplicationShutdown, OnModuleInit } from '@nestjs
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
+import { serveInOrder } from '../../http/listeners/pipelining.js';
 import { Address } from '../../protocol/address.js';
 import type { Metrics } from './metrics.js';
 
@@ -53,7 +54,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
         requestTimeout: REQUEST_TIMEOUT_MS,
         maxHeaderSize: 8 * 1024,
       },
-      (request, response) => void this.respond(request, response),
+      serveInOrder((request, response) => void this.respond(request, response)),
     );
     server.maxConnections = MAX_CONNECTIONS;
     try {
