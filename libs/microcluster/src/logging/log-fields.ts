@@ -1,4 +1,5 @@
 /** Formats the fields of a log event as text or as JSON. */
+import { escapeControls } from './escape-controls.js';
 
 /** An event and its fields, in the order in which they were given. */
 type Fields = readonly (readonly [name: string, value: unknown])[];
@@ -22,7 +23,7 @@ export function textOf(fields: Fields, showStacks: boolean): string {
   const rest = fields
     .filter(([name]) => name !== 'event')
     .map(([name, value]) => ` ${name}=${textValue(value, showStacks)}`);
-  return `${String(event)}${rest.join('')}`;
+  return escapeControls(`${String(event)}${rest.join('')}`);
 }
 
 /**
@@ -42,16 +43,17 @@ export function jsonOf(record: Readonly<Record<string, unknown>>, showStacks: bo
   }
   if (error !== undefined && !line.has('error')) line.set('error', error);
   if (stack !== undefined) line.set('stack', stack);
-  return JSON.stringify(Object.fromEntries(line), (_name, value: unknown) =>
+  const json = JSON.stringify(Object.fromEntries(line), (_name, value: unknown) =>
     jsonValue(value, showStacks),
   );
+  return escapeControls(json);
 }
 
 function textValue(value: unknown, showStacks: boolean): string {
   if (value instanceof Error) {
     return JSON.stringify(showStacks ? (value.stack ?? value.message) : value.message);
   }
-  if (typeof value === 'string' && /^[^\s"=]+$/.test(value)) return value;
+  if (typeof value === 'string' && /^[^\s\p{Cc}"=]+$/u.test(value)) return value;
   if (typeof value === 'bigint') return String(value);
   return (
     JSON.stringify(value, (_name, inner: unknown) => jsonValue(inner, showStacks)) ?? 'undefined'

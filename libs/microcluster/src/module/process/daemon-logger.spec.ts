@@ -100,3 +100,29 @@ describe('the JSON format', () => {
     expect(line).toMatchObject({ context: 'Daemon', event: 'life-cycle', to: 'ready' });
   });
 });
+
+describe.each(['text', 'json'] as const)('untrusted text in the %s format', (format) => {
+  const text = 'x\n[Nest] forged\r\u001B[31m\u007F\u0085\u009B\u2028\u2029\u202E';
+
+  it.each<[string, [unknown, ...unknown[]]]>([
+    ['a message', [text]],
+    ['a lazy message', [() => text]],
+    ['a context', ['failed', text]],
+    ['a stack', ['failed', `[Nest] forged${text}`, 'Jobs']],
+    ['an error', [new Error(text, { cause: new Error(text) })]],
+    ['an object', [{ [text]: text }]],
+    ['a parameter', ['failed', { text, error: new Error(text) }]],
+    ['an event', [{ event: text, [text]: '\u001B[31m', error: new Error(text) }]],
+  ])('cannot forge an entry from %s', (_, args) => {
+    const output = written({ format }, (logger) => logger.error(...args));
+    expect(output).toContain('forged');
+    expect(output).not.toMatch(/\n\s*\[Nest\]|(?!\n)[\p{Cc}\u2028-\u202e]/u);
+  });
+});
+
+it('keeps the frames of a stack on their own lines, and the value of escaped JSON', () => {
+  const [message, stack] = ['a\n\u009B', 'Error: lost\n    at here (file.js:1:1)'];
+  const use = (logger: DaemonLogger) => logger.error(message, stack, 'Jobs');
+  expect(written({}, use)).toContain(`a\\n\\u009b\n  | ${stack}\n`);
+  expect(JSON.parse(written({ format: 'json' }, use))).toMatchObject({ message, stack });
+});

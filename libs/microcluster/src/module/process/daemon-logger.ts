@@ -1,6 +1,7 @@
 /** The daemon's logger. It writes one line of text or JSON per event, and hides Nest's startup details by default. */
 import { ConsoleLogger, type LogLevel } from '@nestjs/common';
 import { STARTUP_LOG_CONTEXTS } from '../../compat/nest/log-contexts.js';
+import { escapeControls, escapeStack } from '../../logging/escape-controls.js';
 import { fieldsOf, jsonOf, textOf } from '../../logging/log-fields.js';
 
 /**
@@ -25,6 +26,7 @@ const LEVELS: Record<DaemonLogLevel, LogLevel[]> = {
 /**
  * Extends Nest's console logger with events: `logger.warn({ event: 'disk-low', free: 17 })` writes the line `disk-low
  * free=17`, or a JSON object with these fields. Errors go to standard error, and everything else to standard output.
+ * Control characters are escaped in every part of an entry, so logged text cannot forge another entry.
  */
 export class DaemonLogger extends ConsoleLogger {
   private readonly showStacks: boolean;
@@ -38,6 +40,8 @@ export class DaemonLogger extends ConsoleLogger {
       breakLength: Number.POSITIVE_INFINITY,
     });
     this.showStacks = level === 'debug';
+    // Colors inside an inspected value could not be told from the value's own escape sequences.
+    this.inspectOptions.colors = false;
   }
 
   override log(message: unknown, ...optionalParams: unknown[]): void {
@@ -50,13 +54,38 @@ export class DaemonLogger extends ConsoleLogger {
   }
 
   protected override stringifyMessage(message: unknown, logLevel: LogLevel): string {
-    const fields = fieldsOf(message);
+    const value = resolved(message);
+    if (typeof value === 'string') return super.stringifyMessage(escapeControls(value), logLevel);
+    const fields = fieldsOf(value);
     return fields === undefined
-      ? String(super.stringifyMessage(message, logLevel))
+      ? escapeStack(super.stringifyMessage(value, logLevel))
       : textOf(fields, this.showStacks);
   }
 
-  protected override stringifyJsonLogObject(record: Record<string, unknown>): string {
-    return jsonOf(record, this.showStacks);
+  protected override stringifyParams(params: Record<string, unknown>): string {
+    return escapeStack(super.stringifyParams(params));
   }
+
+  protected override formatContext(context: string): string {
+    return super.formatContext(escapeControls(context));
+  }
+
+  protected override printStackTrace(stack: string): void {
+    // The first line also continues the entry.
+    if (stack) super.printStackTrace(escapeStack(`\n${stack}`).slice(1));
+  }
+
+  protected override printAsJson(
+    ...[message, options]: Parameters<ConsoleLogger['printAsJson']>
+  ): void {
+    const line = jsonOf(this.getJsonLogObject(message, options), this.showStacks);
+    process[options.writeStreamType ?? 'stdout'].write(`${line}\n`);
+  }
+}
+
+/** Nest logs a class by its name, and any other function by its result. Nest 12.0 has no method for this. */
+function resolved(message: unknown): unknown {
+  if (typeof message !== 'function') return message;
+  const isClass = Function.prototype.toString.call(message).startsWith('class ');
+  return isClass ? message.name : resolved(message());
 }
