@@ -3,7 +3,9 @@
 /** All Unicode white space and zero-width characters: byte order marks, zero-width spaces, soft hyphens. */
 const INVISIBLE = /[\s\p{Cf}]+/gu;
 /** Leading and trailing quotes, brackets, punctuation and Markdown asterisks. */
-const AROUND = /^[^A-Za-z0-9+/]+|[^A-Za-z0-9+/=]+$/gu;
+const AROUND = /^[^A-Za-z0-9+/]+|(?<=[A-Za-z0-9+/=])[^A-Za-z0-9+/=]+$/gu;
+/** Here and above, the lookbehind keeps the search linear: it tries each run of characters only from its start. */
+const PADDING = /(?<!=)=+$/;
 /** The prefix that mail programs add to quoted lines. */
 const QUOTATION = /^[\s>]+/gm;
 const NON_BASE64 = /[^A-Za-z0-9+/]/u;
@@ -20,7 +22,7 @@ export function readPastedBase64(text: string): Pasted {
     .replace(QUOTATION, '')
     .replace(INVISIBLE, '')
     .replace(AROUND, '')
-    .replace(/=+$/, '');
+    .replace(PADDING, '');
   if (digits === '') return { fault: 'it is empty' };
   const [foreign] = NON_BASE64.exec(digits) ?? [];
   if (foreign === '=') return { fault: 'something follows its end, perhaps a second token' };
@@ -29,7 +31,7 @@ export function readPastedBase64(text: string): Pasted {
   }
   const bytes = Buffer.from(digits, 'base64');
   // If characters were lost or added, the last digit has leftover bits.
-  if (bytes.toString('base64').replace(/=+$/, '') !== digits) {
+  if (bytes.toString('base64').replace(PADDING, '') !== digits) {
     return { fault: 'characters are missing or were added' };
   }
   return { bytes };

@@ -123,3 +123,7 @@ describe('SQL written by an operator', () => {
     expect(splitOperatorSql(text)).toHaveLength(count);
   });
 });
+
+it('scans a comment of a million hyphens once', () => {
+  expect(splitOperatorSql(`${'-'.repeat(1e6)}\nSELECT 'a\rb'`)).toHaveLength(1);
+});

@@ -60,10 +60,13 @@ export function rejectHiddenLines(text: string): void {
   );
 }
 
+const LONE_CR = /\r[^\r\n]/;
+
 /** Whether a line comment continues past a lone carriage return. Comments are in the gaps between tokens. */
 function hidesLines(text: string): boolean {
-  if (!/\r[^\r\n]/.test(text)) return false;
-  const hides = (from: number, to: number) => /--[^\n]*\r[^\r\n]/.test(text.slice(from, to));
+  if (!LONE_CR.test(text)) return false;
+  const hides = (from: number, to: number): boolean =>
+    (text.slice(from, to).match(/--[^\n]*/g) ?? []).some((comment) => LONE_CR.test(comment));
   let end = 0;
   for (const token of sqlTokens(text)) {
     if (hides(end, token.start)) return true;
