@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { Decrypter } from 'age-encryption';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { isS3Url, parseS3Url, s3UrlOf } from '../../settings/s3-settings.js';
@@ -17,7 +18,7 @@ const HEAD_BYTES = 64;
 export interface BackupSourceOptions extends StorageOptions {
   /** The source is a directory or an S3 prefix, and its newest scheduled backup is used. Default `false`. */
   readonly latest?: boolean;
-  /** A file with age private keys, as `age-keygen` writes it. An encrypted backup needs it. */
+  /** A file with age private keys, as `age-keygen` writes it. An encrypted backup needs it, and any other is rejected. */
   readonly identityFile?: string;
 }
 
@@ -35,14 +36,20 @@ export async function withPlainBackup<T>(
   options: BackupSourceOptions,
   work: (backup: PlainBackup) => Promise<T>,
 ): Promise<T> {
+  const { identityFile } = options;
+  const identities =
+    identityFile === undefined
+      ? undefined
+      : await (await import('./age.js')).readIdentities(identityFile);
   const location =
     options.latest === true
       ? latestOf(await listStoredBackups(source, options), source).location
       : source;
-  if (!isS3Url(location) && !(await isEncryptedFile(location))) {
+  if (!isS3Url(location) && !(await needsCopy(location))) {
+    assertPlaintextAllowed(location, identities);
     return work({ file: location, location });
   }
-  const bytes = decrypted(await read(location, options), location, options.identityFile);
+  const bytes = decrypted(await read(location, options), location, identities);
   return withUnlinkedFile(bytes, (file) => work({ file, location }));
 }
 
@@ -62,11 +69,12 @@ function notOneBackup(location: string): Error {
   );
 }
 
-async function isEncryptedFile(file: string): Promise<boolean> {
-  const status = await stat(file).catch(() => undefined);
-  if (status?.isDirectory() === true) throw notOneBackup(file);
+/** Whether the file is encrypted, or is a pipe, which can be read only once. */
+async function needsCopy(file: string): Promise<boolean> {
+  const status = await stat(file);
+  if (status.isDirectory()) throw notOneBackup(file);
   // The verification explains what is wrong with anything else.
-  if (status?.isFile() !== true) return false;
+  if (!status.isFile()) return status.isFIFO();
   const handle = await open(file);
   try {
     return encodingOf((await handle.read(Buffer.alloc(HEAD_BYTES))).buffer) !== 'plain';
@@ -81,8 +89,24 @@ function encodingOf(head: Uint8Array): 'age' | 'armor' | 'plain' {
   return text.trimStart().startsWith(ARMOR_MAGIC) ? 'armor' : 'plain';
 }
 
-/** Passes a backup that is not encrypted through. The first chunk of a storage is long enough to tell. */
-async function* decrypted(bytes: Bytes, location: string, identityFile: string | undefined): Bytes {
+/** Write access to the storage is enough to forge a backup that is not encrypted, so it never stands in for one that is. */
+function assertPlaintextAllowed(location: string, identities: Decrypter | undefined): void {
+  const remedies = [
+    ...(/\.age$/i.test(location) ? ['remove .age from its name'] : []),
+    ...(identities === undefined ? [] : ['omit --identity']),
+  ];
+  if (remedies.length === 0) return;
+  throw new InvalidValueError(
+    `${location} is not encrypted, so it may have been replaced. If you trust it, ${remedies.join(' and ')}`,
+  );
+}
+
+/** The first chunk of a storage is long enough to tell. */
+async function* decrypted(
+  bytes: Bytes,
+  location: string,
+  identities: Decrypter | undefined,
+): Bytes {
   const iterator = bytes[Symbol.asyncIterator]();
   try {
     const first = await iterator.next();
@@ -92,14 +116,16 @@ async function* decrypted(bytes: Bytes, location: string, identityFile: string |
       yield* { [Symbol.asyncIterator]: () => iterator };
     })();
     const encoding = encodingOf(first.value);
-    if (encoding === 'plain') return yield* all;
-    if (identityFile === undefined) {
+    if (encoding === 'plain') {
+      assertPlaintextAllowed(location, identities);
+      return yield* all;
+    }
+    if (identities === undefined) {
       throw new InvalidValueError(
         `${location} is encrypted; pass the file with its age private key as --identity FILE`,
       );
     }
-    const { decrypt, readIdentities, withoutArmor } = await import('./age.js');
-    const identities = await readIdentities(identityFile);
+    const { decrypt, withoutArmor } = await import('./age.js');
     yield* decrypt(encoding === 'armor' ? withoutArmor(all) : all, identities, location);
   } finally {
     await iterator.return?.();
