@@ -20,6 +20,7 @@ const DAEMON_TIMEOUT_MS = 5_000;
 
 interface S3Flags {
   readonly endpoint?: string;
+  readonly addressingStyle?: string;
   readonly region?: string;
   readonly credentialsFile?: string;
 }
@@ -139,7 +140,7 @@ function destinationsOf(daemon: DaemonBackupSettings | undefined): readonly [str
 function storageOptions(
   { signal }: Settings,
   location: string,
-  { endpoint, region, credentialsFile }: S3Flags,
+  { endpoint, addressingStyle, region, credentialsFile }: S3Flags,
   daemon: DaemonBackupSettings | undefined,
 ): StorageOptions {
   const own = bucketOf(daemon?.s3?.url ?? '') === bucketOf(location) ? daemon?.s3 : undefined;
@@ -148,6 +149,8 @@ function storageOptions(
   const environment = {
     ...env,
     AWS_ENDPOINT_URL: env['AWS_ENDPOINT_URL'] || own?.endpoint,
+    MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE:
+      addressingStyle ?? (env['MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE'] || own?.addressing_style),
     AWS_DEFAULT_REGION: env['AWS_DEFAULT_REGION'] || own?.region,
     AWS_SHARED_CREDENTIALS_FILE: env['AWS_SHARED_CREDENTIALS_FILE'] || own?.credentials_file,
   };

@@ -95,6 +95,7 @@ function withSourceOptions(command: Command): Command {
 function withS3Options(command: Command): Command {
   return command
     .option('--endpoint <url>', 'URL of the S3 server [env: AWS_ENDPOINT_URL_S3]')
+    .option('--addressing-style <style>', 'path, or virtual for the bucket in the host name')
     .option('--region <region>', 'region of the bucket [env: AWS_REGION]')
     .option('--credentials-file <file>', 'AWS credentials file, instead of AWS_ACCESS_KEY_ID');
 }

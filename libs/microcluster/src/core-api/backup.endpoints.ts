@@ -89,6 +89,7 @@ export class BackupEndpoints {
       s3: s3 && {
         url: s3UrlOf(s3),
         endpoint: s3.endpoint,
+        addressing_style: s3.addressingStyle,
         region: s3.region,
         credentials_file: s3.credentialsFile,
       },

@@ -27,6 +27,7 @@ export const backupSettingsSchema = z.object({
     .object({
       url: z.string(),
       endpoint: z.string().optional(),
+      addressing_style: z.string().optional(),
       region: z.string(),
       credentials_file: z.string().optional(),
     })

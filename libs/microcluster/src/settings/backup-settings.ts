@@ -39,6 +39,7 @@ const s3Options = z.strictObject(
   {
     url: text('must be a URL such as s3://bucket/prefix').optional(),
     endpoint: text('must be a URL such as https://s3.example.com').optional(),
+    addressingStyle: z.enum(['path', 'virtual'], { error: 'must be path or virtual' }).optional(),
     region: text('must name a region').optional(),
     credentials: z
       .object(
@@ -55,7 +56,7 @@ const s3Options = z.strictObject(
   },
   {
     error:
-      'must be an object with only url, endpoint, region, credentials, credentialsFile and requestTimeoutMs',
+      'must be an object with only url, endpoint, addressingStyle, region, credentials, credentialsFile and requestTimeoutMs',
   },
 );
 
@@ -87,6 +88,11 @@ export function parseBackups(
     );
   }
   const recipients = (options?.recipients ?? recipientsIn(environment)).map(parseRecipient);
+  if (new Set(recipients.map((recipient) => recipient.startsWith('age1pq1'))).size > 1) {
+    throw new InvalidValueError(
+      'The backup recipients mix post-quantum keys (age1pq1) with classical ones, which removes the post-quantum protection; use keys of one kind',
+    );
+  }
   if (url !== undefined && recipients.length === 0) {
     throw new InvalidValueError(
       'Backups in S3 are encrypted; create a key with age-keygen on another machine, and set backups.recipients or MICROCLUSTER_BACKUP_RECIPIENTS to its public key',

@@ -13,10 +13,15 @@ export interface S3Credentials {
 /** How to reach an S3-compatible server. */
 export interface S3Connection {
   /**
-   * The server's URL, such as `https://s3.example.com:9000`. The bucket is appended to its path. Default:
+   * The server's URL, such as `https://s3.example.com:9000`. Default:
    * `MICROCLUSTER_BACKUP_S3_ENDPOINT`, `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`, or else Amazon S3.
    */
   readonly endpoint?: string | undefined;
+  /**
+   * Whether the bucket goes into the URL's `path`, or into its host name (`virtual`). Default:
+   * `MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE`, or else `path` with an endpoint.
+   */
+  readonly addressingStyle?: 'path' | 'virtual' | undefined;
   /**
    * The bucket's region. Default: `MICROCLUSTER_BACKUP_S3_REGION`, `AWS_REGION` or `AWS_DEFAULT_REGION`, or else
    * `us-east-1`.

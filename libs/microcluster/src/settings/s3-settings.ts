@@ -24,6 +24,7 @@ export interface S3Location {
   readonly key: string;
   /** Without a trailing slash. `undefined` selects Amazon S3. */
   readonly endpoint: string | undefined;
+  readonly addressingStyle?: S3Connection['addressingStyle'];
   readonly region: string;
   readonly requestTimeoutMs: number;
   /** An absolute path, if the credentials come from a file. */
@@ -70,6 +71,10 @@ export function parseS3Location(
   return {
     ...parseS3Url(url),
     endpoint: endpoint === undefined ? undefined : parseEndpoint(endpoint),
+    addressingStyle: parseAddressingStyle(
+      options.addressingStyle ?? variableIn(environment, 'MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE'),
+      endpoint,
+    ),
     region: parseRegion(region ?? DEFAULT_REGION),
     requestTimeoutMs: options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS,
     ...credentialSource(options, environment),
@@ -97,7 +102,23 @@ function parseEndpoint(text: string): string {
       'Invalid S3 endpoint; write it as https://HOST or https://HOST:PORT, without quotes or credentials',
     );
   }
-  return url.href.replace(/\/+$/, '');
+  return url.href.replace(/(?<!\/)\/+$/, '');
+}
+
+function parseAddressingStyle(
+  text: string | undefined,
+  endpoint: string | undefined,
+): S3Connection['addressingStyle'] {
+  if (text === undefined || text === 'path') return text;
+  if (text !== 'virtual') {
+    throw new InvalidValueError(
+      'Invalid S3 addressing style; write path or virtual, without quotes',
+    );
+  }
+  if (endpoint === undefined || !/^\[|^[\d.]+$/.test(new URL(endpoint).hostname)) return text;
+  throw new InvalidValueError(
+    'The S3 addressing style virtual needs an endpoint with a host name; use path for an IP address',
+  );
 }
 
 function parseRegion(text: string): string {

@@ -112,3 +112,14 @@ describe('a schedule that the members share', () => {
     expect(schedule.status.failure).toBe('denied');
   });
 });
+
+it.each([
+  ['list', 15],
+  ['write', 720],
+])('reports a %s that hangs after %d minutes, and retries', async (step, minutes) => {
+  const hang = vi.fn<() => Promise<never>>(() => new Promise(ignore));
+  const schedule = start('c1', { [step]: hang });
+  await vi.advanceTimersByTimeAsync((minutes + 2) * MINUTE);
+  expect(schedule.status.failure).toContain(`did not finish within ${minutes} minutes`);
+  expect(hang).toHaveBeenCalledTimes(2);
+});

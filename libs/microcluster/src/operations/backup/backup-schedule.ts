@@ -10,7 +10,7 @@ import type { ParsedBackups } from '../../settings/backup-settings.js';
 import type { FeatureEvent } from '../events/cluster-events.js';
 import { dueIn, expiredBackups, newestTime, scheduledName } from './decide-schedule.js';
 import type { Destination } from './destinations.js';
-import type { BackupStorage, Bytes } from './storage/backup-storage.js';
+import { ABANDONED_AFTER_MS, type BackupStorage, type Bytes } from './storage/backup-storage.js';
 
 /** The longest delay before a failed backup is retried. */
 const RETRY_DELAY_MS = 60_000;
@@ -20,6 +20,9 @@ const OPEN_POLL_MS = 2_000;
 const MAX_TIMER_MS = 24 * 3_600_000;
 /** How long a member waits for the responsible one to take a due backup, at least. */
 export const TAKEOVER_MS = 30 * 60_000;
+const LIST_TIMEOUT_MS = 15 * 60_000;
+/** An attempt must end before another member takes its upload for abandoned. */
+const ATTEMPT_TIMEOUT_MS = ABANDONED_AFTER_MS / 2;
 /** An event's message has a limit. */
 const MAX_REASON_LENGTH = 1_000;
 
@@ -72,7 +75,9 @@ export class BackupSchedule {
     while (await elapses(Math.min(delayMs, MAX_TIMER_MS), signal)) {
       try {
         delayMs = this.deps.isOpen()
-          ? await this.takeIfDue(signal)
+          ? await withTimeout('The backup', ATTEMPT_TIMEOUT_MS, signal, (limited) =>
+              this.takeIfDue(limited),
+            )
           : Math.min(OPEN_POLL_MS, this.retryMs);
       } catch (error) {
         if (!signal.aborted) this.failed(error);
@@ -85,9 +90,12 @@ export class BackupSchedule {
   private async takeIfDue(signal: AbortSignal): Promise<number> {
     const { settings, logger } = this.deps;
     const encrypt = await this.encryption();
-    const { storage, mark } = await this.destination.open(signal);
-    this.location = storage.location;
-    const names = (await storage.list(signal)).map(({ name }) => name);
+    const { storage, mark, names } = await withTimeout(
+      'Listing the backups',
+      LIST_TIMEOUT_MS,
+      signal,
+      (limited) => this.list(limited),
+    );
     // Names have whole seconds.
     const now = Math.floor((this.deps.now?.() ?? currentDate()).getTime() / 1_000) * 1_000;
     const schedule = { ...settings, mark };
@@ -119,6 +127,14 @@ export class BackupSchedule {
     logger.log({ event: 'backup-taken', file: `${storage.location}/${name}` });
     this.succeeded();
     return settings.intervalMs;
+  }
+
+  private async list(
+    signal: AbortSignal,
+  ): Promise<{ storage: BackupStorage; mark: string; names: string[] }> {
+    const { storage, mark } = await this.destination.open(signal);
+    this.location = storage.location;
+    return { storage, mark, names: (await storage.list(signal)).map(({ name }) => name) };
   }
 
   private async encryption(): Promise<((bytes: Bytes) => Bytes) | undefined> {
@@ -163,6 +179,26 @@ export class BackupSchedule {
   private announce(name: string, message: string): void {
     const data = { destination: this.destination.kind };
     this.deps.publish({ feature: 'backups', name, message, data });
+  }
+}
+
+/** Rejects at the timeout even if `work` ignores its signal, as a call to a hanging file system does. */
+async function withTimeout<T>(
+  what: string,
+  timeoutMs: number,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const timeout = new AbortController();
+  const message = `${what} did not finish within ${timeoutMs / 60_000} minutes; check the storage and the network`;
+  const timer = setTimeout(() => timeout.abort(new Error(message)), timeoutMs).unref();
+  try {
+    const result = work(AbortSignal.any([signal, timeout.signal]));
+    await untilAbort(result, timeout.signal);
+    timeout.signal.throwIfAborted();
+    return await result;
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -9,3 +9,10 @@ it.each([
 ])('computes the URL of the bucket %s at %s in %s', (bucket, endpoint, region, url) => {
   expect(bucketUrl({ bucket, endpoint, region })).toBe(url);
 });
+
+it.each([
+  ['virtual', 'https://s3.example.com:9000', 'https://notes.s3.example.com:9000'],
+  ['path', undefined, 'https://s3.eu-west-1.amazonaws.com/notes'],
+] as const)('uses the %s addressing style at %s', (addressingStyle, endpoint, url) => {
+  expect(bucketUrl({ bucket: 'notes', endpoint, region: 'eu-west-1', addressingStyle })).toBe(url);
+});

@@ -157,15 +157,18 @@ export class S3Client {
   }
 }
 
-/** Amazon's certificate does not cover a bucket name with dots, so such a bucket goes into the path. */
+/** Amazon's certificate does not cover a bucket name with dots, so by default such a bucket goes into the path. */
 export function bucketUrl({
   bucket,
   endpoint,
   region,
-}: Pick<S3Location, 'bucket' | 'endpoint' | 'region'>): string {
-  if (endpoint !== undefined) return `${endpoint}/${bucket}`;
-  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
-  return /^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
+  addressingStyle = endpoint === undefined && /^[a-z0-9-]+$/.test(bucket) ? 'virtual' : 'path',
+}: Pick<S3Location, 'bucket' | 'endpoint' | 'region' | 'addressingStyle'>): string {
+  const server =
+    endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  return addressingStyle === 'path'
+    ? `${server}/${bucket}`
+    : server.replace('://', `://${bucket}.`);
 }
 
 function requestUrl(location: S3Location, { key = '', query = {} }: S3Request): string {

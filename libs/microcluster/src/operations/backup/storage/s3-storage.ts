@@ -15,6 +15,8 @@ import { element, elementsOf, textOf } from './s3-xml.js';
 
 /** The timeout for cleaning up after a failed write. It also delays a shutdown. */
 const CLEANUP_TIMEOUT_MS = 5_000;
+/** Bounds the memory and time of a listing. A page has up to 1,000 objects. */
+const MAX_PAGES = 1_000;
 
 export class S3Storage implements BackupStorage {
   readonly location: string;
@@ -30,25 +32,33 @@ export class S3Storage implements BackupStorage {
 
   async list(signal: AbortSignal): Promise<StoredFile[]> {
     const files: StoredFile[] = [];
-    let page: Record<string, string> | undefined = {};
-    while (page !== undefined) {
+    const tokens = new Set<string>();
+    let page: Record<string, string> = {};
+    for (;;) {
       const query = { 'list-type': '2', prefix: this.prefix, ...page };
-      const xml = await this.document(
-        { action: 'list', method: 'GET', query },
-        'ListBucketResult',
-        signal,
-      );
+      const request: S3Request = { action: 'list', method: 'GET', query };
+      const xml = await this.document(request, 'ListBucketResult', signal);
       for (const entry of elementsOf(xml, 'Contents')) {
         const name = this.nameIn(entry);
         if (name !== undefined) files.push({ name, size: Number(textOf(entry, 'Size')) });
       }
-      const token: string | undefined = textOf(xml, 'NextContinuationToken');
-      page =
-        textOf(xml, 'IsTruncated') === 'true' && token
-          ? { 'continuation-token': token }
-          : undefined;
+      if (textOf(xml, 'IsTruncated') !== 'true') return files;
+      const token = textOf(xml, 'NextContinuationToken');
+      // A partial list lacks the newest backups, because the names sort by time.
+      if (!token || tokens.has(token)) {
+        throw this.client.failure(
+          request,
+          'the server truncated the list without a new continuation token; check that it supports ListObjectsV2',
+        );
+      }
+      if (tokens.add(token).size >= MAX_PAGES) {
+        throw this.client.failure(
+          request,
+          `the list has more than ${MAX_PAGES} pages; use a prefix that holds only backups`,
+        );
+      }
+      page = { 'continuation-token': token };
     }
-    return files;
   }
 
   /** Requests one range at a time, so that each has a deadline and a failure repeats only that range. */
