@@ -558,7 +558,7 @@ describe('events', () => {
         'leader changed to none (was c1)',
         'c2 is offline (last heartbeat 2026-01-02T03:03:05Z)',
         'c2 is online again',
-        'c2 upgraded to schema 6/2 (was 6/1)',
+        'c2 upgraded to application schema 2 and framework schema 6 (was application schema 1 and framework schema 6)',
         'c2 presents a new certificate "cluster": ab',
         'c2 left',
       ]

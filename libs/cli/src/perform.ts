@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { CommandTimeout } from './command-timeout.js';
 import { isTimeoutGiven } from './command-line.js';
+import { escapingTerminal } from './output/escaping-terminal.js';
 import type { Settings } from './settings.js';
 import { targetFlagsOf, type Needs, type TargetResolver } from './target.js';
 import type { Terminal } from './terminal.js';
@@ -58,7 +59,7 @@ export class CommandRun {
       const code = await work({
         ...settings,
         signal: both,
-        terminal: timeout.pausedDuringInput(terminal),
+        terminal: escapingTerminal(timeout.pausedDuringInput(terminal)),
       });
       this.code = code ?? 0;
     } catch (error) {

@@ -24,6 +24,7 @@ import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands, peek } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
 import { InterruptedError } from './errors.js';
+import { escapeLines, unescaped } from './output/escaping-terminal.js';
 import { CommandRun, type GlobalOptions } from './perform.js';
 import { needsStateDirectory, TARGET_OPTIONS, TargetResolver, type Environment } from './target.js';
 import type { Terminal } from './terminal.js';
@@ -79,7 +80,7 @@ export async function run(
     // The catalog of hints is large, and only a failure needs it.
     const { explainCommandError } = await import('@microcluster/nest/operator-input');
     terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
-    if (isDebugging && error instanceof Error) terminal.err(`${error.stack ?? ''}\n`);
+    if (isDebugging && error instanceof Error) terminal.err(`${escapeLines(error.stack ?? '')}\n`);
     return FAILURE;
   }
 }
@@ -176,6 +177,8 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,
+        // An application's command may print colors or exact data.
+        terminal: unescaped(settings.terminal),
         // A command that uses the directory must not take an empty path for the working directory.
         get stateDir() {
           if (settings.remote !== undefined) throw needsStateDirectory();

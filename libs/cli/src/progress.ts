@@ -1,5 +1,7 @@
 /** Shows a progress spinner on a terminal during long operations. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { escapeControls } from '@microcluster/nest/operator-input';
+import { unescaped } from './output/escaping-terminal.js';
 import type { Settings } from './settings.js';
 
 const FRAMES = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
@@ -48,7 +50,7 @@ export async function withProgress<T>(
       },
       hiddenDuring: async (other) => {
         isHidden = true;
-        terminal.err(CLEAR_LINE);
+        unescaped(terminal).err(CLEAR_LINE);
         await other();
         isHidden = false;
       },
@@ -56,7 +58,7 @@ export async function withProgress<T>(
   } finally {
     over.abort();
     await shown;
-    terminal.err(CLEAR_LINE);
+    unescaped(terminal).err(CLEAR_LINE);
   }
 }
 
@@ -72,8 +74,8 @@ async function draw(
   for (let frame = 0; !signal.aborted; frame += 1) {
     const seconds = Math.floor((performance.now() - began) / 1_000);
     const words = detail() === '' ? label : `${label} (${detail()})`;
-    const line = `${CLEAR_LINE}${FRAMES[frame % FRAMES.length]} ${words} ${seconds} s`;
-    if (detail() !== undefined) terminal.err(line);
+    const line = `${CLEAR_LINE}${FRAMES[frame % FRAMES.length]} ${escapeControls(words)} ${seconds} s`;
+    if (detail() !== undefined) unescaped(terminal).err(line);
     await pause(FRAME_MS, signal);
   }
 }

@@ -1,6 +1,6 @@
 /** `microctl events`: streams cluster events. */
 import type { StreamedEvent } from '@microcluster/nest/client';
-import { visible } from '@microcluster/nest/operator-input';
+import { escapeControls } from '@microcluster/nest/operator-input';
 import { withDaemon } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
 import type { Settings } from '../settings.js';
@@ -17,7 +17,7 @@ export async function showEvents(settings: Settings, options: EventsOptions): Pr
   const from = after === undefined ? {} : { lastEventId: after };
   await withDaemon(settings, async (daemon) => {
     for await (const event of daemon.events({ ...from, signal: settings.signal })) {
-      settings.terminal.out(`${print(event)}\n`);
+      settings.terminal.out(`${escapeControls(print(event))}\n`);
     }
   });
 }
@@ -52,16 +52,16 @@ function formatEvent(event: StreamedEvent): string {
     case 'member-online':
       return `${event.member} is online again`;
     case 'schema-upgraded':
-      return `${event.member} upgraded to schema ${versionOf(event.to)} (was ${versionOf(event.from)})`;
+      return `${event.member} upgraded to ${versionOf(event.to)} (was ${versionOf(event.from)})`;
     case 'certificate-updated':
       return `${event.member} presents a new certificate "${event.certificate}": ${event.to}`;
     case 'feature':
-      return visible(`${event.feature} on ${event.member}: ${event.message}`).replaceAll('\n', ' ');
+      return `${event.feature} on ${event.member}: ${event.message}`.replaceAll('\n', ' ');
     case 'gap':
       return `events may be missing before this one (the daemon has none after "${event.after}")`;
   }
 }
 
 function versionOf({ internal, external }: { internal: number; external: number }): string {
-  return `${internal}/${external}`;
+  return `application schema ${external} and framework schema ${internal}`;
 }

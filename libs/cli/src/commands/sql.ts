@@ -2,6 +2,7 @@
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseResponse, withDaemon } from '../connection.js';
+import { unescaped } from '../output/escaping-terminal.js';
 import { sqlTable } from '../output/table.js';
 import type { Settings } from '../settings.js';
 import { readSqlInput } from './sql-input.js';
@@ -61,7 +62,7 @@ async function runInOneRequest(
       const schema = statements === '.schema' ? '1' : '0';
       const response = await daemon.request('GET', PATH, { query: { schema } });
       const dumped = parseResponse(dump, 'the request for a dump', response).text;
-      out(dumped);
+      unescaped(settings.terminal).out(dumped);
       if (DUMPED_TOKEN.test(dumped)) err(HAS_TOKENS);
       return;
     }

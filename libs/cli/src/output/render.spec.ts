@@ -33,3 +33,34 @@ describe('assertFormat', () => {
     expect(() => assertFormat('xml')).toThrow('Invalid format "xml"');
   });
 });
+
+describe('untrusted text', () => {
+  const texts = [...'\0\r\u001B\u007F\u0085\u009B\u2028\u2029\u202E'].flatMap((control) => [
+    `a\\${control}b`,
+    `"one" line\n\tand${control}another line that is long enough to be folded\n`,
+  ]);
+  const values = texts.map((text) => ({ [text]: text }));
+
+  it.each(['table', 'compact', 'csv', 'json', 'yaml'] as const)(
+    'is escaped in %s',
+    async (format) => {
+      const output = await render(format, { header: texts, rows: [texts], objects: values });
+      expect(output).not.toMatch(/(?![\t\n])[\p{Cc}\u2028-\u202e]/u);
+    },
+  );
+
+  it('keeps its value in JSON and YAML', async () => {
+    expect(JSON.parse(await render('json', { ...listing, objects: values }))).toEqual(values);
+    expect(parse(await render('yaml', { ...listing, objects: values }))).toEqual(values);
+  });
+
+  it('is not a formula in CSV, while numbers stay numbers', async () => {
+    const rows = [
+      ['=1+1', '+A1', '-1+1', '@SUM(A1)', ' =1', '\t=1', 'a;=1'],
+      ['-1', '-0.5', '-1e-7', '-', 'a=b', 'a\r\nb'],
+    ];
+    expect(await render('csv', { ...listing, rows, isSorted: true })).toBe(
+      `'=1+1,'+A1,'-1+1,'@SUM(A1),' =1,"'\t=1","a;=1"\n-1,-0.5,-1e-7,-,a=b,"a\r\nb"\n`,
+    );
+  });
+});

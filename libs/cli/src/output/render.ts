@@ -1,4 +1,5 @@
 /** Prints a list in the format that the operator chose. */
+import { escapeControls } from '@microcluster/nest/operator-input';
 import { compactTable, csv, gridTable } from './table.js';
 
 const FORMATS = ['table', 'json', 'yaml', 'csv', 'compact'] as const;
@@ -29,13 +30,25 @@ export async function render(format: Format, listing: Listing): Promise<string> 
     case 'csv':
       return csv(rows);
     case 'json':
-      return `${jsonOf(listing.objects)}\n`;
-    case 'yaml': {
-      // Imported on demand, because loading it takes longer than the rest of a short command.
-      const { stringify } = await import('yaml');
-      return stringify(listing.objects, { indentSeq: false, lineWidth: 0 });
-    }
+      return `${escapeControls(jsonOf(listing.objects))}\n`;
+    case 'yaml':
+      return yamlOf(listing.objects);
   }
+}
+
+async function yamlOf(objects: unknown): Promise<string> {
+  // Imported on demand, because loading it takes longer than the rest of a short command.
+  const { Document, visit } = await import('yaml');
+  const document = new Document(objects);
+  visit(document, {
+    Scalar(_key, scalar) {
+      // YAML has escapes only in double quotes.
+      const text = String(scalar.value);
+      if (escapeControls(text, '\n') !== text) scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  const yaml = document.toString({ indentSeq: false, lineWidth: 0, doubleQuotedAsJSON: true });
+  return escapeControls(yaml, '\n');
 }
 
 const collator = new Intl.Collator('en', { numeric: true });

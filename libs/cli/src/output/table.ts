@@ -1,4 +1,5 @@
 /** Renders rows as a grid, as columns without borders, or as CSV. */
+import { escapeLines } from './escaping-terminal.js';
 
 type Row = readonly string[];
 
@@ -26,7 +27,7 @@ export function compactTable(header: Row, rows: readonly Row[]): string {
 
 /** Comma-separated values without a header (RFC 4180 quoting, newline as line end). */
 export function csv(rows: readonly Row[]): string {
-  return rows.map((row) => `${row.map(quote).join(',')}\n`).join('');
+  return rows.map((row) => `${row.map(csvCell).join(',')}\n`).join('');
 }
 
 function grid(header: Row, rows: readonly Row[], lineBetweenRows: boolean): string {
@@ -69,7 +70,7 @@ function columnWidths(lines: readonly Row[]): number[] {
 
 /** Escapes control characters, so that data can neither break the table nor control the terminal. */
 function visible(text: string): string {
-  return text.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (character) => {
+  return text.replaceAll(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, (character) => {
     const code = character.charCodeAt(0).toString(16);
     return code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`;
   });
@@ -99,6 +100,13 @@ function center(text: string, width: number): string {
   return ' '.repeat(left) + text + ' '.repeat(gap - left);
 }
 
-function quote(cell: string): string {
-  return /[",\r\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
+/** A spreadsheet evaluates a cell that begins with one of these, even after white space. */
+const FORMULA = /^\s*[=+\-@＝＋－＠]/;
+/** A negative number, or the hyphen that stands for no value. */
+const NEGATIVE = /^-(?:\d+(?:\.\d+)?(?:e[+-]?\d+)?)?$/i;
+
+function csvCell(value: string): string {
+  const cell = escapeLines(FORMULA.test(value) && !NEGATIVE.test(value) ? `'${value}` : value);
+  // Some spreadsheets also split unquoted text at semicolons and tabs.
+  return /[",;\t\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
