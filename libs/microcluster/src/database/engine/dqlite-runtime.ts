@@ -100,7 +100,14 @@ export async function openDqlite(
     },
     sql: guardedEngine(sql, guard, memory),
     ready: (signal) =>
-      app.ready(AbortSignal.any([signal, timeout])).catch(explainTimeout(timeout, args)),
+      app.ready(AbortSignal.any([signal, timeout])).catch(async (error: unknown) => {
+        const { plan } = options;
+        if (!timeout.aborted || plan.kind !== 'restart' || plan.onReadyTimeout === undefined) {
+          return explainTimeout(timeout, args)(error);
+        }
+        await plan.onReadyTimeout();
+        return app.ready(signal);
+      }),
     async leader(signal) {
       return (await app.leader(signal))?.address;
     },
