@@ -57,6 +57,6 @@ export function parseManagementUrl(text: string): ManagementUrl {
     port: Number(url.port || (hasTls ? 443 : 80)),
     host: url.host,
     origin: url.origin,
-    pathPrefix: url.pathname.replace(/\/+$/, ''),
+    pathPrefix: url.pathname.replace(/(?<!\/)\/+$/, ''),
   };
 }

@@ -33,7 +33,7 @@ export function returningExactIntegers(
   columns: readonly string[],
 ): string | undefined {
   if (!RETURNS_COLUMNS.test(sql)) return undefined;
-  return [sql.replace(/(?:\s|;)+$/, ''), ...digitsOf(columns)].join(', ');
+  return [sql.replace(/(?<![\s;])[\s;]+$/, ''), ...digitsOf(columns)].join(', ');
 }
 
 /**
@@ -42,7 +42,7 @@ export function returningExactIntegers(
  */
 export function withExactIntegers(sql: string, columns: readonly string[]): string {
   const all = [...columns.map(quote), ...digitsOf(columns)].join(', ');
-  return `SELECT ${all} FROM (${sql.replace(/(?:\s|;)+$/, '')}\n)`;
+  return `SELECT ${all} FROM (${sql.replace(/(?<![\s;])[\s;]+$/, '')}\n)`;
 }
 
 function digitsOf(columns: readonly string[]): string[] {

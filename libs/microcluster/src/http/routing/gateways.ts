@@ -93,7 +93,7 @@ function below(path: string): string {
 }
 
 function trimmed(path: string): string {
-  return `/${path.replaceAll(/^\/+|\/+$/g, '')}`;
+  return `/${path.replaceAll(/^\/+|(?<!\/)\/+$/g, '')}`;
 }
 
 /** The error with which a caller is rejected from a gateway, or `undefined` if the caller may use it. */
