@@ -1,6 +1,7 @@
 /** Reads the memory use of a process, and the memory that its machine or container has left (Linux only). */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { MEMORY_FACTOR } from './decide-memory.js';
 
 /** In bytes. */
 export interface ProcessMemory {
@@ -28,10 +29,14 @@ export async function processMemory(pid: number): Promise<ProcessMemory> {
  *
  * @param databasePid `undefined` if no database process is running
  */
-export async function memberMemory(databasePid: number | undefined): Promise<ProcessMemory> {
+export async function memberMemory(
+  databasePid: number | undefined,
+): Promise<ProcessMemory & { readonly database_limit?: number }> {
   const { used, available } = await processMemory(process.pid);
-  const database = databasePid === undefined ? 0 : (await processMemory(databasePid)).used;
-  return { used: used + database, available };
+  if (databasePid === undefined) return { used, available };
+  const database = (await processMemory(databasePid)).used;
+  const limit = Math.floor((database + available) / MEMORY_FACTOR);
+  return { used: used + database, available, database_limit: limit };
 }
 
 /**

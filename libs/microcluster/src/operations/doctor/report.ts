@@ -118,6 +118,8 @@ export const memberReportSchema = goObject({
       available: countSchema,
       /** The cgroup's limit, or the machine's memory. */
       total: countSchema,
+      /** The database size at which this member rejects new rows. Absent without a database process. */
+      database_limit: countSchema.optional(),
     })
     .optional(),
   /** The last known size of the database in bytes. Absent while it is closed, and in the reports of earlier releases. */
