@@ -33,6 +33,8 @@ export interface OpenOptions {
   readonly memberAddresses?: () => readonly string[];
   /** Tables that accept new rows while memory is low. */
   readonly exemptFromMemoryLimit?: readonly string[];
+  /** Called with each connection of the SQL client to another member, and the fingerprint that its server presented. */
+  readonly onDialed?: (stream: Duplex, address: string, fingerprint: string) => void;
   readonly signal: AbortSignal;
 }
 
