@@ -1,6 +1,7 @@
 /** `microctl backup` and `microctl restore`. */
 import { existsSync } from 'node:fs';
-import { visible } from '@microcluster/nest/operator-input';
+import type { RestorePreview } from '@microcluster/nest/client';
+import { escapeControls, visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
 import { z } from 'zod';
 import { appOf, parseResponse, withDaemon } from '../connection.js';
@@ -61,11 +62,24 @@ export async function restore(
         progress.hiddenDuring(async () => {
           if (location !== source) terminal.err(`Using ${visible(location)}\n`);
           terminal.err(describeBackup(header));
+        }),
+      onPreview: (preview) =>
+        progress.hiddenDuring(async () => {
+          terminal.err(describePreview(preview));
           if (!isConfirmed) await confirmRestore(settings);
         }),
     }),
   );
   terminal.out(`Restored ${rows} rows in ${tables} tables\n`);
+}
+
+function describePreview({ droppedTables }: RestorePreview): string {
+  if (droppedTables === undefined) {
+    return "Warning: the restore drops all tables that the backup lacks. This daemon's release cannot list them.\n";
+  }
+  if (droppedTables.length === 0) return '';
+  const lines = droppedTables.map((table) => `  ${escapeControls(table)}\n`);
+  return `The backup lacks these tables, so the restore drops them with all of their rows:\n${lines.join('')}`;
 }
 
 /** Names the cluster in the prompt, in case the user is in the wrong terminal window. */

@@ -12,6 +12,11 @@ import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import { BackupDownloads } from '../operations/backup/backup-downloads.js';
 import { restoreBackup } from '../operations/backup/restore-backup.js';
+import {
+  inspectBackup,
+  previewRestore,
+  type ReleaseVersions,
+} from '../operations/backup/restore-plan.js';
 import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../operations/backup/take-backup.js';
 import { receiveUpload } from '../operations/import/receive-upload.js';
@@ -19,6 +24,8 @@ import {
   BACKUP_SETTINGS_PATH,
   backupDownloadSchema,
   backupSettingsSchema,
+  RESTORE_PREVIEW_PATH,
+  restorePreviewSchema,
   type BackupDownload,
 } from '../protocol/backup-status.js';
 import { encodeValue } from '../protocol/parse-body.js';
@@ -106,11 +113,44 @@ export class BackupEndpoints {
       reply: RESTORED,
     },
   })
-  async restore({ bodyStream, signal }: CoreRequest): Promise<unknown> {
+  async restore(request: CoreRequest): Promise<unknown> {
     if (this.isRestoring) {
       throw new MicroclusterError('CONFLICT', { reason: 'A restore is already in progress' });
     }
     this.isRestoring = true;
+    try {
+      return await this.withUpload(request, (file, signal) => this.restoreFile(file, signal));
+    } finally {
+      this.isRestoring = false;
+    }
+  }
+
+  @CoreRoute('POST', RESTORE_PREVIEW_PATH, {
+    scope: 'restore',
+    audit: false,
+    streamsBody: true,
+    doc: {
+      summary: 'List the tables that restoring the backup in the request body would drop',
+      reply: restorePreviewSchema,
+    },
+  })
+  preview(request: CoreRequest): Promise<unknown> {
+    return this.withUpload(request, async (file, signal) => {
+      const { sql } = this.runtime.opened;
+      const backup = await inspectBackup(file, 'The backup', sql.name, signal);
+      const { droppedTables } = await previewRestore(sql, backup, this.versions(), signal);
+      return { dropped_tables: droppedTables };
+    });
+  }
+
+  private versions(): ReleaseVersions {
+    return { ...this.schema.versions, features: this.schema.featureVersions };
+  }
+
+  private async withUpload<T>(
+    { bodyStream, signal }: CoreRequest,
+    work: (file: string, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     try {
       const combined = AbortSignal.any([signal, this.daemon.drained]);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
@@ -119,29 +159,27 @@ export class BackupEndpoints {
           directory: this.state.path,
           minimumFreeBytes: this.args.minimumFreeBytes,
         });
-        return this.restoreFile(file, combined);
+        return work(file, combined);
       });
     } catch (cause) {
       // A canceled upload is not a bug in the daemon.
       if (!signal.aborted || bodyStream?.readableEnded !== false) throw cause;
       throw new InvalidValueError('The client aborted the upload of the backup', { cause });
-    } finally {
-      this.isRestoring = false;
     }
   }
 
   private async restoreFile(file: string, signal: AbortSignal): Promise<unknown> {
     const { schema } = this;
-    const { header, tables, rows } = await restoreBackup(
+    const { header, tables, rows, droppedTables } = await restoreBackup(
       this.runtime.observedSql,
       file,
       'The backup',
-      { ...schema.versions, features: schema.featureVersions },
+      this.versions(),
       (engine) => schema.applyOn(engine, signal),
       signal,
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
-    this.args.logger.log({ event: 'backup-restored', ...summary });
+    this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables });
     return summary;
   }
 }

@@ -87,7 +87,11 @@ export type { NewerData } from '../operations/recovery/newer-data.js';
 export type { DqliteMember } from '../operations/recovery/member-records.js';
 export type { RecoveryOptions, RecoveryOutcome } from '../operations/recovery/recover.js';
 export type { BackupHeader } from '../operations/backup/backup-format.js';
-export type { RestoredBackup, RestoreOptions } from '../operations/backup/backup-client.js';
+export type {
+  RestoredBackup,
+  RestoreOptions,
+  RestorePreview,
+} from '../operations/backup/backup-client.js';
 export type { BackupSourceOptions } from '../operations/backup/backup-source.js';
 export {
   listBackups,

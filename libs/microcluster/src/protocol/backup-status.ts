@@ -48,3 +48,11 @@ export const backupDownloadSchema = z.object({
   error: z.string().nullable(),
 });
 export type BackupDownload = z.output<typeof backupDownloadSchema>;
+
+/** A path of its own, because a daemon of an earlier release would ignore a parameter, and restore the backup. */
+export const RESTORE_PREVIEW_PATH = '/core/control/restore-preview';
+
+export const restorePreviewSchema = z.object({
+  /** The tables that a restore would drop, and that the backup lacks. */
+  dropped_tables: z.array(z.string()),
+});

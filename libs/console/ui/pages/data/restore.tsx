@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { Upload } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { messageOf } from '../../api/client.js';
 import { isDisconnected, session } from '../../api/session.js';
 import { ActionError } from '../../components/action.js';
@@ -16,7 +16,7 @@ import { Progress } from '../../components/progress.js';
 import { Time } from '../../components/time.js';
 import { count, formatBytes, microctl } from '../../format.js';
 import { readBackupHeader, type BackupSummary } from './backup-file.js';
-import { restore, uploadBackup, type Restore } from './upload-backup.js';
+import { previewRestore, restore, uploadBackup, type Restore } from './upload-backup.js';
 
 export function RestorePanel(): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
@@ -77,6 +77,16 @@ function ConfirmRestore(props: {
 }): JSX.Element {
   const { file, header } = props;
   const isAccepted = useSignal(false);
+  const dropped = useSignal<readonly string[] | undefined>(undefined);
+  const failure = useSignal<unknown>(undefined);
+  useEffect(() => {
+    const closed = new AbortController();
+    previewRestore(file, closed.signal).then(
+      (tables) => (dropped.value = tables),
+      (error: unknown) => (failure.value = error),
+    );
+    return () => closed.abort();
+  }, [file, dropped, failure]);
   const footer = (
     <>
       <Button onClick={closeDialog}>Cancel</Button>
@@ -103,13 +113,36 @@ function ConfirmRestore(props: {
         Every change since this backup is lost, on all members. Writes wait or fail until the
         restore has finished.
       </Notice>
+      {failure.value === undefined ? (
+        <DroppedTables tables={dropped.value} />
+      ) : (
+        <Notice tone="critical">
+          <strong>Nothing was restored.</strong> {messageOf(failure.value)}
+        </Notice>
+      )}
       <Field label={`Replace all data of the cluster of ${session.value?.member}`}>
         <input
           type="checkbox"
+          disabled={dropped.value === undefined}
           onChange={({ currentTarget }) => (isAccepted.value = currentTarget.checked)}
         />
       </Field>
     </Dialog>
+  );
+}
+
+function DroppedTables({
+  tables,
+}: {
+  readonly tables: readonly string[] | undefined;
+}): JSX.Element | null {
+  if (tables === undefined) return <Progress label="Checking the backup" fraction={undefined} />;
+  if (tables.length === 0) return null;
+  return (
+    <Notice tone="critical">
+      The backup lacks these tables, so the restore drops them with all of their rows:{' '}
+      <strong>{tables.join(', ')}</strong>
+    </Notice>
   );
 }
 

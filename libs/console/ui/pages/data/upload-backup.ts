@@ -1,5 +1,5 @@
 /** Sends a backup to the member, which restores it. It uses XMLHttpRequest, because fetch reports no upload progress. */
-import { ApiError, authorizationHeaders, errorOfResponse } from '../../api/client.js';
+import { ApiError, authorizationHeaders, errorOfResponse, send } from '../../api/client.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
 export type Restore =
@@ -14,6 +14,19 @@ export type Restore =
   | { readonly state: 'canceled' };
 
 export const restore = sessionState<Restore | undefined>(undefined);
+
+/** Has the member check the backup. @returns the tables that a restore would drop, and that the backup lacks */
+export async function previewRestore(file: File, signal: AbortSignal): Promise<readonly string[]> {
+  const headers = { 'Content-Type': 'application/octet-stream' };
+  const response = await send('core/control/restore-preview', {
+    method: 'POST',
+    headers,
+    body: file,
+    signal,
+  });
+  const { metadata } = (await response.json()) as { metadata: { dropped_tables: string[] } };
+  return metadata.dropped_tables;
+}
 
 /** Sets {@link restore} as the request proceeds. The browser streams the file from the disk. */
 export function uploadBackup(file: File): void {

@@ -14,14 +14,20 @@ function timestampOf(name: string | undefined): string | undefined {
   return /\d{13}$/.exec(name ?? '')?.[0];
 }
 
-/** The name of the first migration, which identifies the application. `undefined` if that migration is a function. */
-export async function firstUpdate(
+/** The names of the applied migration classes by their versions, in order. Migration functions are not recorded. */
+export type MigrationHistory = ReadonlyMap<number, string>;
+
+export async function migrationHistory(
   executor: Pick<SqlExecutor, 'query'>,
-): Promise<string | undefined> {
-  const tables = await executor.query(`SELECT name FROM sqlite_master WHERE name = '${TABLE}'`);
-  if (tables.length === 0) return undefined;
-  const rows = await executor.query(`SELECT version, name FROM ${TABLE} WHERE version = 1`);
-  return rows.map((row) => rowSchema.parse(row))[0]?.name;
+): Promise<MigrationHistory> {
+  const tables = await executor.query(
+    `SELECT name FROM sqlite_master WHERE type = 'table' AND name = '${TABLE}'`,
+  );
+  if (tables.length === 0) return new Map();
+  const rows = await executor.query(`SELECT version, name FROM ${TABLE} ORDER BY version`);
+  return new Map(
+    rows.map((row) => rowSchema.parse(row)).map(({ version, name }) => [version, name]),
+  );
 }
 
 /** Whether two names belong to different migrations. A name without a timestamp matches any other. */
@@ -44,20 +50,11 @@ export async function findMisplacedMigration(
   names: readonly string[],
   applied: number,
 ): Promise<{ readonly version: number; readonly reason: string } | undefined> {
-  const tables = await executor.query('SELECT name FROM sqlite_master WHERE name = ?', [TABLE]);
-  if (tables.length === 0) return undefined;
-  const rows = await executor.query(
-    `SELECT version, name FROM ${TABLE} WHERE version <= ? ORDER BY version`,
-    [applied],
+  const found = [...(await migrationHistory(executor))].find(
+    ([version, name]) => version <= applied && areDifferentMigrations(name, names[version - 1]),
   );
-  const found = rows
-    .map((row) => rowSchema.parse(row))
-    .find(({ version, name }) => {
-      const stamp = timestampOf(names[version - 1]);
-      return stamp !== undefined && stamp !== timestampOf(name);
-    });
   if (found === undefined) return undefined;
-  const { name, version } = found;
+  const [version, name] = found;
   const reason =
     `the database has ${name} as migration ${version}, but this release has ${names[version - 1]}. Append new ` +
     'migrations to the list, and do not reorder existing ones. Also check that this is not the state directory ' +

@@ -65,7 +65,7 @@ function frameworkTable(name: string, backup: TablePolicy['backup']): Registered
 
 /**
  * Every table that the framework creates, under every name that it has had. Backups contain only the rows that a
- * migration dry run needs, because the other tables can hold secrets.
+ * restore or a migration dry run needs, because the other tables can hold secrets.
  */
 export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('schemas', 'rows'),
@@ -83,7 +83,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_backup_id', 'definition'),
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_patches', 'definition'),
-  frameworkTable('core_schema_updates', 'definition'),
+  frameworkTable('core_schema_updates', 'rows'),
   frameworkTable('core_feature_schemas', 'rows'),
   frameworkTable('core_feature_releases', 'definition'),
   frameworkTable('core_database_epoch', 'rows'),

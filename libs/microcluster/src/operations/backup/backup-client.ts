@@ -20,12 +20,20 @@ export interface RestoredBackup {
   readonly rows: number;
 }
 
+/** What a restore is about to do. */
+export interface RestorePreview {
+  /** The tables that it drops, and that the backup lacks. `undefined` if the daemon's release cannot list them. */
+  readonly droppedTables: readonly string[] | undefined;
+}
+
 /** Options for restoring a backup. */
 export interface RestoreOptions extends BackupSourceOptions {
   /** The timeout of the request to the daemon, in milliseconds. The default, 0, disables it. */
   readonly timeoutMs?: number;
   /** Called after the backup has been verified, and before anything changes. If it throws, nothing is restored. */
   readonly onVerified?: (backup: VerifiedBackup) => void | Promise<void>;
+  /** Called after `onVerified`, and can cancel the restore in the same way. With it, the backup is uploaded twice. */
+  readonly onPreview?: (preview: RestorePreview) => void | Promise<void>;
 }
 
 /** Options for taking a backup. */
@@ -88,11 +96,13 @@ export async function restoreFrom(
   options: RestoreOptions,
 ): Promise<RestoredBackup> {
   const { withPlainBackup } = await import('./backup-source.js');
-  const { onVerified, signal, timeoutMs = 0 } = options;
+  const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
+  const limits = { timeoutMs, ...(signal && { signal }) };
   return withPlainBackup(source, options, async (backup) => {
     // The daemon verifies the file too, so without a callback there is no reason to read it twice.
     await onVerified?.(await checkBackup(backup, signal));
-    return sendBackup(client, backup.file, { timeoutMs, ...(signal && { signal }) });
+    await onPreview?.(await requestPreview(client, backup.file, limits));
+    return sendBackup(client, backup.file, limits);
   });
 }
 
@@ -104,6 +114,25 @@ export async function readBackupSettings(
   const { BACKUP_SETTINGS_PATH, backupSettingsSchema } =
     await import('../../protocol/backup-status.js');
   return backupSettingsSchema.parse(await client.request('GET', BACKUP_SETTINGS_PATH, options));
+}
+
+async function requestPreview(
+  client: MicroclusterClient,
+  file: string,
+  options: RequestOptions,
+): Promise<RestorePreview> {
+  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } =
+    await import('../../protocol/backup-status.js');
+  const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
+  try {
+    const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
+    return { droppedTables: restorePreviewSchema.parse(response).dropped_tables };
+  } catch (error) {
+    if (isClientError(error) && error.status === 404) return { droppedTables: undefined };
+    throw error;
+  } finally {
+    body.destroy();
+  }
 }
 
 /** Sends a backup file to the daemon, which restores it. */

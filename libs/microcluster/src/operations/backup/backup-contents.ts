@@ -1,10 +1,12 @@
 /** Reads the records of a backup in any format version. */
 import { createReadStream } from 'node:fs';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
-import type { ContentsRecord } from '../../database/schema/contents.js';
-import { readContents } from '../../database/schema/read-contents.js';
+import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
+import { migrationHistory, type MigrationHistory } from '../../database/schema/migration-order.js';
+import { readContents, schemaObjects } from '../../database/schema/read-contents.js';
+import { executorOn } from '../../database/sql/any-connection.js';
 import { invalidBackupError } from './backup-format.js';
-import { openFileDatabase } from './file-database.js';
+import { openFileDatabase, type FileDatabase } from './file-database.js';
 import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
 import { readTextBackup } from './legacy/text-backup.js';
 
@@ -41,5 +43,41 @@ export async function* backupContents(
     throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;
   } finally {
     await close();
+  }
+}
+
+export interface BackupSchema {
+  readonly objects: readonly SchemaObject[];
+  /** Empty in the backups of earlier releases. */
+  readonly history: MigrationHistory;
+}
+
+/** Like {@link backupContents}, without the application's rows. */
+export async function backupSchema(
+  file: string,
+  source: string,
+  engine: SqlEngine['name'],
+  signal: AbortSignal,
+): Promise<BackupSchema> {
+  if (!(await isSqliteBackup(file))) {
+    const objects: SchemaObject[] = [];
+    for await (const record of backupContents(file, source, engine, signal)) {
+      signal.throwIfAborted();
+      if (record.kind === 'object') objects.push(record);
+    }
+    return { objects, history: new Map() };
+  }
+  const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
+  let database: FileDatabase | undefined;
+  try {
+    database = await openFileDatabase(engine, file, 'read');
+    return {
+      objects: await schemaObjects(database.connection, options),
+      history: await migrationHistory(executorOn(database.connection, options)),
+    };
+  } catch (cause) {
+    throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;
+  } finally {
+    await database?.close();
   }
 }

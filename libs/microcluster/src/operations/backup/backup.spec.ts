@@ -28,6 +28,7 @@ import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.
 import { writeBackupFile } from './write-backup-file.js';
 import { openFileDatabase } from './file-database.js';
 import { restoreBackup } from './restore-backup.js';
+import { inspectBackup, previewRestore } from './restore-plan.js';
 import { alterBackup } from './sqlite-backup.fixture.js';
 import { takeBackup } from './take-backup.js';
 import { writeTextBackup } from './legacy/text-backup.fixture.js';
@@ -385,7 +386,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
       restoreBackup(database.engine, file, 'The backup', older, updating(database), signal),
     ).rejects.toMatchObject({
       code: 'CONFLICT',
-      message: `The backup has schema version 2 (internal ${INTERNAL_VERSION}), but this release knows only 1 (internal ${INTERNAL_VERSION}); upgrade all members before restoring it`,
+      message: `The backup has version 2 of the application's schema, but this release knows only version 1; upgrade all members before restoring it`,
     });
     expect(await namesIn(database, 'items')).toEqual(['kept']);
   });
@@ -566,35 +567,79 @@ describe.each(ENGINES)('a backup with an older schema on $name', ({ open }) => {
   });
 });
 
-describe.each(ENGINES)('a backup of another application on $name', ({ open }) => {
-  it('is rejected, and the existing data is kept', async () => {
-    const migration = (name: string, table: string): ExternalUpdate =>
-      class {
-        readonly name = name;
-        async up(db: QueryRunner): Promise<void> {
-          await db.query(`CREATE TABLE ${table} (name TEXT)`);
-        }
-        async down(): Promise<void> {}
-      };
-    const [shops, notes] = [await open(), await open()];
-    try {
-      await migrate(shops, [migration('CreateShops1700000000000', 'shops')]);
-      const ours = [migration('CreateNotes1800000000000', 'notes')];
-      await migrate(notes, ours);
-      await notes.engine.run(`INSERT INTO notes VALUES ('ours')`);
-
-      await backUp(shops);
-      await expect(restore(notes, ours)).rejects.toThrow(
-        'is from another application: its first migration is CreateShops1700000000000',
-      );
-      expect(await namesIn(notes, 'notes')).toEqual(['ours']);
-
-      await backUp(notes);
-      await notes.engine.run('DELETE FROM notes');
-      await restore(notes, ours);
-      expect(await namesIn(notes, 'notes')).toEqual(['ours']);
-    } finally {
-      await Promise.all([shops.close(), notes.close()]);
+const migration = (name: string, table: string): ExternalUpdate =>
+  class {
+    readonly name = name;
+    async up(db: QueryRunner): Promise<void> {
+      await db.query(`CREATE TABLE ${table} (name TEXT)`);
     }
+    async down(): Promise<void> {}
+  };
+
+describe.each(ENGINES)('the application of a backup on $name', ({ open }) => {
+  const notes = migration('CreateNotes1700000000000', 'notes');
+  const devices = migration('AddDevices1800000000001', 'devices');
+  const ours = [notes, migration('AddOrders1800000000000', 'orders')];
+  let shop: OpenDatabase;
+  let other: OpenDatabase;
+  beforeEach(async () => {
+    [shop, other] = [await open(), await open()];
+    await migrate(shop, ours);
+    await shop.engine.run(`INSERT INTO orders VALUES ('ours')`);
+  });
+  afterEach(() => Promise.all([shop.close(), other.close()]));
+
+  async function backUpWithoutHistory(database: OpenDatabase): Promise<void> {
+    await backUp(database);
+    await alterBackup(file, database.engine.name, async (connection) => {
+      await connection.run('DELETE FROM core_schema_updates');
+    });
+  }
+
+  it.each([
+    ['its first migration', [devices], backUp, 'its first migration is AddDevices'],
+    ['a later migration', [notes, devices], backUp, 'its migration 2 is AddDevices'],
+    ['its tables, without a history', [notes, devices], backUpWithoutHistory, 'create (orders)'],
+    ['its tables, with migration functions', external, backUp, 'create (notes, orders)'],
+    [
+      'its tables, with an edited migration',
+      [migration('CreateNotes1700000000000', 'devices')],
+      backUp,
+      'create (notes)',
+    ],
+  ])('is recognized as another by %s', async (_, theirs, write, message) => {
+    await migrate(other, theirs);
+    await write(other);
+    await expect(restore(shop, ours)).rejects.toThrow(message);
+    expect(await namesIn(shop, 'orders')).toEqual(['ours']);
+  });
+
+  it.each([backUp, backUpWithoutHistory])(
+    'is the same despite a renamed migration and other tables, which are listed first (%#)',
+    async (write) => {
+      await migrate(other, [migration('Renamed1700000000000', 'NOTES')]);
+      await other.engine.run(`INSERT INTO notes VALUES ('saved')`);
+      await other.engine.run(`CREATE VIRTUAL TABLE words USING fts5(name)`);
+      await other.engine.run(`INSERT INTO words VALUES ('found')`);
+      await write(other);
+      await shop.engine.run('CREATE VIRTUAL TABLE search USING fts5(name)');
+
+      const backup = await inspectBackup(file, file, shop.engine.name, signal);
+      const { droppedTables } = await previewRestore(shop.engine, backup, versions, signal);
+      expect(droppedTables).toEqual(['orders', 'search']);
+      expect(await namesIn(shop, 'orders')).toEqual(['ours']);
+
+      expect(await restore(shop, ours)).toMatchObject({ droppedTables });
+      expect(await namesIn(shop, 'notes')).toEqual(['saved']);
+      expect(await namesIn(shop, `words('found')`)).toEqual(['found']);
+      expect(await namesIn(shop, 'orders')).toEqual([]);
+    },
+  );
+
+  it('is the same if its migrations cannot run again', async () => {
+    await backUp(shop);
+    await shop.engine.run('CREATE TABLE scratch (name)');
+    await restore(shop, [notes, () => Promise.reject(new Error('needs imported tables'))]);
+    expect(await namesIn(shop, 'orders')).toEqual(['ours']);
   });
 });

@@ -4,8 +4,8 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
+import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { areDifferentMigrations, firstUpdate } from '../../database/schema/migration-order.js';
 import {
   dropContents,
   writeContents,
@@ -18,21 +18,27 @@ import {
 } from '../../database/sql/any-connection.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { engineInTransaction } from '../../database/sql/engine-in-transaction.js';
-import { foldName } from '../../database/sql/sql-literals.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
-import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { FeatureVersions } from '../../settings/features.js';
-import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
-import { planFeatures } from './restore-features.js';
-import { verifyBackup } from './verify-backup.js';
+import {
+  inspectBackup,
+  isReserved,
+  missingTables,
+  planRestore,
+  type ReleaseVersions,
+} from './restore-plan.js';
+
+/** It is created on demand before a migration runs, so the application's own backups can lack it. */
+const TYPEORM_METADATA = 'typeorm_metadata';
 
 /** The result of a restore. */
 export interface RestoreOutcome extends WrittenContents {
   readonly header: BackupHeader;
+  /** The tables that the backup lacked. */
+  readonly droppedTables: readonly string[];
 }
 
 /**
@@ -40,68 +46,83 @@ export interface RestoreOutcome extends WrittenContents {
  * tables are dropped, recreated from the backup, and migrated to this release's schema. The restore is atomic, so no
  * query ever sees the older schema.
  *
- * @param versions this release's schema versions, and those of its features
  * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
- * @throws MicroclusterError if the file is corrupt (400), is newer than this release (409), or would leave the database
+ * @throws MicroclusterError if the file is corrupt (400), does not fit this release (409), or would leave the database
  * inconsistent; any error from `update`. The database is unchanged in all these cases.
  */
 export async function restoreBackup(
   sql: SqlEngine,
   file: string,
   source: string,
-  versions: SchemaVersions & { readonly features?: FeatureVersions },
+  versions: ReleaseVersions,
   update: (engine: SqlEngine) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
-  const header = await verifyBackup(file, source, signal);
-  rejectNewerSchema(header, versions, source);
+  const backup = await inspectBackup(file, source, sql.name, signal);
+  const { header } = backup;
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const executor = executorOn(connection, options);
-    const present = await firstUpdate(executor);
-    if (areDifferentMigrations(header.firstUpdate, present)) {
-      const reason =
-        `${source} is from another application: its first migration is ${header.firstUpdate}, but this cluster's ` +
-        `is ${present}. Nothing was changed. Check that this is the right cluster`;
-      throw new MicroclusterError('CONFLICT', { reason });
-    }
-    const kept = await replaceFeatures(executor, header, versions.features ?? new Map(), source);
-    const isReplaced = (table: string): boolean => !isReserved(table) && !kept.has(foldName(table));
+    const migrateFrom = async (version: number): Promise<void> => {
+      await connection.run(
+        `DELETE FROM schemas WHERE type = 1 AND version > ${version}`,
+        [],
+        options,
+      );
+      await update(engineInTransaction(sql, connection));
+    };
+    const plan = await planRestore(connection, backup, versions, options);
+    const features = new FeaturesTable(executor);
+    for (const { name } of plan.features.dropped) await features.removeSchema(name);
+    for (const feature of plan.features.restored) await features.storeSchema(feature);
+    await dropContents(connection, plan.isReplaced, options);
     const records = backupContents(file, source, sql.name, signal);
-    const known = await schemaObjects(connection, options);
-    await dropContents(connection, isReplaced, options);
-    const checked = rejectClusterTableAccess(records, known, source);
-    const written = await writeContents(connection, checked, isReplaced, options);
-    await connection.run(
-      `DELETE FROM schemas WHERE type = 1 AND version > ${header.schema.external}`,
-      [],
-      options,
-    );
-    await update(engineInTransaction(sql, connection));
+    const checked = rejectClusterTableAccess(records, plan.current, source);
+    const written = await writeContents(connection, checked, plan.isReplaced, options);
+    await migrateFrom(header.schema.external);
+    await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     await requireIntegrity(connection, options);
-    return { ...written, header };
+    return { ...written, header, droppedTables: plan.droppedTables };
   });
 }
 
-/** Records the backup's versions of the features that are replaced. @returns the folded names of the tables to keep */
-async function replaceFeatures(
-  executor: SqlExecutor,
-  { features: inBackup = [] }: BackupHeader,
-  local: FeatureVersions,
+/**
+ * Rejects a restore that has lost a table which the application's migrations create. This recognizes another
+ * application where the names of the migrations cannot: in older backups, and with functions or copied timestamps.
+ *
+ * @param before the cluster's objects before the restore
+ * @param migrateAll runs all of the application's migrations. Their changes are rolled back.
+ */
+async function requireMigratedTables(
+  connection: AnyConnection,
+  before: readonly SchemaObject[],
+  migrateAll: () => Promise<void>,
   source: string,
-): Promise<ReadonlySet<string>> {
-  const table = new FeaturesTable(executor);
-  const facts = {
-    local,
-    inBackup,
-    inCluster: await table.schemas(),
-    releases: await table.releases(),
-  };
-  const { keptTables, dropped, restored } = planFeatures(facts, source);
-  for (const { name } of dropped) await table.removeSchema(name);
-  for (const feature of restored) await table.storeSchema(feature);
-  return new Set(keptTables.map(foldName));
+  options: CallOptions,
+): Promise<void> {
+  const registry = TABLE_REGISTRY.with(
+    await new FeaturesTable(executorOn(connection, options)).schemas(),
+  );
+  const restored = await schemaObjects(connection, options);
+  const lost = missingTables(before, restored);
+  if (lost.length === 0) return;
+  await connection.run('SAVEPOINT restored', [], options);
+  await dropContents(connection, (table) => registry.isApplicationTable(table), options);
+  await migrateAll().catch((error: unknown) => {
+    // A migration may depend on imported tables. What the earlier ones have created still counts.
+    if (!(error instanceof SchemaUpdateError)) throw error;
+  });
+  const migrated = await schemaObjects(connection, options);
+  await connection.run('ROLLBACK TO restored', [], options);
+  const required = missingTables(migrated, restored).filter(
+    (table) => lost.includes(table) && table !== TYPEORM_METADATA,
+  );
+  if (required.length === 0) return;
+  const reason =
+    `${source} seems to be from another application: it lacks tables that this application's migrations create ` +
+    `(${required.join(', ')}). Nothing was changed. If you had dropped them before this backup, drop them here too, and restore again`;
+  throw new MicroclusterError('CONFLICT', { reason });
 }
 
 /**
@@ -133,22 +154,6 @@ async function* rejectClusterTableAccess(
     }
     yield record;
   }
-}
-
-/** Whether the table belongs to the framework or to SQLite. */
-function isReserved(table: string): boolean {
-  return TABLE_REGISTRY.policyOf(table).restore === 'keep';
-}
-
-function rejectNewerSchema(
-  { schema }: BackupHeader,
-  versions: SchemaVersions,
-  source: string,
-): void {
-  if (schema.external <= versions.external && schema.internal <= versions.internal) return;
-  const describe = ({ internal, external }: SchemaVersions) => `${external} (internal ${internal})`;
-  const reason = `${source} has schema version ${describe(schema)}, but this release knows only ${describe(versions)}; upgrade all members before restoring it`;
-  throw new MicroclusterError('CONFLICT', { reason });
 }
 
 async function requireIntegrity(connection: AnyConnection, options: CallOptions): Promise<void> {

@@ -10,7 +10,7 @@ import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
 import { TABLE_REGISTRY, type TableRegistry } from '../../database/schema/table-registry.js';
-import { firstUpdate } from '../../database/schema/migration-order.js';
+import { migrationHistory } from '../../database/schema/migration-order.js';
 import { writeContents } from '../../database/schema/write-contents.js';
 import {
   executorOn,
@@ -104,7 +104,7 @@ async function copyInto(
       await from.begin('deferred', options);
       const executor = executorOn(from, options);
       const schema = await readSchemaVersions(executor);
-      const first = await firstUpdate(executor);
+      const first = (await migrationHistory(executor)).get(1);
       const features = await new FeaturesTable(executor).schemas();
       const epoch = await new DatabaseEpoch(executor).read();
       const created = currentDate().toISOString();

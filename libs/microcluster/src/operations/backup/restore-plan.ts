@@ -1,0 +1,145 @@
+/** Decides whether a backup fits the cluster, and what restoring it replaces. It changes nothing. */
+import type { SqlEngine } from '@microcluster/dqlite';
+import type { SchemaObject } from '../../database/schema/contents.js';
+import {
+  areDifferentMigrations,
+  migrationHistory,
+  type MigrationHistory,
+} from '../../database/schema/migration-order.js';
+import { schemaObjects } from '../../database/schema/read-contents.js';
+import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { shadowTablesOf } from '../../database/schema/virtual-tables.js';
+import {
+  executorOn,
+  type AnyConnection,
+  type CallOptions,
+} from '../../database/sql/any-connection.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
+import { foldName } from '../../database/sql/sql-literals.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
+import type { SchemaVersions } from '../../database/tables/schema-versions.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { FeatureVersions } from '../../settings/features.js';
+import { backupSchema, type BackupSchema } from './backup-contents.js';
+import type { BackupHeader } from './backup-format.js';
+import { planFeatures, type FeaturePlan } from './restore-features.js';
+import { verifyBackup } from './verify-backup.js';
+
+/** This release's schema versions, and those of its features. */
+export type ReleaseVersions = SchemaVersions & { readonly features?: FeatureVersions };
+
+export interface InspectedBackup extends BackupSchema {
+  readonly header: BackupHeader;
+  /** How error messages refer to the backup. */
+  readonly source: string;
+}
+
+export interface RestorePlan {
+  readonly features: FeaturePlan;
+  /** The cluster's objects before the restore. */
+  readonly current: readonly SchemaObject[];
+  readonly isReplaced: (table: string) => boolean;
+  /** The replaced tables that the backup lacks. */
+  readonly droppedTables: readonly string[];
+}
+
+/** @throws MicroclusterError `BAD_REQUEST` if the file is corrupt */
+export async function inspectBackup(
+  file: string,
+  source: string,
+  engine: SqlEngine['name'],
+  signal: AbortSignal,
+): Promise<InspectedBackup> {
+  const header = await verifyBackup(file, source, signal);
+  return { header, source, ...(await backupSchema(file, source, engine, signal)) };
+}
+
+/** @throws MicroclusterError `CONFLICT` if the backup is from another application or from a newer release */
+export async function planRestore(
+  connection: AnyConnection,
+  backup: InspectedBackup,
+  versions: ReleaseVersions,
+  options: CallOptions,
+): Promise<RestorePlan> {
+  const executor = executorOn(connection, options);
+  rejectOtherHistory(backup, await migrationHistory(executor));
+  rejectNewerSchema(backup, versions);
+  const table = new FeaturesTable(executor);
+  const facts = {
+    local: versions.features ?? new Map(),
+    inBackup: backup.header.features ?? [],
+    inCluster: await table.schemas(),
+    releases: await table.releases(),
+  };
+  const features = planFeatures(facts, backup.source);
+  const kept = new Set(features.keptTables.map(foldName));
+  const isReplaced = (name: string): boolean => !isReserved(name) && !kept.has(foldName(name));
+  const current = await schemaObjects(connection, options);
+  const droppedTables = missingTables(current, backup.objects).filter(isReplaced);
+  return { features, current, isReplaced, droppedTables };
+}
+
+/** Plans a restore without blocking writers. */
+export async function previewRestore(
+  sql: SqlEngine,
+  backup: InspectedBackup,
+  versions: ReleaseVersions,
+  signal: AbortSignal,
+): Promise<RestorePlan> {
+  const connection = await sql.acquire({ signal });
+  try {
+    return await planRestore(connection, backup, versions, {
+      signal,
+      deadlineMs: BULK_STATEMENT_TIMEOUT_MS,
+    });
+  } finally {
+    await connection.release();
+  }
+}
+
+/** Whether the table belongs to the framework or to SQLite. */
+export function isReserved(table: string): boolean {
+  return TABLE_REGISTRY.policyOf(table).restore === 'keep';
+}
+
+/** The sorted names of the tables in `expected` that `actual` lacks. A virtual table stands for its shadow tables. */
+export function missingTables(
+  expected: readonly SchemaObject[],
+  actual: readonly SchemaObject[],
+): string[] {
+  const shadows = expected.flatMap((object) => shadowTablesOf(object, expected));
+  const present = new Set(tableNames([...actual, ...shadows]).map(foldName));
+  return tableNames(expected)
+    .filter((name) => !present.has(foldName(name)))
+    .toSorted();
+}
+
+function tableNames(objects: readonly SchemaObject[]): string[] {
+  return objects.filter(({ type }) => type === 'table').map(({ name }) => name);
+}
+
+function rejectOtherHistory(
+  { header, history, source }: InspectedBackup,
+  inCluster: MigrationHistory,
+): void {
+  for (const [version, ours] of inCluster) {
+    const theirs = version === 1 ? header.firstUpdate : history.get(version);
+    if (version > header.schema.external || !areDifferentMigrations(theirs, ours)) continue;
+    const migration = version === 1 ? 'first migration' : `migration ${version}`;
+    const reason =
+      `${source} is from another application: its ${migration} is ${theirs}, but this cluster's is ${ours}. ` +
+      'Nothing was changed. Check that this is the right cluster';
+    throw new MicroclusterError('CONFLICT', { reason });
+  }
+}
+
+function rejectNewerSchema(
+  { header: { schema }, source }: InspectedBackup,
+  versions: SchemaVersions,
+): void {
+  const kind = (['external', 'internal'] as const).find((each) => schema[each] > versions[each]);
+  if (kind === undefined) return;
+  const owner = kind === 'external' ? 'application' : 'framework';
+  const reason = `${source} has version ${schema[kind]} of the ${owner}'s schema, but this release knows only version ${versions[kind]}; upgrade all members before restoring it`;
+  throw new MicroclusterError('CONFLICT', { reason });
+}
