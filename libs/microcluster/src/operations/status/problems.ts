@@ -1,5 +1,6 @@
 /** Gives the doctor's findings an identity and a start time, and decides what a viewer may read. Pure. */
 import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
 import type { Problem } from '../../protocol/overview.js';
 import { describeFix } from '../doctor/apply-fix.js';
 import { diagnose } from '../doctor/diagnose.js';
@@ -120,7 +121,10 @@ function withheld({ check, summary, repair }: Finding): Pick<Finding, 'problem' 
 
 /** Covers everything that the fix does, so that an ID never stands for another action than the operator has seen. */
 export function fixId(fix: Fix): string {
-  return digest(JSON.stringify(fix));
+  // `microctl` may spell the state directory differently, for example through a symbolic link.
+  return digest(
+    JSON.stringify(fix.kind === 'restrict-key' ? { ...fix, path: basename(fix.path) } : fix),
+  );
 }
 
 export function scopeOfFix({ kind }: Fix): 'certificates' | 'members' {
