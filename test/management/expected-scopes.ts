@@ -15,6 +15,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/1.0/sessions/current/hand-overs',
     'POST /core/1.0/tickets',
     'GET /core/control/commands',
+    'GET /core/features/console/database',
     'GET /core/features/console/pages',
     'GET /core/features/console/pages/{page}',
     'GET /core/features/console/pages/{page}/details',
@@ -82,6 +83,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
   'data:read': [
     'GET /core/features/console/tables',
     'GET /core/features/console/tables/schema',
+    'GET /core/features/console/tables/sizes',
     'GET /core/features/console/tables/rows',
     'GET /core/features/console/tables/row',
   ],

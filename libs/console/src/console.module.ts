@@ -3,6 +3,7 @@ import { MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
 import { DataRoutes } from './data/data.routes.js';
+import { DatabaseStateRoutes } from './data/database-state.routes.js';
 import { ConsoleFiles } from './files/console-files.js';
 import { HistoryFiles } from './history/history-files.js';
 import { HistoryRecorder } from './history/history-recorder.js';
@@ -27,6 +28,7 @@ export class ConsoleModule {
         { provide: BRANDING, useValue: branding },
         ConsoleFiles,
         DataRoutes,
+        DatabaseStateRoutes,
         HistoryFiles,
         HistoryRecorder,
         HistoryRoutes,

@@ -70,6 +70,21 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
   }
   const column = (page, at: number) => page.rows.map(({ values }) => values[at]?.value);
 
+  it('measure the tables with their indexes, and name only those that the caller may see', async () => {
+    const { tables, other } = await get('sizes');
+    const names = tables.map(({ name }) => name);
+    const [large] = await database.dataSource.query(
+      `SELECT count(*) * 4096 AS bytes FROM dbstat WHERE name = 'large' OR name LIKE 'by_%'`,
+    );
+
+    expect(names.slice(0, 3)).toEqual(['kinds', 'large', 'search']);
+    expect(names.slice(3).toSorted()).toEqual([ODD, 'other', 'wide']);
+    expect(tables[1].bytes).toBe(large.bytes);
+    expect(other).toBeGreaterThan(0);
+    const withSql = await get('sizes', {}, undefined, ['data:read', 'sql']);
+    expect(withSql.tables).toContainEqual({ name: 'sessions', bytes: 4096 });
+  });
+
   it("list only the application's tables and views", async () => {
     const tables = await get('tables');
 

@@ -4,9 +4,10 @@ import { ManagementRoute, type ManagementRequest } from '@microcluster/nest';
 import { BadRequestException, Injectable, ServiceUnavailableException } from '@nestjs/common';
 import { z } from 'zod';
 import { Catalog } from './catalog.js';
-import type { RowDetail, TablePage, TableSchema, TableSummary } from './data.types.js';
+import type { RowDetail, TablePage, TableSchema, TableSizes, TableSummary } from './data.types.js';
 import { MAX_ROWS, TableRows } from './table-rows.js';
 import { readSchema } from './table-schema.js';
+import { readSizes } from './table-sizes.js';
 
 /** For all queries of one request. It limits a view, whose query can take any time. */
 const DEADLINE_MS = 5000;
@@ -31,6 +32,11 @@ export class DataRoutes {
     return this.withCatalog(request, async ({ tables }) =>
       tables.map(({ name, type }) => ({ name, type })),
     );
+  }
+
+  @ManagementRoute('GET', 'console/tables/sizes', READ)
+  sizes(request: Request): Promise<TableSizes> {
+    return this.withCatalog(request, readSizes);
   }
 
   @ManagementRoute('GET', 'console/tables/schema', READ)
@@ -84,7 +90,7 @@ function explain(error: unknown): unknown {
   const cause = error instanceof Error && 'driverError' in error ? error.driverError : error;
   if (isDqliteError(cause, 'TIMEOUT')) {
     return new ServiceUnavailableException(
-      `The query was canceled after ${DEADLINE_MS / 1000} s. Either it is too slow, or the cluster has no leader`,
+      `The query was canceled after ${DEADLINE_MS / 1000} s. Either it is too slow, or this member cannot reach a leader`,
       { cause },
     );
   }

@@ -6,6 +6,22 @@ export interface TableSummary {
   readonly type: 'table' | 'view' | 'virtual';
 }
 
+/** Response of `GET console/database`. */
+export interface DatabaseState {
+  /** Whether the serving member can run a query. */
+  readonly available: boolean;
+}
+
+/** Response of `GET console/tables/sizes`, in bytes. */
+export interface TableSizes {
+  /** The largest tables, each with its indexes, in descending order. */
+  readonly tables: readonly (Pick<TableSummary, 'name'> & { readonly bytes: number })[];
+  /** The smaller tables, and those that the caller may not see. */
+  readonly other: number;
+  /** The space of deleted rows, which new rows reuse. */
+  readonly free: number;
+}
+
 export interface TableColumn {
   readonly name: string;
   /** The declared type; empty if there is none. */

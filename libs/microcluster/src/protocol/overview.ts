@@ -12,10 +12,12 @@ export interface Overview {
   readonly quorum: OverviewQuorum;
   /** Sorted by name. Empty before initialization. */
   readonly members: readonly OverviewMember[];
-  /** The doctor's findings, most severe first. */
+  /** The doctor's findings, in the order in which to act on them. */
   readonly problems: readonly Problem[];
   /** The rolling upgrade in progress. */
   readonly upgrade: OverviewUpgrade | null;
+  /** In bytes. At `limit`, the first member lacks memory and rejects new rows. Earlier releases omit this field. */
+  readonly database?: { readonly size: number | null; readonly limit: number | null };
 }
 
 export interface OverviewQuorum {
@@ -27,7 +29,7 @@ export interface OverviewQuorum {
   readonly voters_online: number;
   /** The number of voters in a quorum. */
   readonly needed: number;
-  /** Whether enough voters are online, and they have a leader. */
+  /** Whether the serving member reaches enough voters, and they have a leader. If not, it may itself be cut off. */
   readonly has_quorum: boolean;
   /** The number of voters that can fail at once without a loss of quorum. */
   readonly tolerated: number;
@@ -59,6 +61,15 @@ export interface OverviewMember {
   readonly last_heartbeat: string | null;
   /** The file system of the state directory, in bytes. */
   readonly disk: { readonly free: number; readonly total: number } | null;
+  /**
+   * In bytes: what the daemon and its database process use, what they can still allocate, and what the machine or
+   * container has. Earlier releases omit this field.
+   */
+  readonly memory?: {
+    readonly used: number;
+    readonly available: number;
+    readonly total: number;
+  } | null;
   /** The earliest expiry among the member's certificates. */
   readonly certificate_expires_at: string | null;
   readonly management_url: string | null;

@@ -80,6 +80,25 @@ describe('the quorum', () => {
   });
 });
 
+describe('the capacity', () => {
+  it('is limited by the member with the least memory that has a copy of the database', () => {
+    const memory = { used: 1, available: 2, total: 4 };
+    const nodes = lastNodes.with(2, { ...lastNodes[2], role: 'spare' });
+    const members = [900, 800, 100].map((limit, at) =>
+      up(at + 1, { nodes, database_size: 50, memory: { ...memory, database_limit: limit } }),
+    );
+    const overview = overviewOf({ members });
+    expect(overview.database).toEqual({ size: 50, limit: 800 });
+    expect(overview.members[0]?.memory).toEqual(memory);
+  });
+
+  it('is unknown if no member reports it', () => {
+    const overview = overviewOf({ members: [up(1), up(2), down(3)] });
+    expect(overview.database).toEqual({ size: null, limit: null });
+    expect(overview.members.map(({ memory }) => memory)).toEqual([null, null, null]);
+  });
+});
+
 describe('the members', () => {
   it.each<[MemberFacts, MemberFacts, string, string]>([
     [up(2), down(3), 'offline', 'nothing listens there'],

@@ -59,6 +59,7 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     leader: leader !== undefined && quorum.has_quorum ? nameAt(facts, leader) : null,
     quorum,
     members,
+    database: databaseOf(facts, members),
     upgrade:
       upgrade === undefined
         ? null
@@ -69,6 +70,22 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
               activity: member.activity,
             })),
           },
+  };
+}
+
+/** A spare has no copy of the database, so its memory sets no limit. */
+function databaseOf(
+  facts: Facts,
+  members: readonly OverviewMember[],
+): NonNullable<Overview['database']> {
+  const reports = reportersOf(facts).map(({ report }) => report);
+  const sizes = reports.flatMap((report) => report.database_size ?? []);
+  const limits = reports
+    .filter((report) => members.some(({ name, role }) => name === report.name && role !== 'spare'))
+    .flatMap(({ memory }) => memory?.database_limit ?? []);
+  return {
+    size: sizes.length === 0 ? null : Math.max(...sizes),
+    limit: limits.length === 0 ? null : Math.min(...limits),
   };
 }
 
@@ -130,6 +147,7 @@ function describeMember(
   const isHere = (other: { readonly address: string }) => sameAddress(other.address, address);
   const row = facts.table?.find(isHere);
   const node = (nodesOf(facts) ?? facts.lastNodes).find(isHere);
+  const memory = report?.memory;
   const heartbeat = row?.last_heartbeat;
   return {
     name,
@@ -141,6 +159,7 @@ function describeMember(
     last_heartbeat:
       heartbeat === undefined || isZeroTime(heartbeat) ? null : heartbeat.toISOString(),
     disk: report?.disk_total ? { free: report.disk_free, total: report.disk_total } : null,
+    memory: memory ? { used: memory.used, available: memory.available, total: memory.total } : null,
     certificate_expires_at: earliestExpiry(report?.certificates ?? []),
   };
 }
