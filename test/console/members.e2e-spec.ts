@@ -6,17 +6,19 @@ import type { Locator, Page } from 'playwright-core';
 import { beforeEach, expect } from 'vitest';
 import type { ConsoleCluster } from './support/cluster.js';
 import { it, visit } from './support/harness.js';
-import { everyPage, headline, loaded } from './support/pages.js';
+import { databaseBanner, everyPage, expectUsable, headline } from './support/pages.js';
 
 function rowOf(page: Page, name: string): Locator {
   const rows = page.getByRole('table', { name: 'Members' }).getByRole('row');
   return rows.filter({ has: page.getByText(name, { exact: true }) });
 }
 
-async function expectUsable(page: Page): Promise<void> {
-  await loaded(page);
-  await expect.soft(page).toBeAccessible();
-  await expect.soft(page).toFitPhone();
+async function expectOnlyBanner(page: Page): Promise<void> {
+  for await (const name of everyPage(page)) {
+    await expect(databaseBanner(page), name).toShow('c1 and c2, which may still be serving');
+    expect.soft(await page.getByRole('alert').allInnerTexts(), name).toHaveLength(1);
+    expect.soft(await page.getByRole('main').innerText(), name).not.toMatch(/the cluster has no/i);
+  }
 }
 
 beforeEach<{ cluster: ConsoleCluster }>(({ cluster }) => cluster.restore());
@@ -37,6 +39,14 @@ it('shows a member die and return', async ({ cluster, page, logIn }) => {
   await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
   await expect(tile).toShow('Offline');
   await expect(problem.first()).toShow('Started');
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+  await page
+    .getByRole('button', { name: /^Copy: .*remove c3/ })
+    .first()
+    .click();
+  await expect
+    .poll(() => page.evaluate('navigator.clipboard.readText()'))
+    .toMatch(/^microctl .*cluster remove c3 --force$/);
   await expectUsable(page);
 
   await cluster.member(3).start();
@@ -151,16 +161,44 @@ it('logs in with two of three members down, and recovers with the quorum', async
   await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
 
   await logIn({ member: cluster.member(3) });
-  await expect(headline(page)).toShow('1 of 3 members online. The cluster has no quorum.');
+  await expect(headline(page)).toShow('c3 cannot reach c1 and c2. c3 may be cut off.');
   await expect(page.getByRole('region', { name: 'Problems' })).toShow('Critical');
   await expectUsable(page);
   await visit(page, 'Members');
-  await expect(rowOf(page, 'c1')).toShow('Offline');
-  await expect(rowOf(page, 'c3')).toShow('Online');
+  await expect(rowOf(page, 'c1')).toShow('Unreachable');
+  await expect(rowOf(page, 'c3')).toShow('Not serving');
+  await page.getByRole('button', { name: 'Remove c1' }).click();
+  await expect(page.getByRole('dialog')).toShow(/c1 cannot be removed now.*quorum/s);
+  await page.getByRole('button', { name: 'Close' }).click();
+  await expectOnlyBanner(page);
 
   await cluster.member(2).start();
   await visit(page, 'Overview');
   await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
+});
+
+it('serves every page on a member that starts without a quorum', async ({
+  cluster,
+  page,
+  logIn,
+}) => {
+  const member = cluster.member(3);
+  await Promise.all(cluster.members.map((daemon) => daemon.kill()));
+  member.nextEnvironment['MICROCLUSTER_READY_TIMEOUT'] = '8s';
+  member.spawn();
+  delete member.nextEnvironment['MICROCLUSTER_READY_TIMEOUT'];
+  await expect.poll(() => member.log(), { timeout: 60_000 }).toContain('start-delayed');
+
+  await logIn({ member });
+  await expectOnlyBanner(page);
+  // This session cannot read the overview.
+  await logIn({ member, scopes: 'data:read' });
+  await expect(databaseBanner(page)).toShow('The database is unavailable on this member');
+  await expect(page.getByRole('main')).toShow('Waiting for the database');
+
+  await cluster.member(2).start();
+  await expect(databaseBanner(page)).not.toBeVisible();
+  await expect(page.getByRole('region', { name: 'Tables' })).toShow('items');
 });
 
 // This test comes last, because it leaves the members without heartbeats.

@@ -8,6 +8,7 @@
  * - `PAUSE_UPDATE`: the number of a migration that logs `update-paused` inside its transaction and then hangs.
  * - `UNIQUE_UPDATE`: the number of a migration that makes names unique regardless of case.
  * - `UPDATE_TRIAL`: the timeout of the migration dry run in milliseconds. 0 skips the dry run.
+ * - `CONSOLE_ADDRESS`: where to serve the console.
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -86,6 +87,11 @@ function decorate(method, decorator) {
   decorator(prototype, method, Object.getOwnPropertyDescriptor(prototype, method));
 }
 
+const address = process.env['CONSOLE_ADDRESS'];
+const consoles = address
+  ? [(await import('@microcluster/console')).ConsoleModule.forRoot({ address })]
+  : [];
+
 class ApplicationModule {}
 Module({
   imports: [
@@ -100,6 +106,7 @@ Module({
       apiExtensions: extensions,
       servers: { entries: { coreApi: true, serveUnix: true, resources: [EntriesController] } },
     }),
+    ...consoles,
   ],
   controllers: [EntriesController],
 })(ApplicationModule);

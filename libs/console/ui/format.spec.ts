@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { formatBytes, formatRelative, microctl } from './format.js';
+import { formatBytes, formatRelative, microctl, splitCommands } from './format.js';
 
 it('quotes each argument of a command as one word for the shell', () => {
   const words = [
@@ -37,4 +37,26 @@ it.each([
   [825 * 86_400_000, 'in 2 years'],
 ])('formats an offset of %d ms as %s', (offset, text) => {
   expect(formatRelative(offset)).toBe(text);
+});
+
+it.each([
+  [
+    'On n1, run: chmod 600 /a/server.key. Then wait',
+    ['On n1, run: ', 'chmod 600 /a/server.key', '. Then wait'],
+  ],
+  [
+    'If it is lost: microctl cluster edit --lost a,b; or wait',
+    ['If it is lost: ', 'microctl cluster edit --lost a,b', '; or wait'],
+  ],
+  [
+    'Run "microctl formation admit n4" on a member',
+    ['Run ', 'microctl formation admit n4', ' on a member'],
+  ],
+  [
+    `Run: ${microctl('--state-dir', `/it's; a. "b"`)}.`,
+    ['Run: ', microctl('--state-dir', `/it's; a. "b"`), '.'],
+  ],
+  ['Roll back: install the previous release', ['Roll back: install the previous release']],
+])('finds the commands in: %s', (text, parts) => {
+  expect(splitCommands(text)).toEqual(parts);
 });

@@ -9,6 +9,10 @@ const DURATION_UNITS = [
 ] as const;
 const SAFE_WORD = /^[\w./:@%+=,-]+$/;
 
+/** A command follows `run: `, or is a `microctl` command after a colon or in double quotes. */
+const COMMAND =
+  /(?:(?<=\b[Rr]un: )|(?<=: )(?=microctl )|"(?=microctl ))((?:'[^']*'|\\'|(?!\.(?: |$))[^;"'])+)"?/;
+
 /** `1 member`, `1,200 members`. */
 export function count(amount: number, noun: string, plural = `${noun}s`): string {
   return `${formatNumber(amount)} ${amount === 1 ? noun : plural}`;
@@ -54,6 +58,11 @@ export function capitalize(text: string): string {
 /** A `microctl` command that can be pasted into a shell. Each argument becomes one word. */
 export function microctl(...words: readonly string[]): string {
   return ['microctl', ...words.map(shellWord)].join(' ');
+}
+
+/** Splits the doctor's advice into prose, at the even indexes, and commands. */
+export function splitCommands(text: string): string[] {
+  return text.split(COMMAND);
 }
 
 export function shellWord(word: string): string {

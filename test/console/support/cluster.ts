@@ -10,6 +10,15 @@ export interface LoginOptions {
   readonly scopes?: string;
 }
 
+/** The link that `microctl console` prints on any daemon. */
+export async function loginLink(member: Daemon, options: LoginOptions = {}): Promise<string> {
+  const { name = 'alice', scopes = 'admin' } = options;
+  const output = await member.control('console', '--name', name, '--scopes', scopes);
+  const link = /https?:\/\/\S+#code=\S+/.exec(output)?.[0];
+  if (link === undefined) throw new Error(`microctl console printed no link:\n${output}`);
+  return link;
+}
+
 /** Three voters `c1` to `c3` of `microd --services`, and a spare daemon `c4` that is not started. */
 export class ConsoleCluster implements AsyncDisposable {
   readonly members: readonly Daemon[];
@@ -80,12 +89,8 @@ export class ConsoleCluster implements AsyncDisposable {
   }
 
   /** The link that `microctl console` prints on a member. */
-  async loginLink(member: Daemon, options: LoginOptions = {}): Promise<string> {
-    const { name = 'alice', scopes = 'admin' } = options;
-    const output = await member.control('console', '--name', name, '--scopes', scopes);
-    const link = /https?:\/\/\S+#code=\S+/.exec(output)?.[0];
-    if (link === undefined) throw new Error(`microctl console printed no link:\n${output}`);
-    return link;
+  loginLink(member: Daemon, options?: LoginOptions): Promise<string> {
+    return loginLink(member, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

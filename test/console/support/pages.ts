@@ -1,9 +1,21 @@
 /** Finds the pages of the console through its navigation, so that a new page is tested without a change here. */
 import type { Locator, Page } from 'playwright-core';
+import { expect } from 'vitest';
 
 /** The Overview's summary, such as "3 of 3 members online. One more can fail." */
 export function headline(page: Page): Locator {
   return page.getByRole('region', { name: 'Cluster status' }).getByRole('status');
+}
+
+/** The banner that every page shows while the database is unavailable. */
+export function databaseBanner(page: Page): Locator {
+  return page.getByRole('region', { name: 'Database status' });
+}
+
+export async function expectUsable(page: Page): Promise<void> {
+  await loaded(page);
+  await expect.soft(page).toBeAccessible();
+  await expect.soft(page).toFitPhone();
 }
 
 /** Waits until no panel is loading. */

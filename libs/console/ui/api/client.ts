@@ -1,9 +1,16 @@
 /** Sends requests to the member that served the page. It never retries one. */
+import { signal as createSignal } from '@preact/signals';
 import { withCommandName } from '../branding.js';
 import { stored } from './storage.js';
 
 const READ_TIMEOUT_MS = 10_000;
 const CHANGE_TIMEOUT_MS = 60_000;
+
+const DATABASE_REASONS = new Set(['NO_LEADER', 'DATABASE_STARTING', 'UPGRADE_IN_PROGRESS']);
+const TIMED_OUT = 'The member did not respond in time';
+
+/** Whether the serving member's last test query failed. The shell keeps it current. */
+export const isDatabaseDown = createSignal(false);
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
@@ -16,6 +23,8 @@ export interface RequestOptions {
 }
 
 export class ApiError extends Error {
+  readonly #wasDatabaseDown = isDatabaseDown.peek();
+
   /**
    * @param status the HTTP status, or 0 if the member did not respond
    * @param reason the framework's reason, such as `OUTCOME_UNKNOWN`
@@ -26,6 +35,13 @@ export class ApiError extends Error {
     readonly reason: string | undefined = undefined,
   ) {
     super(message);
+  }
+
+  /** Whether the database was unavailable. A timeout does not say so itself, and may precede the failed test query. */
+  get isDatabaseUnavailable(): boolean {
+    if (this.reason !== undefined) return DATABASE_REASONS.has(this.reason);
+    const isTransient = this.status === 503 || this.message === TIMED_OUT;
+    return isTransient && (this.#wasDatabaseDown || isDatabaseDown.value);
   }
 
   /** Whether a change may have taken effect although its request failed. */
@@ -75,10 +91,7 @@ export async function request<T>(
   } catch (error) {
     if (error instanceof ApiError) throw error;
     signal?.throwIfAborted();
-    throw new ApiError(
-      timeout.aborted ? 'The member did not respond in time' : 'The member is unreachable',
-      0,
-    );
+    throw new ApiError(timeout.aborted ? TIMED_OUT : 'The member is unreachable', 0);
   }
 }
 
@@ -109,8 +122,13 @@ export function errorOfResponse(status: number, body: string, reason: string | n
   return new ApiError(`A proxy responded with HTTP status ${status}`, 0);
 }
 
+export function isDatabaseUnavailable(error: unknown): boolean {
+  return error instanceof ApiError && error.isDatabaseUnavailable;
+}
+
 /** The text to show for an error. */
 export function messageOf(error: unknown): string {
+  if (isDatabaseUnavailable(error)) return 'The database is unavailable on this member.';
   const text = error instanceof Error ? error.message : String(error);
   const message = withCommandName(text.replace(/`(microctl [^`]*)`/g, '“$1”'));
   return /[.!?]$/.test(message) ? message : `${message}.`;

@@ -60,7 +60,7 @@ export async function logOut(): Promise<void> {
     });
     logoutNotice.value = replicated
       ? 'You have logged out.'
-      : 'You have logged out. The cluster has no quorum, so members that are cut off learn of it late.';
+      : 'You have logged out. This member cannot reach a quorum, so other members may learn of it late.';
   } catch (error) {
     logoutNotice.value = `This browser has discarded your session, but it may remain valid until it expires. ${messageOf(error)}`;
   }

@@ -17,7 +17,7 @@ export interface Series {
 
 export interface ChartProps {
   readonly title: string;
-  /** Appended to each value. */
+  /** Appended to each value, also on the axis. */
   readonly unit: string;
   /** Unix seconds. */
   readonly times: readonly number[];
@@ -34,7 +34,7 @@ export function Chart({ title, unit, times, series, empty }: ChartProps): JSX.El
   useEffect(() => {
     const element = container.current;
     if (element === null) return undefined;
-    const options = optionsFor(element, series.length, (index) => (hovered.value = index));
+    const options = optionsFor(element, series.length, unit, (index) => (hovered.value = index));
     const created = new UPlot(options, undefined, element);
     plot.current = created;
     const observer = new ResizeObserver(() =>
@@ -99,6 +99,7 @@ function latest(values: Series['values']): number | null | undefined {
 function optionsFor(
   element: HTMLElement,
   seriesCount: number,
+  unit: string,
   onHover: (index: number | undefined) => void,
 ): UPlot.Options {
   const style = getComputedStyle(element);
@@ -122,10 +123,10 @@ function optionsFor(
       { ...axis, size: 28, space: 90, grid: { show: false }, values: (_, all) => all.map(clock) },
       {
         ...axis,
-        size: 44,
+        size: 68,
         space: 36,
         grid: { stroke: color('--border'), width: 1 },
-        values: (_, all) => all.map(formatMeasurement),
+        values: (_, all) => all.map((value) => `${formatMeasurement(value)}${unit}`),
       },
     ],
     series: [

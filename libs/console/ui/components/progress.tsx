@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import type { Tone } from './badge.js';
 
 /** A progress bar with a caption. */
 export function Progress(props: {
@@ -7,6 +8,9 @@ export function Progress(props: {
   readonly fraction: number | undefined;
   /** Shown beside the label, such as `3 MiB of 10 MiB`. */
   readonly detail?: string;
+  /** Use `meter` for a quantity that is not the progress of a task. */
+  readonly role?: 'meter';
+  readonly tone?: Tone | undefined;
 }): JSX.Element {
   const { label, fraction } = props;
   const percent = fraction === undefined ? undefined : Math.round(fraction * 100);
@@ -16,7 +20,12 @@ export function Progress(props: {
         <span>{label}</span>
         <span class="muted">{props.detail}</span>
       </div>
-      <div class="bar" role="progressbar" aria-label={label} aria-valuenow={percent}>
+      <div
+        class={`bar ${props.tone ?? ''}`}
+        role={props.role ?? 'progressbar'}
+        aria-label={label}
+        aria-valuenow={percent}
+      >
         <i style={percent === undefined ? {} : { width: `${percent}%` }} />
       </div>
     </div>

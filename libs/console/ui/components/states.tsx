@@ -1,7 +1,7 @@
 /** The loading, empty and error states of a panel. */
-import { CloudOff, Inbox, type LucideIcon } from 'lucide-preact';
+import { CloudOff, Database, Inbox, type LucideIcon } from 'lucide-preact';
 import type { ComponentChildren, JSX } from 'preact';
-import { messageOf } from '../api/client.js';
+import { isDatabaseDown, isDatabaseUnavailable, messageOf } from '../api/client.js';
 import type { Resource } from '../api/resource.js';
 import { isDisconnected } from '../api/session.js';
 import { formatTime } from '../format.js';
@@ -59,7 +59,9 @@ export function Loaded<T>(props: {
 }): JSX.Element {
   const { resource } = props;
   const { data, error } = resource;
+  const isWaiting = isDatabaseDown.value && isDatabaseUnavailable(error);
   if (data === undefined) {
+    if (isWaiting) return <Empty icon={Database} title="Waiting for the database" />;
     return error === undefined ? (
       <Loading />
     ) : (
@@ -71,8 +73,8 @@ export function Loaded<T>(props: {
   return (
     <>
       {isStale && (
-        <Notice tone="warning">
-          Last updated {formatTime(resource.loadedAt)}. {messageOf(error)}
+        <Notice tone={isWaiting ? 'neutral' : 'warning'}>
+          Last updated {formatTime(resource.loadedAt)}. {!isWaiting && messageOf(error)}
         </Notice>
       )}
       <div class={isStale ? 'loaded stale' : 'loaded'}>{props.children(data)}</div>

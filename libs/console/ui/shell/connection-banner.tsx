@@ -1,4 +1,4 @@
-/** Says that the serving member does not respond, and links to the other members. */
+/** Says that the serving member does not respond or has no database, and links to the other members. */
 import type { HandOver, Session } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { request } from '../api/client.js';
@@ -8,13 +8,14 @@ import { useLoader } from '../api/resource.js';
 import { isDisconnected, sessionCheck } from '../api/session.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
+import { DatabaseBanner } from './database-banner.js';
 
 /** Well below the lifetime of a hand-over link. */
 const RENEW_MS = 30_000;
 const MAX_LINKS = 4;
 
 /** The browser cannot switch members by itself, because the user may have to accept another certificate. */
-export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element | null {
+export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element {
   const overview = useOverview().data;
   // The links must be loaded while the member still responds.
   const handOvers = useLoader(
@@ -22,7 +23,6 @@ export function ConnectionBanner({ session }: { readonly session: Session }): JS
     (signal) => request<HandOver[]>('POST', 'core/1.0/sessions/current/hand-overs', { signal }),
     { everyMs: RENEW_MS },
   );
-  if (!isDisconnected.value) return null;
 
   // A link without a code leads to the member's login page.
   const links = new Map<string, string>();
@@ -34,24 +34,24 @@ export function ConnectionBanner({ session }: { readonly session: Session }): JS
     if (Date.parse(expiry) > now.value + clockOffsetMs.value) links.set(member, url);
   }
   const rank = (member: string): number =>
-    members.some(({ name, status }) => name === member && status === 'offline') ? 1 : 0;
+    members.some(({ name, status }) => name === member && status !== 'online') ? 1 : 0;
   const shown = [...links]
     .filter(([, url]) => /^https?:\/\//.test(url))
     .toSorted(([a], [b]) => rank(a) - rank(b))
     .slice(0, MAX_LINKS);
+  const buttons = shown.map(([member, url]) => (
+    <a key={member} class="button small" href={url}>
+      Continue on {member}
+    </a>
+  ));
+  if (!isDisconnected.value) return <DatabaseBanner>{buttons}</DatabaseBanner>;
   return (
     <Notice tone="critical">
       <p>
         <strong>{overview?.member ?? session.member} does not respond.</strong> This page shows the
         state of {formatTime(sessionCheck.loadedAt)}, and reconnects automatically.
       </p>
-      <div class="actions">
-        {shown.map(([member, url]) => (
-          <a key={member} class="button small" href={url}>
-            Continue on {member}
-          </a>
-        ))}
-      </div>
+      <div class="actions">{buttons}</div>
     </Notice>
   );
 }

@@ -1,6 +1,7 @@
 /** Turns a cluster event into a sentence. Pure. */
 import type { ClusterEvent } from '@microcluster/nest/client';
 import type { Tone } from '../../components/badge.js';
+import { count } from '../../format.js';
 
 /** An event as JSON has it, with times as text. */
 export type EventJson = Serialized<ClusterEvent>;
@@ -23,10 +24,13 @@ export function describeEvent(event: EventJson): readonly [Tone, string] {
       return ['info', `${member} changed its role from ${event.from} to ${event.to}`];
     case 'leader-changed':
       return event.to === null
-        ? ['critical', 'The cluster has no leader']
+        ? ['critical', 'This member lost contact with the leader']
         : ['info', `${event.to} became the leader`];
     case 'schema-upgraded':
-      return ['info', `${member} was upgraded to schema ${event.to.external}`];
+      return [
+        'info',
+        `${member} was upgraded to a release with ${count(event.to.external, 'migration')}`,
+      ];
     case 'certificate-updated':
       return ['info', `${member} presents a new ${event.certificate} certificate`];
     case 'feature':

@@ -14,8 +14,8 @@ import { count, microctl } from '../../format.js';
 const LIFETIMES_IN_HOURS = [1, 3, 24];
 const NANOSECONDS_PER_HOUR = 3_600e9;
 
-export function AddMemberDialog(): JSX.Element {
-  const name = useSignal('');
+export function AddMemberDialog(props: { readonly name?: string }): JSX.Element {
+  const name = useSignal(props.name ?? '');
   const hours = useSignal(3);
   const trimmed = name.value.trim();
   return (
@@ -33,6 +33,7 @@ export function AddMemberDialog(): JSX.Element {
       <Field label="Name" hint="The name of the new member, usually its host name.">
         <input
           required
+          value={name.value}
           autocomplete="off"
           autocapitalize="off"
           onInput={(event) => (name.value = event.currentTarget.value)}

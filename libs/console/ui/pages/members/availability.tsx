@@ -2,11 +2,13 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { History, MemberHistory } from '../../../src/history/history.types.js';
+import { useOverview } from '../../api/overview.js';
 import { Choice } from '../../components/field.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { formatTime } from '../../format.js';
 import { useHistory } from '../overview/charts.js';
+import { explainAvailability } from '../overview/summary.js';
 import { averageOf, formatAvailability, segmentsOf } from './segments.js';
 
 const RANGES = { '1h': '1 hour', '24h': '24 hours' };
@@ -16,6 +18,7 @@ const range = signal<keyof typeof RANGES>('1h');
 
 export function Availability(): JSX.Element {
   const history = useHistory(range.value);
+  const description = explainAvailability(useOverview().data);
   const choice = (
     <Choice
       label="Time range"
@@ -25,7 +28,7 @@ export function Availability(): JSX.Element {
     />
   );
   return (
-    <Panel title="Availability" description="Gray periods were not observed." actions={choice}>
+    <Panel title="Availability" description={description} actions={choice}>
       <Loaded resource={history}>
         {(data) =>
           data.members.length === 0 ? (

@@ -8,9 +8,8 @@ import { Badge } from '../../components/badge.js';
 import { Empty } from '../../components/states.js';
 import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import { capitalize, formatBytes, microctl } from '../../format.js';
-import { roleName } from '../overview/headline.js';
-import { STATUS_TONES } from '../overview/summary.js';
+import { capitalize, count, formatBytes, microctl } from '../../format.js';
+import { roleName, StatusBadge } from '../overview/headline.js';
 import { RemoveMemberDialog } from './remove-member.js';
 
 export function MemberTable({ overview }: { readonly overview: Overview }): JSX.Element {
@@ -26,10 +25,10 @@ export function MemberTable({ overview }: { readonly overview: Overview }): JSX.
     },
     {
       title: 'Status',
-      render: ({ status, detail }) => (
+      render: (member) => (
         <>
-          <Badge tone={STATUS_TONES[status]}>{capitalize(status)}</Badge>{' '}
-          {detail !== '' && <small class="member-detail">{capitalize(detail)}</small>}
+          <StatusBadge member={member} overview={overview} />{' '}
+          {member.detail !== '' && <small class="member-detail">{capitalize(member.detail)}</small>}
         </>
       ),
     },
@@ -72,7 +71,8 @@ function Versions({ member }: { readonly member: OverviewMember }): JSX.Element 
   const { version, schema_version: schema, engine } = member;
   return (
     <>
-      {version ?? <Missing />} {schema !== null && <span class="muted">schema {schema}</span>}{' '}
+      {version ?? <Missing />}{' '}
+      {schema !== null && <span class="muted">· {count(schema, 'migration')}</span>}{' '}
       <small>{engine}</small>
     </>
   );

@@ -9,6 +9,7 @@ import { AddMemberDialog } from './add-member.js';
 import { Availability } from './availability.js';
 import { JoinTokens } from './join-tokens.js';
 import { MemberTable } from './member-table.js';
+import { RemovedMembers } from './removed-members.js';
 import { UpgradeProgress } from './upgrade-progress.js';
 import './members.css';
 
@@ -26,6 +27,7 @@ export function MembersPage(): JSX.Element {
       <Panel title="Current members">
         <Loaded resource={overview}>{(data) => <MemberTable overview={data} />}</Loaded>
       </Panel>
+      {can('members') && <RemovedMembers />}
       <Availability />
       {can('members') && <JoinTokens />}
     </Page>

@@ -5,27 +5,49 @@ import type { JSX, VNode } from 'preact';
 import { path, request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
 import { useResource } from '../../api/resource.js';
-import { ActionDialog } from '../../components/action.js';
+import { ActionButton, ActionDialog } from '../../components/action.js';
+import { Advice } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Field } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Loaded } from '../../components/states.js';
 import { microctl } from '../../format.js';
+import { AddMemberDialog } from './add-member.js';
+import { AdmitDialog, useRemovedMembers } from './removed-members.js';
 
 /** The member's own timeout of a removal, which includes hooks. */
 const REMOVAL_TIMEOUT_MS = 5 * 60_000;
+
+interface Skipped {
+  readonly step: string;
+  readonly reason: string;
+}
 
 export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Element {
   const plan = useResource<MemberRemovalPlan>(path`core/1.0/cluster/${name}/removal-plan`);
   const isServing = useOverview().data?.member === name;
   const typed = useSignal('');
   const force = plan.data?.needs_force === true;
+  if (plan.error instanceof Error && plan.data === undefined) {
+    return (
+      <Dialog title={`Remove ${name}`}>
+        <Notice tone="critical">
+          <p>
+            <strong>{name} cannot be removed now.</strong> Nothing has changed.
+          </p>
+          <p>
+            <Advice text={plan.error.message} />
+          </p>
+        </Notice>
+      </Dialog>
+    );
+  }
   return (
     <ActionDialog
       title={`Remove ${name}`}
       confirm="Remove member"
       danger
-      disabled={plan.data === undefined || typed.value.trim() !== name}
+      disabled={plan.data === undefined || plan.error !== undefined || typed.value.trim() !== name}
       command={microctl('cluster', 'remove', name, ...(force ? ['--force'] : []))}
       run={() => remove(name, force)}
     >
@@ -35,12 +57,14 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
             <p>A dry run predicts these steps. Nothing has changed yet.</p>
             <ol>
               {steps.map((step) => (
-                <li key={step}>{step}</li>
+                <li key={step}>
+                  <Advice text={step} />
+                </li>
               ))}
             </ol>
             {warnings.map((warning) => (
               <Notice key={warning} tone="warning">
-                {warning}
+                <Advice text={warning} />
               </Notice>
             ))}
           </div>
@@ -63,22 +87,49 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
 }
 
 async function remove(name: string, force: boolean): Promise<string | VNode> {
-  const { skipped = [] } = await request<{ skipped?: { step: string; reason: string }[] }>(
+  const { skipped = [] } = await request<{ skipped?: Skipped[] }>(
     'DELETE',
     path`core/1.0/cluster/${name}?force=${force ? 1 : 0}`,
     { timeoutMs: REMOVAL_TIMEOUT_MS },
   );
-  if (skipped.length === 0) return `Removed ${name}.`;
+  return force || skipped.length > 0 ? (
+    <RemovedDialog name={name} skipped={skipped} />
+  ) : (
+    `Removed ${name}.`
+  );
+}
+
+/** A forced removal is usually the first half of a replacement, so this offers the second. */
+function RemovedDialog(props: {
+  readonly name: string;
+  readonly skipped: readonly Skipped[];
+}): JSX.Element {
+  const { name, skipped } = props;
+  const needsAdmission = useRemovedMembers()?.includes(name);
   return (
     <Dialog title={`Removed ${name}`}>
-      <p>The removal skipped these steps:</p>
-      <ul>
-        {skipped.map(({ step, reason }) => (
-          <li key={step}>
-            {step} <span class="muted">({reason})</span>
-          </li>
-        ))}
-      </ul>
+      {skipped.length > 0 && (
+        <>
+          <p>The removal skipped these steps:</p>
+          <ul>
+            {skipped.map(({ step, reason }) => (
+              <li key={step}>
+                {step} <span class="muted">({reason})</span>
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+      <p>To replace the machine, let a new one join under the same name.</p>
+      <div class="actions">
+        <ActionButton
+          variant="primary"
+          disabled={needsAdmission === undefined}
+          dialog={needsAdmission ? <AdmitDialog name={name} /> : <AddMemberDialog name={name} />}
+        >
+          Replace {name}
+        </ActionButton>
+      </div>
     </Dialog>
   );
 }

@@ -4,23 +4,36 @@ import { Badge, type Tone } from '../../components/badge.js';
 import { Panel } from '../../components/panel.js';
 import { Progress } from '../../components/progress.js';
 import { count } from '../../format.js';
+import { href } from '../../shell/router.js';
 
 type Member = OverviewUpgrade['members'][number];
 
 export function UpgradeProgress({ upgrade }: { readonly upgrade: OverviewUpgrade }): JSX.Element {
   const { members } = upgrade;
   const done = members.filter(({ upgraded }) => upgraded).length;
+  const hasFailed = members.some(({ activity }) => activity === 'failed');
   return (
     <Panel
-      title="Upgrade in progress"
-      description="The migrations run once every member has the new release."
+      title={hasFailed ? 'Upgrade failed' : 'Upgrade in progress'}
+      description={
+        hasFailed ? (
+          <>
+            Upgrade no further members. <a href={href('overview')}>The Overview</a> says how to roll
+            back.
+          </>
+        ) : (
+          'The migrations run once every member has the new release.'
+        )
+      }
     >
       <div class="padded stack">
-        <Progress
-          label="Upgraded members"
-          fraction={done / members.length}
-          detail={`${done} of ${count(members.length, 'member')}`}
-        />
+        {!hasFailed && (
+          <Progress
+            label="Upgraded members"
+            fraction={done / members.length}
+            detail={`${done} of ${count(members.length, 'member')}`}
+          />
+        )}
         <div class="actions">
           {members.map((member) => {
             const [tone, text] = stateOf(member);
@@ -38,7 +51,9 @@ export function UpgradeProgress({ upgrade }: { readonly upgrade: OverviewUpgrade
 
 function stateOf({ upgraded, activity }: Member): readonly [Tone, string] {
   if (activity === 'failed') return ['critical', 'migration failed'];
-  if (activity === 'down') return ['warning', upgraded ? 'upgraded, offline' : 'offline'];
+  if (activity === 'down')
+    return ['warning', upgraded ? 'upgraded, not responding' : 'not responding'];
   if (!upgraded) return ['neutral', 'previous release'];
+  if (activity === 'waiting') return ['info', 'upgraded, waiting'];
   return activity === 'starting' ? ['info', 'starting'] : ['good', 'upgraded'];
 }

@@ -6,7 +6,7 @@ import { Badge } from '../../components/badge.js';
 import { Command } from '../../components/command.js';
 import { TONE_ICONS } from '../../components/notice.js';
 import { capitalize, microctl } from '../../format.js';
-import { STATUS_TONES, summarize } from './summary.js';
+import { describeMember, failuresTolerated, isForming, summarize } from './summary.js';
 
 export function Headline({ overview }: { readonly overview: Overview }): JSX.Element {
   const { initialized, leader, members, quorum } = overview;
@@ -24,10 +24,15 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
           </p>
           {initialized && (
             <dl>
-              <Fact label="Leader" value={leader ?? 'None'} />
-              <Fact label="Voters online" value={`${quorum.voters_online} of ${quorum.voters}`} />
+              <Fact label="Leader" value={leader ?? 'Unknown'} />
+              <Fact
+                label="Voters reachable"
+                value={`${quorum.voters_online} of ${quorum.voters}`}
+              />
               <Fact label="Needed for a quorum" value={quorum.needed} />
-              <Fact label="Failures tolerated" value={quorum.tolerated} />
+              {quorum.has_quorum && (
+                <Fact label="Failures tolerated" value={failuresTolerated(overview)} />
+              )}
             </dl>
           )}
         </div>
@@ -35,16 +40,18 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
       {initialized ? (
         <ul class="tiles" aria-label="Members">
           {members.map((member) => (
-            <Tile key={member.name} member={member} isLeader={member.name === leader} />
+            <Tile key={member.name} member={member} overview={overview} />
           ))}
         </ul>
       ) : (
-        <div class="padded">
-          <Command
-            label="Bootstrap a cluster on this machine"
-            text={microctl('init', overview.member, 'IP:PORT', '--bootstrap')}
-          />
-        </div>
+        !isForming(overview) && (
+          <div class="padded">
+            <Command
+              label="Bootstrap a cluster on this machine"
+              text={microctl('init', overview.member, 'IP:PORT', '--bootstrap')}
+            />
+          </div>
+        )
       )}
     </>
   );
@@ -58,15 +65,25 @@ function Fact(props: { readonly label: string; readonly value: string | number }
   );
 }
 
-function Tile(props: { readonly member: OverviewMember; readonly isLeader: boolean }): JSX.Element {
-  const { name, address, role, status } = props.member;
+interface MemberProps {
+  readonly member: OverviewMember;
+  readonly overview: Overview;
+}
+
+export function StatusBadge({ member, overview }: MemberProps): JSX.Element {
+  const { tone, text } = describeMember(overview, member);
+  return <Badge tone={tone}>{text}</Badge>;
+}
+
+function Tile(props: MemberProps): JSX.Element {
+  const { name, address, role } = props.member;
   return (
     <li>
       <div>
-        <strong>{name}</strong> <Badge tone={STATUS_TONES[status]}>{capitalize(status)}</Badge>
+        <strong>{name}</strong> <StatusBadge {...props} />
       </div>
       <p class="muted">
-        {props.isLeader ? <b>Leader</b> : roleName(role)} · {address}
+        {name === props.overview.leader ? <b>Leader</b> : roleName(role)} · {address}
       </p>
     </li>
   );

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useOverview } from '../../api/overview.js';
 import { Page } from '../../components/panel.js';
 import { Loaded } from '../../components/states.js';
+import { Capacity } from './capacity.js';
 import { Charts } from './charts.js';
 import { Headline } from './headline.js';
 import { Problems } from './problems.js';
@@ -16,6 +17,7 @@ export function OverviewPage(): JSX.Element {
       </section>
       <Problems />
       <Charts />
+      <Capacity />
     </Page>
   );
 }

@@ -7,6 +7,7 @@ import { useOverview } from '../../api/overview.js';
 import { withCommandName } from '../../branding.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
+import { Advice } from '../../components/command.js';
 import { Panel } from '../../components/panel.js';
 import { Time } from '../../components/time.js';
 import { capitalize, microctl } from '../../format.js';
@@ -38,7 +39,9 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
       </div>
       <div>
         <strong>{withCommandName(problem.problem)}</strong>
-        <Repair text={problem.repair} />
+        <p>
+          <Advice text={problem.repair} />
+        </p>
         <small class="muted">
           {member === '' ? 'Cluster' : member} · Started <Time value={since} />, on{' '}
           <Time value={since} absolute />
@@ -50,14 +53,6 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
         </ActionButton>
       )}
     </li>
-  );
-}
-
-/** Sets the commands in the doctor's advice as code. */
-function Repair({ text }: { readonly text: string }): JSX.Element {
-  const parts = text.split(/(microctl .*?)(?=[.,;] | \(|$)/).map(withCommandName);
-  return (
-    <p>{parts.map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</p>
   );
 }
 

@@ -1,11 +1,10 @@
-/** Describes the state of the cluster in two sentences. Pure. */
-import type { MemberStatus, Overview } from '@microcluster/nest/client';
+/** Describes the state of the cluster, and claims only what the serving member can know. Pure. */
+import type { MemberStatus, Overview, OverviewMember } from '@microcluster/nest/client';
 import type { Tone } from '../../components/badge.js';
-import { count } from '../../format.js';
+import { capitalize, count } from '../../format.js';
 
 const NUMBERS = ['No', 'One', 'Two', 'Three', 'Four'];
-
-export const STATUS_TONES: Readonly<Record<MemberStatus, Tone>> = {
+const STATUS_TONES: Readonly<Record<MemberStatus, Tone>> = {
   online: 'good',
   offline: 'critical',
   unreachable: 'warning',
@@ -13,31 +12,163 @@ export const STATUS_TONES: Readonly<Record<MemberStatus, Tone>> = {
   waiting: 'info',
 };
 
+export interface Statement {
+  readonly tone: Tone;
+  readonly text: string;
+}
+
 export interface Summary {
   readonly tone: Tone;
   readonly state: string;
   readonly outlook: string;
 }
 
-export function summarize({ initialized, quorum, upgrade }: Overview): Summary {
+/** The headline. */
+export function summarize(overview: Overview): Summary {
+  const { initialized, member, members } = overview;
   if (!initialized) {
-    return { tone: 'info', state: 'No cluster yet.', outlook: 'Bootstrap or join one.' };
+    const outlook = isForming(overview) ? 'Waiting to form or join one.' : 'Bootstrap or join one.';
+    return { tone: worstTone(overview, 'info'), state: 'Not in a cluster yet.', outlook };
   }
-  const state = `${quorum.online} of ${count(quorum.members, 'member')} online.`;
-  if (!quorum.has_quorum) {
-    const isElecting = quorum.voters > 0 && quorum.voters_online >= quorum.needed;
-    const outlook = isElecting ? 'The cluster has no leader.' : 'The cluster has no quorum.';
-    return { tone: 'critical', state, outlook };
+  if (mayBeCutOff(overview)) {
+    const missing = members.filter(isOutOfReach);
+    return {
+      tone: 'critical',
+      state: `${member} cannot reach ${namesOf(missing)}.`,
+      outlook: `${member} may be cut off.`,
+    };
+  }
+  const { tone, text } = outageOf(overview) ?? redundancyOf(overview);
+  return { tone: worstTone(overview, tone), state: stateOf(overview), outlook: text };
+}
+
+/** Whether a machine without a cluster has founders. A manual bootstrap would then create a second cluster. */
+export function isForming({ problems }: Overview): boolean {
+  return problems.some(({ check }) => check === 'formation');
+}
+
+/** Whether the members that the serving one cannot reach might be serving without it. */
+export function mayBeCutOff({ quorum, members, leader }: Overview): boolean {
+  const missing = members.filter(isOutOfReach);
+  if (quorum.has_quorum) return missing.some(({ name }) => name === leader);
+  const reachesEnoughVoters = quorum.needed > 0 && quorum.voters_online >= quorum.needed;
+  return missing.length > 0 && !reachesEnoughVoters;
+}
+
+/** How many members can fail while the application stays available. A member that waits for an upgrade only votes. */
+export function failuresTolerated({ quorum }: Overview): number {
+  return Math.max(0, Math.min(quorum.tolerated, quorum.online - 1));
+}
+
+/** A member's badge. */
+export function describeMember(overview: Overview, { name, status }: OverviewMember): Statement {
+  const isCutOff = mayBeCutOff(overview);
+  if (failedMembers(overview).some((failed) => failed.name === name)) {
+    return { tone: 'critical', text: 'Upgrade failed' };
+  }
+  if (status === 'offline' && isCutOff) return { tone: 'warning', text: 'Unreachable' };
+  const lacksLeader = !overview.quorum.has_quorum || (isCutOff && name === overview.member);
+  if (status === 'online' && lacksLeader) return { tone: 'critical', text: 'Not serving' };
+  return { tone: STATUS_TONES[status], text: capitalize(status) };
+}
+
+/** Why the serving member cannot use the database. A session without the scope `status` has no overview. */
+export function explainOutage(overview: Overview | undefined): Statement {
+  const unexplained = critical('This page recovers automatically when the database returns.');
+  if (overview === undefined) return unexplained;
+  const { initialized, member, members, quorum } = overview;
+  if (!initialized) return { tone: 'info', text: 'It is not a member of a cluster yet.' };
+  if (mayBeCutOff(overview)) {
+    return critical(
+      `${member} cannot reach ${namesOf(members.filter(isOutOfReach))}, which may still be serving. ` +
+        'Before you change anything, open the console there, or log in there and run: microctl doctor',
+    );
+  }
+  const self = members.find(({ name }) => name === member);
+  if (failedMembers(overview).length > 0 || !quorum.has_quorum)
+    return outageOf(overview) ?? unexplained;
+  if (self === undefined || self.status === 'online') return unexplained;
+  const reason =
+    self.status === 'waiting'
+      ? 'It waits until all members have the new release.'
+      : `${self.detail}.`;
+  return { tone: quorum.online > 0 ? 'warning' : 'critical', text: reason };
+}
+
+/** What the history of the members' availability means. */
+export function explainAvailability(overview: Overview | undefined): string {
+  return overview !== undefined && mayBeCutOff(overview)
+    ? `${overview.member} may be cut off. Members that it cannot reach count as unavailable here, but may be serving.`
+    : 'When each member responded with an open database, with or without a quorum. Gray periods were not observed.';
+}
+
+function stateOf({ members, quorum }: Overview): string {
+  const total = count(quorum.members, 'member');
+  if (!quorum.has_quorum || members.some(({ status }) => status === 'unreachable')) {
+    return `${members.filter((member) => !isOutOfReach(member)).length} of ${total} reachable.`;
+  }
+  const hasIdle = members.some(({ status }) => status === 'waiting' || status === 'starting');
+  return `${quorum.online} of ${total} ${hasIdle ? 'serving' : 'online'}.`;
+}
+
+/** What matters more than the number of failures that the cluster can still take. */
+function outageOf(overview: Overview): Statement | undefined {
+  const { member, members, quorum, problems } = overview;
+  const failed = failedMembers(overview);
+  const urgent = problems.filter(({ severity }) => severity === 'critical');
+  if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
+  if (urgent.some(({ check }) => check === 'split'))
+    return critical('The cluster has split in two.');
+  if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
+  // A member that only others can reach may be serving.
+  if (!members.some(({ status }) => status === 'online' || status === 'unreachable'))
+    return critical('The application is unavailable.');
+  if (urgent.length > 0) return critical(`Fix ${count(urgent.length, 'critical problem')}.`);
+  return undefined;
+}
+
+function redundancyOf(overview: Overview): Statement {
+  const { member, members, quorum } = overview;
+  const having = (wanted: MemberStatus): OverviewMember[] =>
+    members.filter(({ status }) => status === wanted);
+  if (having('unreachable').length > 0) {
+    return { tone: 'warning', text: `${member} cannot reach ${namesOf(having('unreachable'))}.` };
   }
   const isComplete = quorum.online === quorum.members;
   if (quorum.tolerated === 0) {
-    const failure = quorum.voters_online < quorum.online ? 'A voter failure' : 'The next failure';
-    const outlook = `${failure} stops the cluster.`;
-    return { tone: isComplete && quorum.members < 3 ? 'info' : 'warning', state, outlook };
+    const failure = having('online').some(({ role }) => role !== 'voter')
+      ? 'A voter failure'
+      : 'The next failure';
+    const tone = isComplete && quorum.members < 3 ? 'info' : 'warning';
+    return { tone, text: `${failure} stops the cluster.` };
   }
-  return {
-    tone: isComplete ? 'good' : upgrade === null ? 'warning' : 'info',
-    state,
-    outlook: `${NUMBERS[quorum.tolerated] ?? quorum.tolerated} more can fail.`,
-  };
+  const tolerated = failuresTolerated(overview);
+  const text =
+    tolerated === 0
+      ? `If ${namesOf(having('online'))} stops, the application is down.`
+      : `${NUMBERS[tolerated] ?? tolerated} more can fail.`;
+  return { tone: isComplete ? 'good' : 'warning', text };
+}
+
+function worstTone({ problems }: Overview, tone: Tone): Tone {
+  const tones = new Set([tone, ...problems.map(({ severity }) => severity)]);
+  return (['critical', 'warning'] as const).find((worst) => tones.has(worst)) ?? tone;
+}
+
+function failedMembers({ upgrade }: Overview): readonly { readonly name: string }[] {
+  return upgrade?.members.filter(({ activity }) => activity === 'failed') ?? [];
+}
+
+function isOutOfReach({ status }: OverviewMember): boolean {
+  return status === 'offline' || status === 'unreachable';
+}
+
+function namesOf(members: readonly { readonly name: string }[]): string {
+  return members.length > 2
+    ? count(members.length, 'member')
+    : members.map(({ name }) => name).join(' and ');
+}
+
+function critical(text: string): Statement {
+  return { tone: 'critical', text };
 }

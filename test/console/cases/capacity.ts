@@ -1,0 +1,21 @@
+/** The Overview's Capacity panel. */
+import { describe, expect } from 'vitest';
+import { it } from '../support/harness.js';
+
+describe('Capacity', () => {
+  it('shows the database, the memory and the largest tables', async ({ page, logIn }) => {
+    await logIn();
+    const panel = page.getByRole('region', { name: 'Capacity' });
+
+    await expect(panel).toShow(/Size\s*[\d.,]+ .iB of about [\d.,]+ .iB/);
+    await expect(panel).toShow(/c3\s*[\d.,]+ .iB of [\d.,]+ .iB/);
+    await expect(panel).toShow('Other and internal tables');
+  });
+
+  it('shows no tables to a viewer', async ({ page, logIn }) => {
+    await logIn({ scopes: 'viewer' });
+
+    await expect(page.getByRole('meter', { name: 'c3' })).toBeVisible();
+    expect(await page.getByText('Largest tables').count()).toBe(0);
+  });
+});

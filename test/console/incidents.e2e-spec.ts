@@ -1,0 +1,80 @@
+/** The cases that need a cluster of their own: another release, or formation. */
+import { randomBytes } from 'node:crypto';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { freeAddress } from '@microcluster/dqlite/free-address';
+import { expect } from 'vitest';
+import { TestCluster } from '../support/cluster.js';
+import { failed, form, prepare, restartAs, waiting } from '../upgrades/releases.js';
+import { loginLink } from './support/cluster.js';
+import { it, redeem, visit } from './support/harness.js';
+import { databaseBanner, expectUsable, headline } from './support/pages.js';
+
+it('counts only the members that serve during an upgrade, and reports a failed one', async ({
+  page,
+}) => {
+  await using cluster = await prepare(3, '1');
+  const [c1, c2] = [cluster.member(1), cluster.member(2)];
+  await form(cluster.members);
+  await restartAs(c1, { RELEASE: '2', CONSOLE_ADDRESS: await freeAddress() });
+  await waiting(c1, 2);
+  await restartAs(c2, { RELEASE: '2' });
+  await waiting(c2, 1);
+
+  await redeem(page, await loginLink(c1));
+  await expect(headline(page)).toShow(
+    '1 of 3 members serving. If c3 stops, the application is down.',
+  );
+  await expect(databaseBanner(page)).toShow('It waits until all members have the new release');
+  await expectUsable(page);
+
+  await restartAs(c2, { RELEASE: '2', BREAK_UPDATE: '2' });
+  await failed(c2);
+  c2.spawn();
+  await expect(headline(page)).toShow('1 of 3 members serving. The upgrade failed on c2.');
+  await visit(page, 'Members');
+  await expect(page.getByRole('region', { name: 'Upgrade failed' })).toShow('c2: migration failed');
+  await expectUsable(page);
+});
+
+it('replaces a dead founder without a command', async ({ page }) => {
+  await using cluster = await TestCluster.prepare(3);
+  const secret = join(cluster.directory, 'secret');
+  await writeFile(secret, randomBytes(32).toString('hex'), { mode: 0o600 });
+  for (const member of cluster.members) {
+    Object.assign(member.nextEnvironment, {
+      MICROCLUSTER_NAME: member.name,
+      MICROCLUSTER_FOUNDERS: cluster.members
+        .map(({ name, address }) => `${name}=${address}`)
+        .join(),
+      MICROCLUSTER_SECRET_FILE: secret,
+    });
+    member.nextArguments.push('--console-address', await freeAddress());
+  }
+  await Promise.all(cluster.members.map((member) => member.start()));
+  await redeem(page, await loginLink(cluster.member(1)));
+  const dead = cluster.member(3);
+  await dead.kill();
+  await rm(dead.stateDir, { recursive: true });
+  dead.spawn();
+  await expect
+    .poll(() => dead.log(), { timeout: 60_000 })
+    .toContain('already has a member named c3');
+
+  await visit(page, 'Members');
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Remove c3' }).click();
+  await dialog.getByLabel('Type c3 to confirm').fill('c3');
+  await dialog.getByRole('button', { name: 'Remove member' }).click();
+  await dialog.getByRole('button', { name: 'Replace c3' }).click();
+  await expect(dialog).toShow('microctl formation admit c3');
+  // The replacement may arrive days later.
+  await page.reload();
+  await page.getByRole('button', { name: 'Admit c3' }).click();
+  await expectUsable(page);
+  await dialog.getByRole('button', { name: 'Admit', exact: true }).click();
+
+  await expect(page.getByRole('region', { name: 'Removed members' })).not.toBeVisible();
+  await visit(page, 'Overview');
+  await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
+});
