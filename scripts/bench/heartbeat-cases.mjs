@@ -9,6 +9,8 @@ import { Client } from 'undici';
 import { sendHeartbeat } from '../../libs/microcluster/dist/cluster/heartbeat/send-heartbeat.js';
 import { Peers } from '../../libs/microcluster/dist/cluster/peers/peers.js';
 import { generateKeyPair } from '../../libs/microcluster/dist/state/certificates/generate.js';
+import { MemberIdentity } from '../../libs/microcluster/dist/state/member-identity.js';
+import { TrustedConnections } from '../../libs/microcluster/dist/state/trust/trusted-connections.js';
 import { measureInRounds } from './rounds.mjs';
 import { summarize } from './statistics.mjs';
 
@@ -79,14 +81,19 @@ async function underRounds(round, durationMs) {
 }
 
 function peersOf(table, keyPair) {
-  const identity = {
-    ...keyPair,
+  const identity = new MemberIdentity({
     name: 'leader',
-    clientIdentity: keyPair,
-    trustedClusterCertificates: [keyPair.certificate],
-  };
+    address: '',
+    server: keyPair,
+    cluster: keyPair,
+  });
   const args = { timeouts: { request: 30_000 } };
-  return new Peers(identity, { list: () => table }, args, console);
+  return new Peers(
+    identity,
+    { list: () => table, connections: new TrustedConnections() },
+    args,
+    console,
+  );
 }
 
 function heartbeatOf(table) {

@@ -89,6 +89,8 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export { reuseWhile } from './client/connection/reuse.js';
+export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';

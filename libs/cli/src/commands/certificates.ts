@@ -37,6 +37,13 @@ export async function setCertificate(
     settings.terminal.err(`${member}: ${reason}\n`);
   }
   const late = Object.keys(members);
+  if (name === 'cluster' && late.length > 0) {
+    settings.terminal.err(
+      'A member gets the new key when it proves its own. If you no longer trust one of these machines, remove it ' +
+        'and rotate again. A Go member or an earlier release cannot catch up: copy cluster.crt and cluster.key to ' +
+        'its state directory, and restart it.\n',
+    );
+  }
   const owner = name === 'cluster' ? 'the cluster' : `the server "${name}"`;
   const except = late.length === 0 ? '' : `, except on ${late.join(', ')}`;
   settings.terminal.out(`Replaced the certificate of ${owner}${except}.\n`);

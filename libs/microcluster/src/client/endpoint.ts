@@ -7,7 +7,7 @@ import { isClientError, MicroclusterClientError } from '../errors/client-error.j
 import { hintFor } from '../errors/hints.js';
 import { Address } from '../protocol/address.js';
 import { parseEnvFlag } from '../protocol/operator-input/typed-word.js';
-import { certificateDer, dnsNamesOf } from '../state/certificates/inspect.js';
+import { certificateDer, dnsNamesOf, fingerprintOf } from '../state/certificates/inspect.js';
 import { describeConnectFailure } from './connect-failure.js';
 import { established } from './established.js';
 
@@ -117,7 +117,11 @@ export function memberTls(
   };
 }
 
-export function memberEndpoint(target: MemberTarget): Endpoint {
+/** @param onConnect called with each verified connection, and the fingerprint that its server presented */
+export function memberEndpoint(
+  target: MemberTarget,
+  onConnect?: (socket: tls.TLSSocket, fingerprint: string) => void,
+): Endpoint {
   const { address, identity, trusted } = target;
   const parsed = Address.parse(address);
   const label = parsed.toString();
@@ -125,7 +129,9 @@ export function memberEndpoint(target: MemberTarget): Endpoint {
   const pins = certificates.map((certificate) => readPinned(certificate).der);
   const requirePinned = (socket: tls.TLSSocket): void => {
     const presented = socket.getPeerX509Certificate()?.raw;
-    if (presented !== undefined && pins.some((pin) => pin.equals(presented))) return;
+    if (presented !== undefined && pins.some((pin) => pin.equals(presented))) {
+      return onConnect?.(socket, fingerprintOf(presented));
+    }
     throw MicroclusterClientError.local(
       'UNTRUSTED',
       `The server at ${label} presents a certificate that is not the cluster's; ${hintFor('PEER_CERTIFICATE_UNKNOWN')}`,

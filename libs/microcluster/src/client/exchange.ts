@@ -60,7 +60,7 @@ export interface RawReply {
 /**
  * Sends `exchange` and passes the open response to `read`. The connection is released when `read` settles.
  *
- * @param keepAlive a keep-alive connection, which is used only for idempotent requests
+ * @param keepAlive a keep-alive connection, which by default is used only for idempotent requests
  */
 export async function perform<T>(
   endpoint: Endpoint,
@@ -69,7 +69,7 @@ export async function perform<T>(
   keepAlive?: KeepAliveConnection,
 ): Promise<T> {
   const opened = await open(endpoint, exchange, {
-    keepAlive: isIdempotent(exchange) ? keepAlive : undefined,
+    keepAlive: keepAlive?.carries === 'all' || isIdempotent(exchange) ? keepAlive : undefined,
   });
   try {
     return await read(opened.reply);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateKeyPair, type KeyPair } from '../state/certificates/generate.js';
 import { KeepAliveConnection } from './http-connection.js';
-import { MicroclusterClient, useKeepAlive } from './microcluster-client.js';
+import { MicroclusterClient, withTransport } from './microcluster-client.js';
 import {
   failure,
   startRecordingServer,
@@ -31,7 +31,7 @@ afterEach(async () => {
 function keepAliveClient(): MicroclusterClient {
   const address = `127.0.0.1:${server.port}`;
   const made = new MicroclusterClient({ address, trusted: keyPair.certificate, timeoutMs: 10_000 });
-  useKeepAlive(made, keepAlive);
+  withTransport(made, { keepAlive });
   return made;
 }
 

@@ -72,6 +72,9 @@ export class KeepAliveConnection {
   private idle: HttpConnection | undefined;
   private isClosed = false;
 
+  /** @param carries `all` needs an endpoint that never reconnects, because a lost request would be sent again */
+  constructor(readonly carries: 'idempotent' | 'all' = 'idempotent') {}
+
   /** Takes the idle connection, if there is one. The caller has exclusive use of it until it releases it. */
   take(): HttpConnection | undefined {
     const connection = this.idle;

@@ -52,14 +52,22 @@ export interface BodyOptions extends RequestOptions {
   readonly body?: unknown;
 }
 
-let setKeepAlive: (client: MicroclusterClient, keepAlive: KeepAliveConnection) => void;
+/** How a client between members connects. */
+export interface Transport {
+  readonly endpoint?: Endpoint;
+  /** Carries reads and heartbeats, which are retried if the peer had closed the connection. */
+  readonly keepAlive: KeepAliveConnection | undefined;
+}
 
-/**
- * Makes a client between members use a keep-alive connection for reads and heartbeats. Those are retried if the peer
- * had closed the connection.
- */
-export function useKeepAlive(client: MicroclusterClient, keepAlive: KeepAliveConnection): void {
-  setKeepAlive(client, keepAlive);
+let setTransport: (client: MicroclusterClient, transport: Transport) => void;
+
+/** Replaces the transport of `client`, and returns the client. */
+export function withTransport(
+  client: MicroclusterClient,
+  transport: Transport,
+): MicroclusterClient {
+  setTransport(client, transport);
+  return client;
 }
 
 /**
@@ -68,13 +76,14 @@ export function useKeepAlive(client: MicroclusterClient, keepAlive: KeepAliveCon
  * rejects with a `MicroclusterClientError` and is never retried.
  */
 export class MicroclusterClient {
-  readonly #endpoint: Endpoint;
+  #endpoint: Endpoint;
   readonly #timeoutMs: number;
   readonly #closing = new AbortController();
   #keepAlive: KeepAliveConnection | undefined;
 
   static {
-    setKeepAlive = (client, keepAlive) => {
+    setTransport = (client, { endpoint = client.#endpoint, keepAlive }) => {
+      client.#endpoint = endpoint;
       client.#keepAlive = keepAlive;
     };
   }

@@ -4,9 +4,14 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
+import { KEY_PROOF_PATH, KeyProofs, keyProofsSchema } from '../cluster/certificates/key-proofs.js';
 import { LocalCertificates } from '../cluster/certificates/local-certificates.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CLUSTER_LISTENERS, PRE_INIT_LISTENER } from '../http/access/listener-names.js';
+import {
+  CLUSTER_LISTENERS,
+  CORE_LISTENER,
+  PRE_INIT_LISTENER,
+} from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { keyPairSchema } from '../protocol/schemas.js';
@@ -21,7 +26,17 @@ export class CertificatesEndpoints {
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly rotation: CertificateRotation,
     private readonly local: LocalCertificates,
+    private readonly proofs: KeyProofs,
   ) {}
+
+  @CoreRoute('GET', KEY_PROOF_PATH, {
+    listeners: [CORE_LISTENER],
+    allowedBeforeInit: true,
+    doc: { summary: "Prove this member's key for the current connection", reply: keyProofsSchema },
+  })
+  prove({ socket }: CoreRequest): Promise<string[]> {
+    return this.proofs.sign(socket);
+  }
 
   /** The metadata is empty, or gives the reason for each member that did not get the new certificate. */
   @CoreRoute('PUT', '/core/1.0/cluster/certificates/{name}', {

@@ -19,6 +19,7 @@ import {
   tokenResponseSchema,
 } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+import { TrustStore } from '../state/trust/trust-store.js';
 
 /** The timeout of a removal, including hooks and role changes. */
 const REMOVAL_TIMEOUT_MS = 5 * 60_000;
@@ -36,6 +37,7 @@ export class ClusterEndpoints {
     private readonly membership: Membership,
     private readonly removal: Removal,
     private readonly reset: MemberReset,
+    private readonly trust: TrustStore,
   ) {}
 
   @CoreRoute('GET', '/core/1.0/cluster', {
@@ -98,7 +100,9 @@ export class ClusterEndpoints {
       reply: removalReplySchema,
     },
   })
-  async remove({ params, query, context, afterReply }: CoreRequest): Promise<unknown> {
+  async remove({ params, query, context, socket, afterReply }: CoreRequest): Promise<unknown> {
+    // A member that requests its own removal loses trust before the response.
+    afterReply(this.trust.connections.hold(socket));
     const address = query.get('address') ?? '';
     const name = params['name'] ?? '';
     const skipped = await this.removal.remove({

@@ -1,6 +1,7 @@
 /** Runs hooks at the request of other members: `/core/internal/hooks/{hookType}` (protocol.md, "Hooks"). */
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { callbackSchema, KEY_PROOF_HOOK, KeyProofs } from '../cluster/certificates/key-proofs.js';
 import { HookRunner } from '../cluster/hooks/hook-runner.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -31,13 +32,14 @@ export class HooksEndpoints {
     private readonly identity: MemberIdentity,
     private readonly daemon: Daemon,
     private readonly runtime: MemberRuntime,
+    private readonly proofs: KeyProofs,
   ) {}
 
   @CoreRoute('POST', '/core/internal/hooks/{hookType}', {
     proxyTarget: true,
     doc: { summary: 'Run a hook on this member', body: hookSchema },
   })
-  async run({ params, body }: CoreRequest): Promise<void> {
+  async run({ params, body, context }: CoreRequest): Promise<void> {
     switch (params['hookType']) {
       case 'pre-remove':
         return this.runRemovalHook('preRemove', 'pre-remove', body);
@@ -47,6 +49,10 @@ export class HooksEndpoints {
         return this.runNewMemberHook(body);
       case 'on-daemon-config-update':
         return this.runConfigHook(body);
+      case KEY_PROOF_HOOK: {
+        const { nonce } = parseValue(callbackSchema, body, 'KeyProof');
+        return context.peer && this.proofs.recordCallback(nonce, context.peer.name);
+      }
       default:
         throw new MicroclusterError('FAILED', {
           reason: 'No valid hook found for the given type',

@@ -2,6 +2,7 @@
 import type { TlsIdentity } from '@microcluster/dqlite';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { KeyPair } from './certificates/generate.js';
+import { fingerprintOf } from './certificates/inspect.js';
 
 /** Kept in memory. Before initialization, the name is the host name, and there is no address or cluster key pair. */
 export class MemberIdentity {
@@ -13,6 +14,8 @@ export class MemberIdentity {
   server: KeyPair;
   /** The key pair that all members share and present on the Core API listener. */
   private clusterPair: KeyPair | undefined;
+  /** By PEM. Open connections are checked often, and parsing a certificate is slow. */
+  private readonly fingerprints = new Map<string, string>();
 
   constructor(initial: { name: string; address: string; server: KeyPair; cluster?: KeyPair }) {
     this.name = initial.name;
@@ -38,6 +41,8 @@ export class MemberIdentity {
 
   /** Replaced cluster certificates that another member may still present, in PEM. */
   previousCertificates: readonly string[] = [];
+  /** Replaced cluster certificates that are still trusted, for a few seconds after a rotation, in PEM. */
+  overlappingCertificates: readonly string[] = [];
   /** An announced cluster certificate that members may start to present soon, in PEM. */
   nextCertificate: string | undefined;
 
@@ -45,7 +50,29 @@ export class MemberIdentity {
   get trustedClusterCertificates(): readonly string[] {
     const { certificate } = this.cluster;
     const next = this.nextCertificate === undefined ? [] : [this.nextCertificate];
-    return [...new Set([certificate, ...next, ...this.previousCertificates])];
+    return [...new Set([certificate, ...next, ...this.overlappingCertificates])];
+  }
+
+  /** Also has the previous certificates. Their keys may be compromised, so use it only to update a member. */
+  get knownClusterCertificates(): readonly string[] {
+    return [...new Set([...this.trustedClusterCertificates, ...this.previousCertificates])];
+  }
+
+  /** Whether one of {@link trustedClusterCertificates} has this fingerprint. */
+  trustsServer(fingerprint: string): boolean {
+    return this.hasCluster && this.includes(this.trustedClusterCertificates, fingerprint);
+  }
+
+  /** Whether one of {@link overlappingCertificates} has this fingerprint. */
+  isOverlapping(fingerprint: string): boolean {
+    return this.includes(this.overlappingCertificates, fingerprint);
+  }
+
+  private includes(certificates: readonly string[], fingerprint: string): boolean {
+    return certificates.some((pem) => {
+      if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, fingerprintOf(pem));
+      return this.fingerprints.get(pem) === fingerprint;
+    });
   }
 
   get hasCluster(): boolean {
@@ -64,6 +91,7 @@ export class MemberIdentity {
     this.server = to.server;
     this.clusterPair = undefined;
     this.previousCertificates = [];
+    this.overlappingCertificates = [];
     this.nextCertificate = undefined;
   }
 }

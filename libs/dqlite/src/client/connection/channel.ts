@@ -15,6 +15,7 @@ import {
 import type { Deadline } from '../deadline.js';
 import { Watchdog } from '../watchdog.js';
 import { endedError, lostError, type Effect } from './server-failure.js';
+import { mayReuse } from './reuse.js';
 
 /**
  * A request and its response handler. The channel calls `receive` until it returns true and then calls `finished`, or
@@ -64,6 +65,10 @@ export class Channel {
     stream.on('close', () => this.destroy(new Error('the connection was closed')));
     if (stream.destroyed) this.destroy(new Error('the connection was closed'));
     else stream.write(encodeHandshake());
+  }
+
+  get isReusable(): boolean {
+    return this.isIdle && mayReuse(this.#stream);
   }
 
   /** Why the channel closed; undefined while it is open. */

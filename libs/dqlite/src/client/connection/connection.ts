@@ -104,7 +104,7 @@ export class DqliteConnection {
   get isReusable(): boolean {
     return (
       !this.closed &&
-      this.#channel.isIdle &&
+      this.#channel.isReusable &&
       this.#session?.isIdle !== false &&
       this.transactionStatus === 'none' &&
       !this.isTainted &&

@@ -9,7 +9,7 @@ import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';
 import { OutboundLink, type LinkState } from './outbound-link.js';
 
 export interface BusTransportDeps {
-  readonly trust: Pick<TrustStore, 'onChange' | 'byFingerprint'>;
+  readonly trust: Pick<TrustStore, 'onChange'>;
   readonly peers: Pick<Peers, 'others' | 'connect'>;
   readonly life: Pick<DaemonState, 'onTransition'>;
 }
@@ -87,8 +87,7 @@ export class BusTransport implements OnApplicationShutdown {
   }
 
   private followTrust(): void {
-    const { trust, peers } = this.deps;
-    this.inbound.disconnectUnless((fingerprint) => trust.byFingerprint(fingerprint) !== undefined);
+    const { peers } = this.deps;
     const wanted = this.isMember && this.isUsed ? peers.others() : [];
     for (const [name, link] of this.outbound) {
       if (wanted.some((peer) => peer.name === name && peer.address === link.address)) continue;

@@ -23,7 +23,7 @@ export interface InboundLinksDeps {
 interface Sender {
   stream: string | undefined;
   lastNumber: number;
-  connection: { readonly socket: WebSocket; readonly fingerprint: string } | undefined;
+  connection: WebSocket | undefined;
 }
 
 export class InboundLinks {
@@ -44,24 +44,11 @@ export class InboundLinks {
     });
   }
 
-  /** Closes the connections that were authenticated with a certificate that `isTrusted` rejects. */
-  disconnectUnless(isTrusted: (fingerprint: string) => boolean): void {
-    for (const [name, sender] of this.senders) {
-      if (sender.connection === undefined || isTrusted(sender.connection.fingerprint)) continue;
-      this.disconnect(sender);
-      this.deps.onGap(name);
-    }
-  }
-
   close(): void {
     for (const sender of this.senders.values()) this.disconnect(sender);
   }
 
-  private serve(
-    socket: WebSocket,
-    { name, fingerprint }: RequestPeer,
-    draining: AbortSignal,
-  ): void {
+  private serve(socket: WebSocket, { name }: RequestPeer, draining: AbortSignal): void {
     const sender = this.senders.get(name) ?? {
       stream: undefined,
       lastNumber: 0,
@@ -71,8 +58,8 @@ export class InboundLinks {
     // Only the newest connection delivers, which keeps the messages in order.
     if (sender.connection !== undefined) this.deps.onGap(name);
     this.disconnect(sender);
-    sender.connection = { socket, fingerprint };
-    const isCurrent = (): boolean => sender.connection?.socket === socket;
+    sender.connection = socket;
+    const isCurrent = (): boolean => sender.connection === socket;
 
     let silentIntervals = 0;
     const terminate = (): void => socket.terminate();
@@ -117,7 +104,7 @@ export class InboundLinks {
   }
 
   private disconnect(sender: Sender): void {
-    sender.connection?.socket.terminate();
+    sender.connection?.terminate();
     sender.connection = undefined;
   }
 }

@@ -1,9 +1,11 @@
 /** Delivers certificates to members that were offline during a rotation. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
+import type { RequestOptions } from '../../client/exchange.js';
 import { fetchCertificateOf } from '../../client/fetch-certificate.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -11,10 +13,11 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
 import { wireOf } from './check-key-pair.js';
+import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
 import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
-export interface CatchUpDeps {
+export interface CatchUpDeps extends KeyRecipientsDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -28,9 +31,9 @@ export interface CatchUpDeps {
 type Presented = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
 
 /**
- * Every member that still accepts a previous cluster certificate checks which one the others present, and sends the new
+ * Every member that still knows a previous cluster certificate checks which one the others present, and sends the new
  * key pair to those that are behind. They cannot request it, because they no longer trust any peer's certificate. Once
- * all members present the new certificate, the previous one is no longer accepted.
+ * all members present the new certificate, the previous one is forgotten.
  */
 export class CertificateCatchUp {
   /** The fingerprint of the certificate that all members presented in the last round. */
@@ -53,7 +56,7 @@ export class CertificateCatchUp {
   }
 
   private async visit(member: TrustedMember, signal: AbortSignal): Promise<Presented> {
-    const { args, identity, peers, logger } = this.deps;
+    const { args, identity, logger } = this.deps;
     const bounded = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
     let certificate: string;
     try {
@@ -70,18 +73,30 @@ export class CertificateCatchUp {
     }
     if (what === 'current') this.warnedAbout.delete(member.name);
     if (what === 'previous') {
-      const wire = wireOf(identity.cluster);
       const query = { replaces: fingerprintOf(certificate) };
       try {
-        await peers.with(member.address, (client) =>
-          client.updateCertificate('cluster', wire, { notification: true, query, signal }),
-        );
+        await this.deliver(member, 'cluster', identity.cluster, { query, signal });
         logger.log({ event: 'certificate-caught-up', certificate: 'cluster', member: member.name });
       } catch (error) {
         logger.warn({ event: 'certificate-not-caught-up', member: member.name, error });
       }
     }
     return what;
+  }
+
+  private async deliver(
+    member: TrustedMember,
+    name: string,
+    pair: KeyPair,
+    options: RequestOptions,
+  ): Promise<void> {
+    const recipients = new KeyRecipients(this.deps);
+    try {
+      const client = await recipients.client(member, options.signal);
+      await client.updateCertificate(name, wireOf(pair), { ...options, notification: true });
+    } finally {
+      recipients.close();
+    }
   }
 
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
@@ -96,13 +111,10 @@ export class CertificateCatchUp {
           continue;
         }
         try {
-          await peers.with(member.address, (client) =>
-            client.updateCertificate(name, wireOf(pair), {
-              notification: true,
-              signal,
-              timeoutMs: this.deps.args.timeouts.probe,
-            }),
-          );
+          await this.deliver(member, name, pair, {
+            signal,
+            timeoutMs: this.deps.args.timeouts.probe,
+          });
           await pendingUpdates.settle(name, memberName);
           logger.log({ event: 'certificate-caught-up', certificate: name, member: memberName });
         } catch {

@@ -9,7 +9,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Failpoints } from '../member/failpoints.js';
-import type { PeerAnswer, Peers } from '../peers/peers.js';
+import { answersOf, type PeerAnswer, type Peers } from '../peers/peers.js';
 import {
   ANNOUNCEMENT_TIMEOUT_MS,
   readinessOf,
@@ -17,10 +17,11 @@ import {
   requireMajority,
   type Readiness,
 } from './announcement.js';
+import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
 import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
-export interface CertificateRotationDeps {
+export interface CertificateRotationDeps extends KeyRecipientsDeps {
   readonly args: ParsedDaemonArgs;
   readonly local: LocalCertificates;
   readonly peers: Peers;
@@ -54,15 +55,19 @@ export class CertificateRotation {
    * certificate is then unchanged on all members.
    */
   replace(name: string, wire: WireKeyPair, scope: RotationScope): Promise<RotationReport> {
-    return this.queue.run(() => this.run(name, wire, scope));
+    const recipients = new KeyRecipients(this.deps);
+    return this.queue
+      .run(() => this.run(name, wire, scope, recipients))
+      .finally(() => recipients.close());
   }
 
   private async run(
     name: string,
     wire: WireKeyPair,
     { fanOut, replaces }: RotationScope,
+    recipients: KeyRecipients,
   ): Promise<RotationReport> {
-    const { local, peers, failpoints, logger } = this.deps;
+    const { local, failpoints, logger } = this.deps;
     const pair = await local.check(name, wire);
     if (fanOut) local.requireNoMemberKey(name, pair);
     if (!fanOut || !this.deps.isOpen()) {
@@ -70,12 +75,11 @@ export class CertificateRotation {
       await local.replace(name, pair, replaces);
       return {};
     }
-    const others = peers.others();
     let replies: PeerAnswer<unknown>[] = [];
     try {
       await local.announce(name, wire);
       await failpoints.reach('rotation:announced-here');
-      replies = await this.announceTo(others, name, wire);
+      replies = await this.announceTo(recipients, name, wire);
       this.requireConsent(replies);
       await failpoints.reach('rotation:announced');
       await local.replace(name, pair);
@@ -85,8 +89,8 @@ export class CertificateRotation {
     }
     await failpoints.reach('rotation:replaced-here');
     const ready = membersThat('ready', replies);
-    const presented = await peers.callEach(ready, (client) =>
-      client.updateCertificate(name, wire, { notification: true }),
+    const presented = await answersOf(ready, async (member) =>
+      (await recipients.client(member)).updateCertificate(name, wire, { notification: true }),
     );
     const offline = replies.filter((reply) => readinessOf(reply) === 'offline');
     const report = await this.report(name, [...offline, ...presented]);
@@ -96,12 +100,13 @@ export class CertificateRotation {
 
   /** Go members have no announcement endpoint, and take part only in the second phase. */
   private announceTo(
-    members: readonly TrustedMember[],
+    recipients: KeyRecipients,
     name: string,
     wire: WireKeyPair,
   ): Promise<PeerAnswer<unknown>[]> {
     const body = encodeValue(keyPairSchema, wire);
-    return this.deps.peers.callEach(members, async (client) => {
+    return answersOf(this.deps.peers.others(), async (member) => {
+      const client = await recipients.client(member);
       await client.request('PUT', announcementPath(name), {
         body,
         notification: true,

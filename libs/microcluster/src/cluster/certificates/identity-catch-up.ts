@@ -26,7 +26,7 @@ export interface IdentityCatchUpDeps {
   readonly state: Pick<StateDirectory, 'path'>;
   readonly identity: Pick<
     MemberIdentity,
-    'name' | 'server' | 'trustedClusterCertificates' | 'hasCluster'
+    'name' | 'server' | 'knownClusterCertificates' | 'hasCluster'
   >;
   readonly peers: Pick<Peers, 'callEach' | 'others'>;
   readonly logger: Pick<LoggerService, 'log'>;
@@ -61,7 +61,10 @@ export class IdentityCatchUp {
       // Only a trusted member is told that a peer is not ready, so any status but 403 means acceptance.
       if (status !== undefined && status !== 403) continue;
       isSettled = false;
-      if (status === 403) await this.announceTo(reply.member, previous, signal);
+      // A peer that has also missed a rotation of the cluster certificate must trust this member to get the new one.
+      if (status === 403 || isClientError(reply.error, 'UNTRUSTED')) {
+        await this.announceTo(reply.member, previous, signal);
+      }
     }
     this.settledSince = isSettled ? (this.settledSince ?? now()) : undefined;
     if (this.settledSince === undefined || now() - this.settledSince < SETTLED_AFTER) return;
@@ -81,7 +84,7 @@ export class IdentityCatchUp {
         address,
         checkRecipient: true,
         identity: pair,
-        trusted: identity.trustedClusterCertificates,
+        trusted: identity.knownClusterCertificates,
         timeoutMs: args.timeouts.probe,
         ...routeTo(address, args),
       });

@@ -109,7 +109,7 @@ export class IdentityRotation {
     }
     const fault = sharedKeyFault(pair.certificate, [
       ...sharedKeysOf(
-        identity.trustedClusterCertificates,
+        identity.knownClusterCertificates,
         await loadAdditionalKeyPairs(state.certificatesPath, 'skip'),
       ),
       ...memberKeysOf(trust.list().filter((member) => member.name !== name)),

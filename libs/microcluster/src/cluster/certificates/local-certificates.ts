@@ -1,6 +1,6 @@
 /** Validates, announces, stores and activates this member's certificates. */
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
@@ -28,6 +28,8 @@ import { successorOf } from './successor.js';
 
 /** How long an announced certificate is accepted without being activated, in milliseconds. */
 const ACCEPTANCE_TIMEOUT_MS = 120_000;
+/** How long a replaced cluster certificate stays trusted, so that all members can switch and requests can finish. */
+const OVERLAP_MS = 10_000;
 
 export interface LocalCertificatesDeps {
   readonly state: StateDirectory;
@@ -41,16 +43,17 @@ export interface LocalCertificatesDeps {
   readonly logger: LoggerService;
   /** Whether this daemon belongs to a cluster. */
   readonly isMember: () => boolean;
-  /** Makes the database process dial and serve with the identity's current certificates. */
+  /** Applies the identity's current certificates to the database process and to open connections. */
   readonly refreshTrust: () => Promise<void>;
   /** Called after a rotation, with the old and the new fingerprint. */
   readonly onReplaced?: (name: string, from: string | undefined, to: string) => void;
 }
 
 /** Only one certificate can be announced at a time. A second announcement is rejected until the first is settled. */
-export class LocalCertificates {
+export class LocalCertificates implements OnApplicationShutdown {
   private readonly queue = new SerialQueue();
   private acceptanceTimer: NodeJS.Timeout | undefined;
+  private overlapTimer: NodeJS.Timeout | undefined;
 
   constructor(private readonly deps: LocalCertificatesDeps) {}
 
@@ -133,7 +136,7 @@ export class LocalCertificates {
   }
 
   /**
-   * Phase two: stores the key pair and presents it from now on. Open connections are not affected.
+   * Phase two: stores the key pair and presents it from now on.
    *
    * @param replaces the fingerprint of the outdated certificate that the sender saw on this member. If a different one
    * is active by now, it may be newer than `pair`, and nothing changes.
@@ -143,7 +146,7 @@ export class LocalCertificates {
   }
 
   /**
-   * Stops accepting the previous certificates. Does nothing if the certificate that all members presented has been
+   * Forgets the previous certificates. Does nothing if the certificate that all members presented has been
    * rotated since, or if a rotation is in progress.
    *
    * @param presentedByAll the fingerprint of that certificate
@@ -155,7 +158,6 @@ export class LocalCertificates {
     await this.queue.run(async () => {
       await storePreviousCertificates(state.path, []);
       identity.previousCertificates = [];
-      await this.deps.refreshTrust();
     });
     logger.log({ event: 'previous-certificates-forgotten' });
   }
@@ -234,6 +236,26 @@ export class LocalCertificates {
     await this.deps.refreshTrust();
   }
 
+  /** The overlap does not wait for offline members: a holder of the old key could answer at their addresses. */
+  private startOverlap(successor: string): void {
+    const { identity, logger } = this.deps;
+    const replaced = [identity.cluster.certificate, ...identity.overlappingCertificates];
+    identity.overlappingCertificates = without(replaced, successor);
+    clearTimeout(this.overlapTimer);
+    this.overlapTimer = setTimeout(() => {
+      identity.overlappingCertificates = [];
+      this.deps.refreshTrust().then(
+        () => logger.log({ event: 'certificate-overlap-ended' }),
+        (error: unknown) => logger.error({ event: 'trust-update-failed', error }),
+      );
+    }, OVERLAP_MS).unref();
+  }
+
+  onApplicationShutdown(): void {
+    clearTimeout(this.acceptanceTimer);
+    clearTimeout(this.overlapTimer);
+  }
+
   /** A late key pair may arrive after the announcement of its successor. That announcement is kept. */
   private async replaceCluster(
     pair: KeyPair,
@@ -261,6 +283,7 @@ export class LocalCertificates {
     await storeAnnouncedCertificates(state.path, later);
     await failpoints.reach('rotation:pair-stored');
     identity.previousCertificates = previous;
+    this.startOverlap(pair.certificate);
     identity.cluster = pair;
     if (!isOvertaken) {
       clearTimeout(this.acceptanceTimer);

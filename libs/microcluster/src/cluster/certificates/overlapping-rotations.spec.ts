@@ -20,6 +20,7 @@ import { Peers } from '../peers/peers.js';
 import { CertificateCatchUp } from './catch-up.js';
 import { wireOf } from './check-key-pair.js';
 import { PendingCertificateUpdates } from './pending-certificate-updates.js';
+import { KEY_PROOF_PATH, KeyProofs } from './key-proofs.js';
 import { LocalCertificates } from './local-certificates.js';
 import { loadPreviousCertificates } from './previous-certificates.js';
 
@@ -27,11 +28,13 @@ const pair = () => generateKeyPair({ commonName: 'cluster' });
 const [first, second, third, own] = await Promise.all([pair(), pair(), pair(), pair()]);
 
 /** Starts a peer that presents this certificate and records its requests. */
-async function peerPresenting({ certificate: cert, privateKey: key }: KeyPair) {
+async function peerPresenting({ certificate: cert, privateKey: key }: KeyPair, proofs: KeyProofs) {
   const other = { address: '', sent: [] as string[] };
-  const server = createServer({ cert, key }, (request, response) => {
-    other.sent.push(`${request.url}`);
-    response.end(JSON.stringify({ type: 'sync', status: 'Success', status_code: 200 }));
+  const server = createServer({ cert, key }, async (request, response) => {
+    const isProof = request.url === KEY_PROOF_PATH;
+    if (!isProof) other.sent.push(`${request.url}`);
+    const metadata = isProof ? await proofs.sign(request.socket) : {};
+    response.end(JSON.stringify({ type: 'sync', status: 'Success', status_code: 200, metadata }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
@@ -41,7 +44,6 @@ async function peerPresenting({ certificate: cert, privateKey: key }: KeyPair) {
 
 /** Creates a member that has the first certificate and no listeners, and a peer that presents `presented`. */
 async function memberWithPeer(presented: KeyPair) {
-  const other = await peerPresenting(presented);
   const directory = await mkdtemp(path.join(tmpdir(), 'rotations-'));
   const state = await StateDirectory.open(directory);
   onTestFinished(async () => {
@@ -54,9 +56,12 @@ async function memberWithPeer(presented: KeyPair) {
   const identity = new MemberIdentity({ name: 'c1', address: '', server: own, cluster: first });
   const trust = {
     list: () => [trustEntry({ name: 'c2', address: other.address, certificate: own.certificate })],
+    byFingerprint: () => trust.list()[0],
   };
+  const proofs = new KeyProofs({ state, identity, trust });
+  const other = await peerPresenting(presented, proofs);
   const at = new Map<Failpoint, () => Promise<void>>();
-  const common = { args, state, identity, trust, logger };
+  const common = { args, state, identity, trust, proofs, logger };
   const local = new LocalCertificates({
     ...common,
     declared: { additionalNamed: () => undefined },
@@ -78,9 +83,9 @@ describe('a previous certificate', () => {
     const { identity, local, round } = await memberWithPeer(second);
     await local.replace('cluster', second);
     await round();
-    expect(identity.trustedClusterCertificates).toContain(first.certificate);
+    expect(identity.previousCertificates).toContain(first.certificate);
     await round();
-    expect(identity.trustedClusterCertificates).toEqual([second.certificate]);
+    expect(identity.previousCertificates).toEqual([]);
   });
 
   it('stays on disk if the second check happens during the next rotation', async () => {
@@ -101,7 +106,7 @@ describe('a previous certificate', () => {
 
     await local.forgetPrevious(fingerprintOf(second.certificate));
 
-    expect(identity.trustedClusterCertificates).toContain(second.certificate);
+    expect(identity.previousCertificates).toContain(second.certificate);
     await round();
     expect(other.sent).toEqual([
       `/core/1.0/cluster/certificates/cluster?replaces=${fingerprintOf(second.certificate)}`,
@@ -124,7 +129,7 @@ describe('a member that already presents the announced certificate', () => {
       await round();
 
       expect(other.sent).toEqual([]);
-      expect(identity.trustedClusterCertificates).toEqual(
+      expect(identity.knownClusterCertificates).toEqual(
         [second, third, first].map((item) => item.certificate),
       );
     },

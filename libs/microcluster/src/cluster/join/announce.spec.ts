@@ -9,6 +9,7 @@ import {
 import { silentLogger, timeoutsOf } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { Peers } from '../peers/peers.js';
 import { announce } from './announce.js';
 
@@ -30,7 +31,7 @@ beforeEach(async () => {
   }));
   peers = new Peers(
     identity,
-    { list: () => trusted },
+    { list: () => trusted, connections: new TrustedConnections() },
     { timeouts: TIMEOUTS, routes: {} },
     silentLogger,
   );

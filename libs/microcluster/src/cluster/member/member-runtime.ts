@@ -1,5 +1,7 @@
 /** The runtime resources of an initialized member: its network listener, its engine and its data source. */
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { reuseWhile } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
 import type { DqliteDataSource, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
@@ -19,6 +21,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { isLost } from '../../state/trust/lost-member.js';
+import { trackOutbound } from '../../state/trust/track-outbound.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 
 export interface RuntimeDeps {
@@ -113,6 +116,7 @@ export class MemberRuntime {
         address: this.deps.identity.address,
         directory: this.deps.state.databasePath,
         trust: this.tunnelTrust(),
+        onDialed: (...dialed) => this.trackSqlConnection(...dialed),
         memberAddresses: () => this.deps.trust.list().map(({ address }) => address),
         exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
         signal,
@@ -207,8 +211,9 @@ export class MemberRuntime {
     await this.closeDatabase();
   }
 
-  /** Gives the engine the current keys and trusted members. It disconnects peers that are no longer trusted. */
+  /** Gives the engine the current keys and trusted members, and disconnects peers that are no longer trusted. */
   async refreshTrust(): Promise<void> {
+    this.deps.trust.connections.closeUntrusted();
     await this.engine?.updateTrust(this.tunnelTrust());
   }
 
@@ -217,6 +222,14 @@ export class MemberRuntime {
     this.refreshTrust().catch((error: unknown) => {
       this.deps.logger.error({ event: 'trust-update-failed', error });
     });
+  }
+
+  /** After a rotation, the pool replaces the connection between two uses, before either side would close it. */
+  private trackSqlConnection(stream: Duplex, address: string, fingerprint: string): void {
+    const { identity } = this.deps;
+    const presented = identity.server;
+    trackOutbound(this.deps, stream, fingerprint, address);
+    reuseWhile(stream, () => identity.server === presented && !identity.isOverlapping(fingerprint));
   }
 
   private tunnelTrust(): TunnelTrust {

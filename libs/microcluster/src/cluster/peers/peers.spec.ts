@@ -10,6 +10,7 @@ import { silentLogger, timeoutsOf } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { certificateDer, fingerprintOf } from '../../state/certificates/inspect.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import type { TrustEntry } from '../../state/trust/trusted-member.js';
 import { Peers } from './peers.js';
 
@@ -27,7 +28,12 @@ beforeEach(async () => {
   const address = `127.0.0.1:${server.port}`;
   members = [{ name: 'c2', address, certificate, fingerprint: fingerprintOf(certificate) }];
   identity = new MemberIdentity({ name: 'c1', address: '', server: pair, cluster: pair });
-  peers = new Peers(identity, { list: () => members }, { timeouts, routes: {} }, silentLogger);
+  peers = new Peers(
+    identity,
+    { list: () => members, connections: new TrustedConnections() },
+    { timeouts, routes: {} },
+    silentLogger,
+  );
 });
 afterEach(async () => {
   peers.onApplicationShutdown();

@@ -2,13 +2,13 @@
 import type { Socket } from 'node:net';
 import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { memberEndpoint, type MemberTarget } from '../../client/endpoint.js';
-import { MicroclusterClient, useKeepAlive } from '../../client/microcluster-client.js';
+import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
+import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
 import { localAddress, type MemberAddresses } from '../../settings/member-addresses.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { TrustStore } from '../../state/trust/trust-store.js';
+import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbound.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
 
@@ -17,38 +17,51 @@ export type PeerAnswer<T> =
   | { readonly member: TrustedMember; readonly answer: T }
   | { readonly member: TrustedMember; readonly error: unknown };
 
+export interface PeerOptions {
+  /** Keeps a request open even if its recipient is removed meanwhile. Default `false`. */
+  readonly survivesRemoval?: boolean;
+}
+
 /** Creates clients that present this member's certificate and trust the cluster certificate. */
 export class Peers implements OnApplicationShutdown {
   private readonly connections = new PeerConnectionPool();
 
   constructor(
     private readonly identity: MemberIdentity,
-    private readonly trust: Pick<TrustStore, 'list'>,
+    private readonly trust: OutboundTrust['trust'],
     private readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'> & Partial<MemberAddresses>,
     private readonly logger: LoggerService,
   ) {}
 
   /** Creates a client for the member at `address`. The caller must close it. */
-  client(address: string): MicroclusterClient {
+  client(address: string, options?: PeerOptions): MicroclusterClient {
     const target = this.target(address);
     const credentials = [target.identity.certificate, ...target.trusted];
     const members = new Set(this.trust.list().map((member) => member.address));
     const timeoutMs = this.args.timeouts.request;
-    const client = new MicroclusterClient({ ...target, timeoutMs });
-    const connection = this.connections.to(address, credentials, members);
-    if (connection !== undefined) useKeepAlive(client, connection);
-    return client;
+    return withTransport(new MicroclusterClient({ ...target, timeoutMs }), {
+      endpoint: this.endpoint(target, options),
+      keepAlive: this.connections.to(address, credentials, members),
+    });
   }
 
   /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
     const timeout = timeLimit(this.args.timeouts.request);
-    return memberEndpoint(this.target(address)).connect(AbortSignal.any([signal, timeout]));
+    return this.endpoint(this.target(address)).connect(AbortSignal.any([signal, timeout]));
   }
 
   /** Closes the keep-alive connections. Later calls each use a separate connection. */
   onApplicationShutdown(): void {
     this.connections.close();
+  }
+
+  private endpoint(target: MemberTarget, options?: PeerOptions): Endpoint {
+    const { identity, trust } = this;
+    const address = options?.survivesRemoval === true ? undefined : target.address;
+    return memberEndpoint(target, (socket, fingerprint) =>
+      trackOutbound({ identity, trust }, socket, fingerprint, address),
+    );
   }
 
   private target(address: string) {
@@ -63,8 +76,12 @@ export class Peers implements OnApplicationShutdown {
   }
 
   /** Runs `call` with a client for the member at `address`, and closes the client afterwards. */
-  async with<T>(address: string, call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
-    const client = this.client(address);
+  async with<T>(
+    address: string,
+    call: (client: MicroclusterClient) => Promise<T>,
+    options?: PeerOptions,
+  ): Promise<T> {
+    const client = this.client(address, options);
     try {
       return await call(client);
     } finally {
@@ -86,15 +103,8 @@ export class Peers implements OnApplicationShutdown {
     members: readonly TrustedMember[],
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return Promise.all(
-      members.map(async (member): Promise<PeerAnswer<T>> => {
-        try {
-          const answer = await this.with(member.address, (client) => call(client, member));
-          return { member, answer };
-        } catch (error) {
-          return { member, error };
-        }
-      }),
+    return answersOf(members, (member) =>
+      this.with(member.address, (client) => call(client, member)),
     );
   }
 
@@ -114,4 +124,19 @@ export class Peers implements OnApplicationShutdown {
       }
     }
   }
+}
+
+/** Runs `call` for all `members` concurrently. @returns one result or error for each member, in the given order */
+export function answersOf<T>(
+  members: readonly TrustedMember[],
+  call: (member: TrustedMember) => Promise<T>,
+): Promise<PeerAnswer<T>[]> {
+  return Promise.all(
+    members.map((member) =>
+      call(member).then(
+        (answer) => ({ member, answer }),
+        (error: unknown) => ({ member, error }),
+      ),
+    ),
+  );
 }

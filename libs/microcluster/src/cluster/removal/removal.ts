@@ -181,14 +181,18 @@ export class Removal {
     const { peers, responses, identity } = this.deps;
     const { name, address, force, isWithdrawal, signal } = request;
     if (name === identity.name) request.afterReply(responses.expect());
-    return peers.with(leader, (client) =>
-      client.removeMember(name, {
-        force,
-        ...(address === undefined ? {} : { address }),
-        ...(isWithdrawal === undefined ? {} : { isWithdrawal }),
-        signal,
-        timeoutMs: 0,
-      }),
+    return peers.with(
+      leader,
+      (client) =>
+        client.removeMember(name, {
+          force,
+          ...(address === undefined ? {} : { address }),
+          ...(isWithdrawal === undefined ? {} : { isWithdrawal }),
+          signal,
+          timeoutMs: 0,
+        }),
+      // The leader may be the member that is removed.
+      { survivesRemoval: true },
     );
   }
 

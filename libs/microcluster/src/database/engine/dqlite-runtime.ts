@@ -4,11 +4,10 @@ import {
   DqliteApp,
   DqliteEngine,
   DqliteProcess,
-  dialTunnel,
   type Dial,
   type TunnelTrust,
 } from '@microcluster/dqlite';
-import { routeTo, watchLostPeer } from '@microcluster/dqlite/internal';
+import { dialPinned, routeTo, watchLostPeer } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
@@ -39,16 +38,18 @@ export async function openDqlite(
   logDatabaseProcess(host, args.logger);
   const { routes = {} } = args;
   let trust: TunnelTrust = { ...options.trust, routes };
-  const dial: Dial = async (address, signal) =>
-    address === options.address
-      ? host.dialLocal(signal)
-      : dialTunnel({
-          address: routeTo(address, trust),
-          recipient: address,
-          identity: trust.identity,
-          trusted: trust.trustedServers,
-          signal,
-        }).then(watchLostPeer);
+  const dial: Dial = async (address, signal) => {
+    if (address === options.address) return host.dialLocal(signal);
+    const { stream, fingerprint } = await dialPinned({
+      address: routeTo(address, trust),
+      recipient: address,
+      identity: trust.identity,
+      trusted: trust.trustedServers,
+      signal,
+    });
+    options.onDialed?.(stream, address, fingerprint);
+    return watchLostPeer(stream);
+  };
   const timeout = timeLimit(args.timeouts.ready);
   const app = await DqliteApp.open(
     {

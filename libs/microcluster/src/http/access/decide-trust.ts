@@ -44,16 +44,18 @@ export function decideTrust(input: TrustInput): TrustDecision {
   // Most untrusted callers present no certificate and may use any host name, so their Host header is not parsed.
   if (certificate === undefined) return UNTRUSTED;
   if (!isOwnHost(input.host, input.ownAddresses)) return UNTRUSTED;
-  const { now } = input;
-  // Written as a positive test because every comparison with an invalid date is false.
-  const isValid = now >= certificate.notBefore && now <= certificate.notAfter;
-  if (!isValid) return UNTRUSTED;
+  if (!isValidAt(certificate, input.now)) return UNTRUSTED;
   const member = input.trustedMember(certificate.fingerprint);
   if (member === undefined) return UNTRUSTED;
   return {
     trusted: true,
     peer: { name: member.name, address: member.address, fingerprint: certificate.fingerprint },
   };
+}
+
+/** Written as a positive test because every comparison with an invalid date is false. */
+export function isValidAt({ notBefore, notAfter }: PresentedCertificate, now: Date): boolean {
+  return now >= notBefore && now <= notAfter;
 }
 
 /** Whether `host` is one of `ownAddresses`. The spelling and zone of an IPv6 address are ignored. */

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
+import type { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import type { ListenerAdapter } from './listener-adapter.js';
 import {
@@ -68,6 +69,8 @@ export interface ListenerSetOptions {
   readonly limits?: Partial<ListenerLimits>;
   /** Whether a certificate fingerprint belongs to a member. Default: always false. */
   readonly isMember?: (fingerprint: string) => boolean;
+  /** Closes a member's connections when it is no longer trusted. */
+  readonly trusted?: TrustedConnections;
   /** Listening sockets from socket activation. See `InheritedSockets`. */
   readonly inherited?: {
     has(matches: (address: string) => boolean): boolean;
@@ -282,7 +285,7 @@ export class ListenerSet {
   }
 
   private create(
-    settings: Omit<ListenerSettings, 'limits' | 'sink' | 'onDqlite' | 'isMember'>,
+    settings: Omit<ListenerSettings, 'limits' | 'sink' | 'onDqlite' | 'isMember' | 'trusted'>,
   ): Listener {
     if (this.open.has(settings.name)) {
       throw new MicroclusterError('LISTENER_NAME_TAKEN', { name: settings.name });
@@ -293,6 +296,7 @@ export class ListenerSet {
       sink: this.sink,
       onDqlite: this.dqliteHandler,
       isMember: this.options.isMember ?? (() => false),
+      trusted: this.options.trusted,
     });
   }
 }

@@ -1,10 +1,13 @@
 /** One listener. It accepts connections, passes them to its HTTP server, and closes them gracefully. */
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { nextTurn } from '@microcluster/dqlite/internal/timers';
+import { currentDate, nextTurn } from '@microcluster/dqlite/internal/timers';
 import { hasResponse } from '../../compat/node/detached-response.js';
+import type { TrustedConnections } from '../../state/trust/trusted-connections.js';
+import { isValidAt } from '../access/decide-trust.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { BodyDeadlines } from './body-deadlines.js';
@@ -39,6 +42,8 @@ export interface ListenerSettings {
   readonly isRecipient?: TlsHandlers['isRecipient'];
   /** Whether a certificate fingerprint belongs to a member. */
   readonly isMember: (fingerprint: string) => boolean;
+  /** Tracks the connections of members. */
+  readonly trusted: TrustedConnections | undefined;
 }
 
 /** A listener owns every socket that it has accepted, until the socket closes or is passed to another process. */
@@ -86,7 +91,7 @@ export class Listener {
             requestsCertificate: servesMembers,
             isRecipient: settings.isRecipient,
             onSecure: (raw, secure) => {
-              if (this.isMember(secure)) this.untrusted.release(raw);
+              if (this.trackMember(secure)) this.untrusted.release(raw);
               this.serve(raw, secure);
             },
             onDqlite:
@@ -192,6 +197,7 @@ export class Listener {
     return {
       dispatch: (request, response) => {
         this.recordActivity(this.connections.begin(request, response));
+        this.trackMember(request.socket);
         this.deadlines?.watch(request);
         next.dispatch(request, response);
       },
@@ -199,6 +205,7 @@ export class Listener {
         // A pipelined upgrade would take the socket away from the responses before it.
         if (hasResponse(socket)) return void socket.destroy();
         this.recordActivity(this.connections.upgrade(request, socket));
+        this.trackMember(socket);
         next.dispatchUpgrade(request, socket, head);
       },
     };
@@ -214,9 +221,20 @@ export class Listener {
     if (raw !== undefined) this.untrusted.touch(raw);
   }
 
-  private isMember(secure: TLSSocket): boolean {
-    const certificate = peerCertificateOf(secure);
-    return certificate !== undefined && this.settings.isMember(certificate.fingerprint);
+  /**
+   * Tracks the connection if its client is a member. Call it for each request too, because a client can become a member
+   * after its handshake.
+   *
+   * @returns whether the client is a member
+   */
+  private trackMember(stream: Duplex): boolean {
+    const certificate = peerCertificateOf(stream);
+    if (certificate === undefined) return false;
+    const isTrusted = (): boolean =>
+      this.settings.isMember(certificate.fingerprint) && isValidAt(certificate, currentDate());
+    if (!isTrusted()) return false;
+    this.settings.trusted?.track(stream, isTrusted);
+    return true;
   }
 
   private serve(raw: Socket, stream: Socket | TLSSocket): void {

@@ -6,6 +6,7 @@ import { CertificateRotation } from '../../cluster/certificates/certificate-rota
 import { PendingCertificateUpdates } from '../../cluster/certificates/pending-certificate-updates.js';
 import { IdentityCatchUp } from '../../cluster/certificates/identity-catch-up.js';
 import { IdentityRotation } from '../../cluster/certificates/identity-rotation.js';
+import { KeyProofs } from '../../cluster/certificates/key-proofs.js';
 import { LocalCertificates } from '../../cluster/certificates/local-certificates.js';
 import { CertificateUpkeep } from '../../cluster/certificates/upkeep.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -84,8 +85,23 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       }),
   },
   {
+    provide: KeyProofs,
+    inject: [StateDirectory, MemberIdentity, TrustStore],
+    useFactory: (state: StateDirectory, identity: MemberIdentity, trust: TrustStore) =>
+      new KeyProofs({ state, identity, trust }),
+  },
+  {
     provide: CertificateRotation,
-    inject: [DAEMON_ARGS, Failpoints, Peers, LocalCertificates, PendingCertificateUpdates, Daemon],
+    inject: [
+      DAEMON_ARGS,
+      Failpoints,
+      Peers,
+      LocalCertificates,
+      PendingCertificateUpdates,
+      Daemon,
+      MemberIdentity,
+      KeyProofs,
+    ],
     useFactory: (
       args: ParsedDaemonArgs,
       failpoints: Failpoints,
@@ -93,9 +109,13 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       local: LocalCertificates,
       pendingUpdates: PendingCertificateUpdates,
       daemon: Daemon,
+      identity: MemberIdentity,
+      proofs: KeyProofs,
     ) =>
       new CertificateRotation({
         args,
+        identity,
+        proofs,
         failpoints,
         peers,
         local,
@@ -147,6 +167,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       Peers,
       LocalCertificates,
       PendingCertificateUpdates,
+      KeyProofs,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -155,9 +176,11 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       peers: Peers,
       local: LocalCertificates,
       pendingUpdates: PendingCertificateUpdates,
+      proofs: KeyProofs,
     ) =>
       new CertificateCatchUp({
         args,
+        proofs,
         state,
         identity,
         peers,

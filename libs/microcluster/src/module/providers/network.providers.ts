@@ -34,6 +34,7 @@ export const NETWORK_PROVIDERS: Provider[] = [
         inherited,
         limits: { maxUntrustedConnections: args.maxUntrustedConnections },
         isMember: (fingerprint) => trust.byFingerprint(fingerprint) !== undefined,
+        trusted: trust.connections,
       }),
   },
   {

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { formatTime } from '../../protocol/time.js';
 import { PREFIXES } from './formats.js';
-import { SignedFormat } from './signed-claims.js';
+import { SignedFormat } from '../../state/certificates/signed-claims.js';
 
 export const SESSION_LIFETIME_MS = 12 * 3_600_000;
 /** How far the signer's clock may be ahead. Without a limit, a wrong clock would extend a session. */

@@ -14,7 +14,7 @@ import {
   type SessionClaims,
   type SessionGrant,
 } from './session-claims.js';
-import type { SignedFormat, Unverified } from './signed-claims.js';
+import type { SignedFormat, Unverified } from '../../state/certificates/signed-claims.js';
 
 /** The number of verified tokens to remember. Checking a signature takes about a millisecond. */
 const MAX_CACHED = 1000;

@@ -16,6 +16,7 @@ import {
   writeTrustFile,
   type TrustFiles,
 } from './trust-files.js';
+import { TrustedConnections } from './trusted-connections.js';
 import { trustEntry, type TrustEntry, type TrustedMember } from './trusted-member.js';
 
 /** Receives warnings for the operator. A Nest logger satisfies this interface. */
@@ -40,6 +41,8 @@ export interface ReplaceOptions {
  * kept. If the directory becomes empty, all entries are kept.
  */
 export class TrustStore {
+  /** Checked after each change of the store. */
+  readonly connections = new TrustedConnections();
   readonly #directory: string;
   readonly #logger: TrustLogger;
   readonly #listeners = new Set<(members: readonly TrustEntry[]) => void>();
@@ -278,6 +281,7 @@ export class TrustStore {
   }
 
   #notifyListeners(): void {
+    this.connections.closeUntrusted();
     const members = this.list();
     for (const listener of this.#listeners) {
       try {

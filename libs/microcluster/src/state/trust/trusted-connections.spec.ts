@@ -1,0 +1,23 @@
+import { PassThrough } from 'node:stream';
+import { expect, it } from 'vitest';
+import { TrustedConnections } from './trusted-connections.js';
+
+it('closes only untrusted connections, and a held one when it is released', () => {
+  const connections = new TrustedConnections();
+  const [trusted, untrusted, held] = [new PassThrough(), new PassThrough(), new PassThrough()];
+  for (const stream of [trusted, untrusted, held])
+    connections.track(stream, () => stream === trusted);
+  const release = connections.hold(held);
+
+  connections.closeUntrusted();
+  expect([trusted.destroyed, untrusted.destroyed, held.destroyed]).toEqual([false, true, false]);
+  release();
+  expect([trusted.destroyed, held.destroyed]).toEqual([false, true]);
+  trusted.destroy();
+});
+
+it('notices an expiry without a call', async () => {
+  const stream = new PassThrough();
+  new TrustedConnections().track(stream, () => false);
+  await expect.poll(() => stream.destroyed).toBe(true);
+});

@@ -1,0 +1,45 @@
+/** Closes a connection, inbound or outbound, when the certificate that authenticated it is no longer trusted. */
+import type { Duplex } from 'node:stream';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
+
+/** No event announces that a certificate has expired, so connections are also checked at this interval. */
+const CHECK_INTERVAL_MS = 1_000;
+
+/** The connections of the daemon's process. The database process gets the same trust list, and closes its own. */
+export class TrustedConnections {
+  readonly #open = new Map<Duplex, () => boolean>();
+  readonly #held = new WeakSet<Duplex>();
+  #timer: NodeJS.Timeout | undefined;
+
+  /** Keeps `stream` open only while `isTrusted` returns true. Does nothing if it is already tracked. */
+  track(stream: Duplex, isTrusted: () => boolean): void {
+    if (stream.destroyed || this.#open.has(stream)) return;
+    this.#open.set(stream, isTrusted);
+    this.#timer ??= inRootContext(() =>
+      setInterval(() => this.closeUntrusted(), CHECK_INTERVAL_MS).unref(),
+    );
+    stream.once('close', () => {
+      this.#open.delete(stream);
+      if (this.#open.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    });
+  }
+
+  /** Keeps `stream` open regardless of trust, until the returned function is called. */
+  hold(stream: Duplex): () => void {
+    this.#held.add(stream);
+    return () => {
+      this.#held.delete(stream);
+      this.closeUntrusted();
+    };
+  }
+
+  /** Call it after each change of trust. */
+  closeUntrusted(): void {
+    for (const [stream, isTrusted] of this.#open) {
+      if (!this.#held.has(stream) && !isTrusted()) stream.destroy();
+    }
+  }
+}
