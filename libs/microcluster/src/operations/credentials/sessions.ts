@@ -82,7 +82,8 @@ export class Sessions {
   }
 
   /**
-   * Checks the claims and the signature of a session token or a hand-over code.
+   * Checks the signature of a session token or a hand-over code, and only then its claims. Otherwise the errors would
+   * tell an unauthenticated client which members exist.
    *
    * @param subject names the text in the error message
    * @throws MicroclusterError `UNAUTHENTICATED`
@@ -91,9 +92,15 @@ export class Sessions {
     unverified: Unverified<Claims> | undefined,
     subject: string,
   ): Claims {
-    const signer = unverified && this.certificateOf(this.requireValid(unverified.claims).member);
-    if (signer !== undefined && unverified?.isSignedBy(signer.pem)) return unverified.claims;
-    throw loginRequired(`${subject} is incomplete or was changed`);
+    const signer = unverified && this.certificateOf(unverified.claims.member);
+    // An unknown signer costs a verification too, so that the response time does not reveal it.
+    if (!unverified?.isSignedBy(signer?.pem ?? this.deps.identity.server.certificate)) {
+      throw loginRequired(
+        `${subject} is incomplete or was changed, or its issuer is no longer a member or has a new certificate`,
+      );
+    }
+    this.requireValid(unverified.claims);
+    return unverified.claims;
   }
 
   /** The valid sessions that this member has signed or verified. An ID can appear more than once. */
