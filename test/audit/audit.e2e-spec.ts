@@ -1,8 +1,13 @@
 /** The audit log of three real members. The cases run in order, on one cluster. */
+import { chmod, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import type { AuditPage } from '@microcluster/nest/client';
+import { Microcluster, type AuditPage } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import {
+  dialPlain,
+  requestText,
+} from '../../libs/microcluster/src/http/listeners/raw-client.fixture.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
@@ -31,6 +36,31 @@ async function auditLog(member: Daemon): Promise<string[]> {
     ...entries.map((it) => [it.member, it.action, it.target, it.outcome].filter(Boolean).join(' ')),
   ];
 }
+
+it('records the changes on the control socket that have no scope, and local repairs', async () => {
+  const c1 = cluster.member(1);
+  await c1.request('DELETE', '/core/internal/truststore/unknown');
+  await c1.request('POST', '/core/internal/hooks/post-remove?target=c2', {});
+  const tunnel = await dialPlain({ path: c1.socketPath });
+  tunnel.resume().end(requestText('POST', '/core/internal/database', { Upgrade: 'dqlite' }));
+  await chmod(join(c1.stateDir, 'server.key'), 0o644);
+  const link = join(cluster.directory, 'link');
+  await symlink(c1.stateDir, link);
+  await new Microcluster(link).repair({ kind: 'restrict-key', path: join(link, 'server.key') });
+
+  await expect
+    .poll(() => auditLog(cluster.member(3)), WAIT)
+    .toEqual(
+      expect.arrayContaining([
+        expect.stringContaining('cluster.bootstrap c1 succeeded'),
+        expect.stringContaining('cluster.join c2 succeeded'),
+        'c1 trust.remove unknown failed',
+        'c1 hook.run post-remove succeeded',
+        'c1 database.connect succeeded',
+        expect.stringMatching(/^c1 doctor.repair .*server.key.* succeeded$/),
+      ]),
+    );
+});
 
 it('shows the changes of every member, and a restore does not rewind it', async () => {
   const backup = join(cluster.directory, 'backup');

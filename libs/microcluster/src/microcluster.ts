@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { Type } from '@nestjs/common';
 import { readMemberCredentials } from './client/member-files.js';
 import { MicroclusterClient } from './client/microcluster-client.js';
+import { isClientError } from './errors/client-error.js';
 import { MicroclusterControl, type CallOptions, type Diagnosis } from './microcluster-control.js';
 import type { RunDaemonOptions } from './module/process/run-daemon.js';
 import type { CollectOptions } from './operations/doctor/collect.js';
@@ -115,13 +116,21 @@ export class Microcluster extends MicroclusterControl<Fix> {
   }
 
   /**
-   * Applies the fix of a finding.
+   * Applies the fix of a finding through the daemon, which records it in the audit log. If the daemon is down or does
+   * not offer the fix, this process applies it.
    *
    * @throws Error with the reason if the fix cannot be applied
    */
   async repair(fix: Fix, options?: CallOptions): Promise<void> {
-    const { applyFix } = await import('./operations/doctor/apply-fix.js');
-    await applyFix(this, fix, options);
+    const { fixId } = await import('./operations/status/problems.js');
+    try {
+      await this.call('POST', `/core/1.0/doctor/repairs/${fixId(fix)}`, options);
+    } catch (error) {
+      const isNotOffered = isClientError(error, 'REPLIED') && error.status === 404;
+      if (!isNotOffered && !isClientError(error, 'UNREACHABLE')) throw error;
+      const { applyFix } = await import('./operations/doctor/apply-fix.js');
+      await applyFix(this, fix, options);
+    }
   }
 
   /**

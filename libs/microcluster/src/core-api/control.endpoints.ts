@@ -19,8 +19,13 @@ export class ControlEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'Bootstrap a cluster, or join one with a token', body: controlSchema },
   })
-  async initialize({ body, signal }: CoreRequest): Promise<void> {
-    await this.membership.initialize(parseValue(controlSchema, body, 'Control'), signal);
+  async initialize({ body, signal, audit }: CoreRequest): Promise<void> {
+    const control = parseValue(controlSchema, body, 'Control');
+    audit({
+      action: control.bootstrap ? 'cluster.bootstrap' : 'cluster.join',
+      target: control.name,
+    });
+    await this.membership.initialize(control, signal);
   }
 
   /** Rotates this member's certificate to the given key pair, or to a generated one. */

@@ -15,11 +15,13 @@ export class TruststoreEndpoints {
   ) {}
 
   @CoreRoute('POST', '/core/internal/truststore', {
+    audit: 'trust.add',
     allowedBeforeInit: true,
     doc: { summary: 'Trust a new member', body: clusterMemberLocalSchema },
   })
-  async add({ body, context }: CoreRequest): Promise<void> {
+  async add({ body, context, audit }: CoreRequest): Promise<void> {
     const member = parseValue(clusterMemberLocalSchema, body, 'ClusterMemberLocal');
+    audit({ target: member.name });
     await this.propagation.add(member, { fanOut: !context.isNotification });
   }
 
@@ -39,6 +41,7 @@ export class TruststoreEndpoints {
   }
 
   @CoreRoute('DELETE', '/core/internal/truststore/{name}', {
+    audit: 'trust.remove',
     allowedBeforeInit: true,
     doc: { summary: 'Stop trusting a member' },
   })

@@ -27,14 +27,20 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
   },
   'jobs:read': { description: 'Read schedules, jobs and locks', preset: 'viewer' },
   leader: { description: 'Transfer leadership', preset: 'operator' },
-  'jobs:write': { description: 'Run, pause and retry jobs, and break locks', preset: 'operator' },
+  'jobs:write': {
+    description:
+      'Run, pause, retry and delete jobs, clear queues, reset schedules, and break locks',
+    preset: 'operator',
+  },
   'data:read': { description: "Browse the application's tables" },
   sql: { description: 'Run any SQL statement, and import data' },
   backup: { description: 'Download backups' },
   restore: { description: "Replace the cluster's data with a backup" },
   members: { description: 'Issue and read join tokens, remove members, and repair trust' },
   certificates: { description: 'Rotate and replace certificates' },
-  credentials: { description: 'Issue and revoke login links, sessions and API tokens' },
+  credentials: {
+    description: 'Issue login links and API tokens, and list and revoke sessions and API tokens',
+  },
   audit: { description: 'Read the audit log' },
   daemon: { description: 'Stop and configure the daemon, and collect support data' },
   commands: { description: 'Run the library commands that declare no scope of their own' },

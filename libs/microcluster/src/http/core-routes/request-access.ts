@@ -145,7 +145,7 @@ export class RequestAccess {
 
   private entry(result: RequestResult): AuditRecord | undefined {
     const { actor, source, isAudited } = this.caller;
-    if (!isAudited || this.isRecorded || this.route.scope === undefined) return undefined;
+    if (!isAudited || this.isRecorded) return undefined;
     return this.audit.entry(actor, source, result);
   }
 

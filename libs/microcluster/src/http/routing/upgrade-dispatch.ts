@@ -13,6 +13,7 @@ import { respondWithError } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
 import { targetOf } from '../access/proxy-target.interceptor.js';
 import { requestContext } from '../access/request-context.js';
+import { callerOnClusterListener } from '../authorization/authorizer.js';
 import { defineCoreRoute } from '../core-routes/core-route.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
 import { CoreUpgrades } from '../core-routes/core-upgrades.js';
@@ -141,6 +142,9 @@ export class UpgradeDispatch {
       }
       checkTunnelHeaders(request.headers);
       if (this.onTunnel === undefined) throw new MicroclusterError('NOT_FOUND', {});
+      // The tunnel can run any SQL, and it bypasses the router, which records all other changes.
+      const { actor, source, isAudited } = callerOnClusterListener(request, context);
+      if (isAudited) void core.authorizer?.record({ ...TUNNEL_ENTRY, actor, source });
       const { peerCertificate } = context;
       grantTunnel({ socket, head, context, peerCertificate }, listener.isTls, this.onTunnel);
     } catch (error) {
@@ -195,6 +199,13 @@ export class UpgradeDispatch {
     this.deps.applicationServer.emit('upgrade', request, socket, head);
   }
 }
+
+const TUNNEL_ENTRY = {
+  action: 'database.connect',
+  target: undefined,
+  outcome: 'succeeded',
+  detail: undefined,
+} as const;
 
 /** Declares the tunnel's access rule and documentation. Its handler sees only requests that are not valid upgrades. */
 const TUNNEL_ROUTE = defineCoreRoute(
