@@ -94,7 +94,7 @@ export const WARNING_EVENTS = {
   },
   'certificate-not-caught-up': {
     description: 'A member still lacks the new certificate.',
-    hint: 'Start that member.',
+    hint: 'If it is a Go member or runs an earlier release, copy `cluster.crt` and `cluster.key` to it and restart it. Otherwise check which machine answers at its address.',
   },
   'certificate-not-delivered': {
     description: 'A new certificate did not reach one member.',

@@ -321,7 +321,8 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/internal/sessions',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/internal/revocations',             internal, true,  false, { body: '{"sessions":[]}', reached: { closed: ok, open: ok } }),
   row('POST',   '/core/internal/redemptions',             internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
-  // Our additions: the bus, and the commands of libraries.
+  // Our additions: key proofs, the bus, and the commands of libraries.
+  row('GET',    '/core/internal/key-proof',               ['N'],    true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
   row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/control/commands/{group}/{command}', local,  false, false, {

@@ -97,10 +97,10 @@ it("sends no key to a holder of the old cluster key at an offline member's addre
   onTestFinished(stop);
   await once(server.listen(at(c3)), 'listening');
 
-  const { stdout, stderr } = await c1.tryControl('certificates', 'renew', '--cluster');
+  const { out, err } = await c1.tryControl('certificates', 'renew', '--cluster');
 
-  expect(stdout).toContain('except on c3');
-  expect(stderr).toContain('did not prove');
+  expect(out).toContain('except on c3');
+  expect(err).toContain('did not prove');
   // After the overlap, it gets no heartbeats and no database connections either.
   await expect
     .poll(() => requests.length > 20 && requests.slice(-20).every((it) => /^\S*key-proof/.test(it)))

@@ -6,7 +6,8 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { MemberList } from '../cluster/records/member-list.js';
 import { MemberReset } from '../cluster/removal/member-reset.js';
 import { Removal } from '../cluster/removal/removal.js';
-import { MicroclusterError, isMicroclusterError } from '../errors/microcluster-error.js';
+import { type MicroclusterError, isMicroclusterError } from '../errors/microcluster-error.js';
+import { databaseNotOpen } from '../http/access/decide-access.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import { Address } from '../protocol/address.js';
@@ -62,16 +63,12 @@ export class ClusterEndpoints {
       reply: tokenResponseSchema,
     },
   })
-  async join({ body }: CoreRequest): Promise<unknown> {
+  async join({ body, context }: CoreRequest): Promise<unknown> {
     const status = this.daemon.databaseStatus();
-    if (!status.open) {
-      throw new MicroclusterError(
-        'DATABASE_NOT_OPEN',
-        { reason: status.text },
-        { reason: status.reason },
-      );
-    }
+    if (!status.open && context.trusted) throw databaseNotOpen(status, true);
     const joiner = parseValue(clusterMemberSchema, body, 'ClusterMember');
+    // Among unauthenticated clients, only a joining member needs the state.
+    if (!status.open) throw databaseNotOpen(status, false);
     const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);
     try {
       return encodeValue(tokenResponseSchema, await this.membership.admit(joiner, signal));
@@ -119,6 +116,7 @@ export class ClusterEndpoints {
 
   /** The name in the path is ignored: the member that receives the request resets itself (protocol.md, "Reset"). */
   @CoreRoute('PUT', '/core/internal/cluster/{name}', {
+    audit: 'member.reset',
     allowedWhileWaiting: true,
     doc: { summary: 'Reset this member after its removal' },
   })

@@ -74,8 +74,17 @@ const rows: readonly Row[] = [
   {
     what: 'a closed database and an untrusted caller',
     input: { database: closed, trusted: false },
-    response: [503, 'Database is not yet initialized'],
+    response: [403, 'not authorized'],
   },
+  ...[{ stateBeforeTrust: true }, { rule: rule({ allowUntrusted: true }) }].map((input): Row => ({
+    what: `a state with a reason, an untrusted caller and ${Object.keys(input).join()}`,
+    input: {
+      ...input,
+      database: { ...waiting, text: `${waiting.text}: c2 failed` },
+      trusted: false,
+    },
+    response: [503, waiting.text],
+  })),
   {
     what: 'HEAD',
     input: { method: 'HEAD', hasHandler: false },

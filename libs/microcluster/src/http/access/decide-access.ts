@@ -19,6 +19,8 @@ export interface AccessInput {
   readonly trusted: boolean;
   /** Check trust before reporting a missing handler. Set for the path of the database tunnel. */
   readonly trustBeforeHandler?: boolean;
+  /** Report a closed database even to a caller that the route does not admit. */
+  readonly stateBeforeTrust?: boolean;
 }
 
 /** The result: continue, or respond with `error`. */
@@ -51,11 +53,10 @@ export function decideAccess(input: AccessInput): AccessDecision {
   }
   const isWaiting = !database.open && database.transactions === true;
   const servesClosed = rule.allowedBeforeInit || (isWaiting && rule.allowedWhileWaiting === true);
-  if (!database.open && !servesClosed) {
-    const { text, reason } = database;
-    return deny(new MicroclusterError('DATABASE_NOT_OPEN', { reason: text }, { reason }));
-  }
   const trustFails = !input.trusted && !rule.allowUntrusted;
+  if (!database.open && !servesClosed && (!trustFails || input.stateBeforeTrust === true)) {
+    return deny(databaseNotOpen(database, input.trusted));
+  }
   if (!ENDPOINT_METHODS.has(input.method) && !input.hasHandler) {
     return deny(new MicroclusterError('METHOD_NOT_FOUND', { method: input.method }));
   }
@@ -69,6 +70,15 @@ export function decideAccess(input: AccessInput): AccessDecision {
     return deny(new MicroclusterError('NOT_AUTHORIZED', {}));
   }
   return { allow: true, trusted: input.trusted };
+}
+
+/** Only a trusted caller gets the text after the colon, which can name members or quote a failed migration. */
+export function databaseNotOpen(
+  { text, reason }: DatabaseView,
+  trusted: boolean,
+): MicroclusterError {
+  const [state = ''] = text.split(':', 1);
+  return new MicroclusterError('DATABASE_NOT_OPEN', { reason: trusted ? text : state }, { reason });
 }
 
 function deny(error: MicroclusterError): AccessDecision {

@@ -86,7 +86,7 @@ export interface CoreRouteOptions {
   readonly scope?: string;
   /**
    * The action in the audit log, such as `member.remove`, or `false` for a request that changes nothing. By default, a
-   * route with a scope is recorded by its method and path, unless the method is GET.
+   * route is recorded by its method and path, unless the method is GET.
    */
   readonly audit?: string | false;
   /** Also serve it while the database is closed. Default `false`. */
@@ -101,6 +101,8 @@ export interface CoreRouteOptions {
   readonly proxyTarget?: boolean;
   /** Check trust before reporting a missing handler, as the database path requires. Default `false`. */
   readonly trustBeforeHandler?: boolean;
+  /** While the database is closed, give a client with an unknown certificate 503 instead of 403. Default `false`. */
+  readonly stateBeforeTrust?: boolean;
   /** The maximum body size in bytes. A larger body gets a 413 response. Default 4 MiB, or 16 KiB if the scope is `public`. */
   readonly maxBodyBytes?: number;
   readonly doc?: CoreRouteDoc;
@@ -128,6 +130,7 @@ export interface CoreRouteDefinition {
   readonly scope?: string | undefined;
   readonly audit?: string | false | undefined;
   readonly trustBeforeHandler: boolean;
+  readonly stateBeforeTrust?: boolean | undefined;
   readonly maxBodyBytes: number;
   readonly streamsBody: boolean;
   readonly outlastsDrain: boolean;
@@ -199,6 +202,7 @@ export function defineCoreRoute(
       allowUntrusted: options.allowUntrusted ?? false,
       proxyTarget: options.proxyTarget ?? false,
     },
+    stateBeforeTrust: options.stateBeforeTrust,
     trustBeforeHandler: options.trustBeforeHandler ?? false,
     maxBodyBytes:
       options.maxBodyBytes ?? (scope === PUBLIC ? PUBLIC_MAX_BODY_BYTES : DEFAULT_MAX_BODY_BYTES),

@@ -94,11 +94,14 @@ export class CoreRouter {
   }
 
   private decide(method: string, found: Found, context: RequestContext, view: DaemonView): void {
+    const { rule, stateBeforeTrust = false } = found.route;
     const decision = decideAccess({
       listener: context.listener,
       method,
       hasHandler: found.hasHandler,
-      rule: found.route.rule,
+      // On the management server, the route's scope has already admitted the caller.
+      rule: context.listener === MANAGEMENT_LISTENER ? { ...rule, allowUntrusted: true } : rule,
+      stateBeforeTrust: stateBeforeTrust && context.peerCertificate !== undefined,
       trustBeforeHandler: found.route.trustBeforeHandler,
       isShuttingDown: view.isShuttingDown(),
       database: view.databaseStatus(),
@@ -126,7 +129,7 @@ export class CoreRouter {
       access = new RequestAccess(this.authorizer, route, params, response);
       if (context.listener === MANAGEMENT_LISTENER) {
         await access.authorize(request, target);
-        this.decide(method, found, { ...context, trusted: true }, view);
+        this.decide(method, found, { ...context, trusted: !access.isUnauthenticated }, view);
       } else {
         this.decide(method, found, context, view);
         access.adopt(request, context);
@@ -174,8 +177,8 @@ export class CoreRouter {
       const headers = access.headersToForward(request.headers);
       const proxied = await this.proxy(target, { ...request, headers });
       if (proxied !== undefined) {
-        // The target has recorded the change.
-        request.audit(false);
+        // The target has recorded the change if it was told the actor, which needs a scope.
+        if (route.scope !== undefined) request.audit(false);
         return proxied.metadata;
       }
     }
