@@ -195,6 +195,10 @@ export const catalog: readonly Row[] = [
     body: '{}',
     reached: { open: { status: 400, error: /^The backup is not a valid backup: / } },
   }),
+  row('POST',   '/core/control/restore-preview',          local,    false, false, {
+    body: '{}',
+    reached: { open: { status: 400, error: /^The backup is not a valid backup: / } },
+  }),
   row('GET',    '/core/control/imports',                  local,    false, false, { reached: { open: ok } }),
   row('POST',   '/core/control/imports/sql',              local,    false, false, {
     body: ';',

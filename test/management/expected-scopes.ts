@@ -50,7 +50,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/control/backup-downloads/{id}',
     'GET /core/control/backups',
   ],
-  restore: ['POST /core/control/restore'],
+  restore: ['POST /core/control/restore', 'POST /core/control/restore-preview'],
   members: [
     'DELETE /core/1.0/cluster/{name}',
     'DELETE /core/1.0/tokens/{name}',

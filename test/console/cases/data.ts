@@ -22,8 +22,7 @@ async function chooseBackup(page: Page, file: string): Promise<void> {
   await (await chooser).setFiles(file);
 }
 
-async function restore(page: Page, file: string): Promise<void> {
-  await chooseBackup(page, file);
+async function confirmRestore(page: Page): Promise<void> {
   await page.getByRole('checkbox', { name: 'Replace all data' }).check();
   await expect(page).toBeAccessible();
   await button(page, 'Restore').click();
@@ -161,11 +160,15 @@ describe('Data', () => {
     await expect(outcome.getByRole('alert')).toShow('truncated');
 
     await writeFile(`${file}.damaged`, Buffer.from(bytes).fill(7, 5000, 5010));
-    await restore(page, `${file}.damaged`);
-    await expect(outcome.getByRole('alert')).toShow(/Nothing was restored.*checksum/);
+    await chooseBackup(page, `${file}.damaged`);
+    await expect(page.getByRole('dialog')).toShow(/Nothing was restored.*checksum/);
+    await button(page, 'Cancel').click();
     expect(await valueIn(member, 'saved')).toContain('after');
 
-    await restore(page, file);
+    await member.control('sql', 'CREATE TABLE unsaved (value)');
+    await chooseBackup(page, file);
+    await expect(page.getByRole('dialog')).toShow('all of their rows: unsaved');
+    await confirmRestore(page);
     await expect(outcome).toShow(/Restored [\d,]+ rows/);
     expect(await valueIn(member, 'saved')).toContain('before');
   });
