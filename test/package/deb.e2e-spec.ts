@@ -89,10 +89,10 @@ describe.runIf(hasDpkg)('the Debian package', () => {
       const unit = await root.run(`cat ${UNIT}`);
       const setting = (key: string) => new RegExp(`^${key}=[-+]?(.*)$`, 'm').exec(unit)?.[1] ?? '';
       return root.run(`
-        ${setting('ExecStartPre')}
         (
           set -a; ${setting('Environment')}; . ${setting('EnvironmentFile')}
-          exec setpriv --reuid ${setting('User')} --regid ${setting('User')} --init-groups --no-new-privs ${setting('ExecStart')}
+          ${setting('ExecStartPre')}
+          exec setpriv --reuid ${setting('User')} --regid ${setting('Group')} --init-groups --no-new-privs ${setting('ExecStart')}
         ) > /tmp/log 2>&1 &
         daemon=$!
         request() {
@@ -118,7 +118,7 @@ describe.runIf(hasDpkg)('the Debian package', () => {
       );
       expect(created).toContain('{"id":1,"text":"kept"}');
       expect(await root.run('stat -c "%U:%G %a" /var/lib/notes /etc/notes/secret')).toBe(
-        'notes:notes 750\nroot:notes 640\n',
+        '_notes:notes 750\nroot:notes 640\n',
       );
     });
 
@@ -130,7 +130,7 @@ describe.runIf(hasDpkg)('the Debian package', () => {
     it('leaves no files of root in the state directory after an offline command', async () => {
       const owned = await root.run(`
         notesctl backup /tmp/offline.mcb > /dev/null
-        find /var/lib/notes ! -user notes`);
+        find /var/lib/notes ! -user _notes`);
       expect(owned).toBe('');
     });
 
@@ -147,6 +147,40 @@ describe.runIf(hasDpkg)('the Debian package', () => {
       // The second upgrade finds the service stopped, and does not start it.
       expect(calls).toBe('stop 0.1.0~rc.1\nstart 0.1.0\nstop 0.1.0\n');
       expect(await withService('notesctl --version; request {}')).toContain(`0.1.0\n${NOTES}`);
+    });
+
+    it.each([
+      [101, ''],
+      [104, 'stop 0.1.0\nstart 0.1.0\n'],
+    ])('obeys a policy-rc.d that exits with %d', async (status, expected) => {
+      const calls = await root.run(`
+        mkdir -p /run/systemd/system /run/bin; export PATH=/run/bin:$PATH
+        cat > /run/bin/systemctl <<'END'\n${RECORDING_SYSTEMCTL}\nEND
+        printf '#!/bin/sh\nexit ${status}' > /usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d /run/bin/systemctl
+        echo active > /run/service-state; : > /run/calls
+        ${DPKG} --install /mnt/release/*.deb > /dev/null 2>&1
+        rm -r /run/systemd; cat /run/calls`);
+      expect(calls).toBe(expected);
+    });
+
+    it('lets the service read its credential files in /etc/notes, and no other file', async () => {
+      const files = '/etc/notes/s3-credentials /etc/notes/aws /etc/notes/key.txt /etc/shared';
+      await root.run(`
+        umask 077; touch ${files}
+        echo MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE=/etc/notes/aws >> /etc/notes/notes.env
+        echo AWS_SHARED_CREDENTIALS_FILE=/etc/shared >> /etc/notes/notes.env`);
+      expect(await withService(`stat -c "%G %a" ${files}; rm ${files}`)).toContain(
+        'notes 640\nnotes 640\nroot 600\nroot 600\n',
+      );
+    });
+
+    it('keeps the IDs and the data of an installation whose user has no underscore', async () => {
+      await root.run(`
+        usermod --login notes --append --groups backup _notes
+        ${DPKG} --install /mnt/release/*.deb
+        test "$(id -u _notes)" = "$(id -u notes)"
+        getent group backup | grep _notes`);
+      expect(await withService('request {}')).toContain(NOTES);
     });
 
     it('keeps the data and the settings after a removal', async () => {

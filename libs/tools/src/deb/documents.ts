@@ -1,5 +1,6 @@
 /** The descriptive files that Debian's policy requires. */
 import type { Metadata } from './metadata.js';
+import { serviceUser } from './service-files.js';
 
 const MAX_LINE = 78;
 
@@ -88,7 +89,7 @@ ${program} \\- ${summary}
 systemd runs the daemon as
 .BR ${name}.service ,
 under the user
-.BR ${name} .
+.BR ${serviceUser(name)} .
 .B ${name} \-\-help
 lists its options and environment variables.
 .SH FILES

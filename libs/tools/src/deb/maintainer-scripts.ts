@@ -1,4 +1,5 @@
 /** The scripts that dpkg runs. They also work without a running systemd, such as in a chroot. */
+import { serviceUser } from './service-files.js';
 
 /** The scripts by their names in the control archive. */
 export function maintainerScripts(name: string): Record<string, string> {
@@ -21,14 +22,24 @@ has_systemd() {
 }
 
 function postinst(name: string): string {
+  const user = serviceUser(name);
   return `
 case "$1" in
   configure | abort-upgrade | abort-deconfigure | abort-remove) ;;
   *) exit 0 ;;
 esac
 
-adduser --quiet --system --group --home /nonexistent --no-create-home ${name}
-[ -e /var/lib/${name} ] || install -d -o ${name} -g ${name} -m 0750 /var/lib/${name}
+if ! getent passwd ${user} >/dev/null; then
+  if getent passwd ${name} >/dev/null && { [ -n "$2" ] || [ "$(stat -L -c %U /var/lib/${name} 2>/dev/null)" = ${name} ]; }; then
+    # An earlier package ran as ${name}. With the same IDs, its files stay accessible wherever they are.
+    useradd --system --non-unique --uid "$(id -u ${name})" --gid "$(id -g ${name})" --groups "$(id -G ${name} | tr ' ' ,)" \\
+      --home-dir /nonexistent --no-create-home --shell /usr/sbin/nologin ${user}
+  else
+    addgroup --quiet --system ${name}
+    adduser --quiet --system --force-badname --ingroup ${name} --home /nonexistent --no-create-home ${user}
+  fi
+fi
+[ -e /var/lib/${name} ] || install -d -o ${user} -g ${name} -m 0750 /var/lib/${name}
 
 # This is true on the first installation, and until the operator disables the service.
 if deb-systemd-helper --quiet was-enabled "$unit"; then
@@ -37,12 +48,16 @@ else
   deb-systemd-helper update-state "$unit" >/dev/null || true
 fi
 
+policy_allows_start() {
+  ! command -v policy-rc.d >/dev/null || policy-rc.d "$unit" start || [ $? = 104 ]
+}
+
 start_service() {
   case "$(cat "$state_file" 2>/dev/null)" in
     '') deb-systemd-invoke start "$unit" ;;
     inactive | failed | deactivating) ;;
     # deb-systemd-invoke would skip a service that was running but is not enabled.
-    *) systemctl start "$unit" ;;
+    *) if policy_allows_start; then systemctl start "$unit"; fi ;;
   esac
 }
 
@@ -74,7 +89,7 @@ if [ "$1" = purge ]; then
   rm -f "$state_file"
   deb-systemd-helper purge "$unit" >/dev/null || true
   rmdir /var/lib/${name} 2>/dev/null || true
-  for kept in /var/lib/${name} /etc/${name}/secret; do
+  for kept in /var/lib/${name} /etc/${name}/secret /etc/${name}/s3-credentials; do
     [ ! -e "$kept" ] || echo "Keeping $kept. Delete it yourself if you no longer need it."
   done
 fi

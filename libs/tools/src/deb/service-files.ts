@@ -1,5 +1,13 @@
 /** The files that run the daemon as a service. */
 
+/** The longest user name that systemd accepts without a warning. */
+const MAX_USER_LENGTH = 31;
+
+/** Debian Policy 9.2.1 recommends the underscore. The group keeps the plain name, because operators join it. */
+export function serviceUser(name: string): string {
+  return name.length < MAX_USER_LENGTH ? `_${name}` : name;
+}
+
 /** The systemd unit. "Deploy with systemd" shows it and explains its settings. */
 export function serviceUnit(name: string): string {
   return `[Unit]
@@ -11,10 +19,11 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-User=${name}
+User=${serviceUser(name)}
+Group=${name}
 Environment=NODE_ENV=production STATE_DIR=/var/lib/${name}
 EnvironmentFile=-/etc/${name}/${name}.env
-ExecStartPre=+/bin/sh -c 'if [ -f /etc/${name}/secret ]; then chown root:${name} /etc/${name}/secret && chmod 0640 /etc/${name}/secret; fi || true'
+ExecStartPre=+/bin/sh -c 'for file in /etc/${name}/secret /etc/${name}/s3-credentials "$MICROCLUSTER_SECRET_FILE" "$MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE" "$AWS_SHARED_CREDENTIALS_FILE"; do case "$file" in /etc/${name}/*) [ -f "$file" ] && chown root:${name} "$file" && chmod 0640 "$file";; esac; done || true'
 ExecStart=/usr/bin/${name}
 Restart=always
 RestartSec=1s
