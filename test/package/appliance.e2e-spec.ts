@@ -26,7 +26,7 @@ class Machine {
 
   async configure(project: GeneratedProject, environment: string): Promise<void> {
     await mkdir(this.local('/etc/notes'), { recursive: true });
-    await cp(join(project.path, 'secret'), this.local('/etc/notes/secret'));
+    await cp(join(project.path, '../notes-cluster/secret'), this.local('/etc/notes/secret'));
     await writeFile(this.local('/etc/notes/notes.env'), this.relocate(environment));
   }
 
@@ -93,7 +93,10 @@ it.skipIf(!canCreateHosts)(
       const { code, output } = await project.run(blocks.map(commandsOf).join('\n'));
       expect(code, output).toBe(0);
     };
-    await inProject(build, generateSecret);
+    await inProject(build, {
+      ...generateSecret,
+      text: generateSecret.text.replaceAll('~/', '../'),
+    });
 
     const hosts = await Hosts.create(3);
     const machines = hosts.all.map((host) => new Machine(host));

@@ -9,7 +9,6 @@ import { ProcessGroups, signalGroup } from '../support/process-group.js';
 import { GeneratedProject } from './generated-project.js';
 
 const WAIT_MS = 180_000;
-const MIGRATION = 'src/migrations/1700000000000-create-notes.ts';
 const READY = /Watching for changes/;
 
 const groups = new ProcessGroups('npm run dev');
@@ -136,7 +135,7 @@ it('rejects a second run, even with --reset', async () => {
 });
 
 it('reports a compile error, and keeps the members running', async () => {
-  await project.edit('src/migrations/index.ts', '0000]', '0000, addAuthor]');
+  await project.edit('src/migrations/index.ts', '];', ', addAuthor];');
 
   expect(await dev.until(/The members still run the previous code/)).toMatch(/TS2304.*addAuthor/);
   expect(await dev.notesOn('n2')).toHaveLength(1);
@@ -178,7 +177,12 @@ it('leaves no process after SIGKILL', async () => {
 });
 
 it('keeps its data between runs in a long path, and replaces a member that has lost its own', async () => {
-  await project.edit(MIGRATION, '"text" text NOT NULL', '"text" text NOT NULL UNIQUE');
+  const timestamp = /\d{13}/.exec(await project.read('src/migrations/index.ts'))?.[0];
+  await project.edit(
+    `src/migrations/${timestamp}-create-notes.ts`,
+    '"text" text NOT NULL',
+    '"text" text NOT NULL UNIQUE',
+  );
   rmSync(join(project.path, '.microcluster/n3'), { recursive: true });
   renameSync(project.path, longPath);
 
@@ -190,7 +194,7 @@ it('keeps its data between runs in a long path, and replaces a member that has l
 
 it('reports the migration that was edited between the runs', async () => {
   expect(await dev.until(/Revert the edit.*--reset/)).toContain(
-    'Migration 1 (CreateNotes1700000000000) was edited after it was applied',
+    `Migration 1 (CreateNotes${timestamp}) was edited after it was applied`,
   );
 });
 

@@ -36,6 +36,17 @@ function specifiersIn(project: string): Record<string, string> {
   );
 }
 
+it('gives the first migration the current time as its timestamp', async () => {
+  const [project, began] = [temporaryFolder(), Date.now()];
+
+  await create(project);
+
+  const read = (file: string) => readFileSync(join(project, 'src/migrations', file), 'utf8');
+  const timestamp = Number(/\[CreateNotes(\d+)\]/.exec(read('index.ts'))?.[1]);
+  expect(timestamp).toBeGreaterThanOrEqual(began);
+  expect(read(`${timestamp}-create-notes.ts`)).toContain(`class CreateNotes${timestamp} `);
+});
+
 it('fills in the name, and restores the names of dotfiles', async () => {
   const project = temporaryFolder();
 
