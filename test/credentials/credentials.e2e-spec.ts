@@ -235,6 +235,8 @@ it('keeps working with two members down, also after a restart', async () => {
 
 it("ends a member's sessions when its certificate is rotated, and when it is removed", async () => {
   const rotated = await c3.logIn();
+  // A member gives the exact reason only for a token whose signature it has verified.
+  expect(await c1.check(rotated.token)).toBe('200');
   await c3.daemon.control('certificates', 'renew');
   await eventually('the session to end', WAIT_MS, async () => {
     expect(await c1.check(rotated.token)).toMatch(/^401 .*certificate of "c3" was replaced/);
