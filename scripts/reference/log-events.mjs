@@ -384,6 +384,10 @@ export const WARNING_EVENTS = {
       'A shutdown hook did not finish while background work was waiting for a closed database.',
     hint: 'No action needed. The queue delivers the job again.',
   },
+  'setting-ignored': {
+    description: 'An environment variable is unknown, or a group of settings is incomplete.',
+    hint: 'Do what the line says. See [Environment variables](reference/environment.md).',
+  },
   'start-delayed': {
     description:
       'This member has not reached a quorum within `timeouts.ready`. It has a management server, so it keeps waiting instead of exiting.',

@@ -3,6 +3,7 @@ import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/co
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
+import { loadDaemonArgs } from '../settings/load-daemon-args.js';
 import { type ManagementOptions } from '../settings/management-settings.js';
 import {
   parseDaemonArgs,
@@ -72,7 +73,7 @@ export class MicroclusterModule {
         {
           provide: DAEMON_ARGS,
           inject: [DAEMON_ARGS_ADJUSTMENT],
-          useFactory: async (adjust: DaemonArgsAdjustment) => parseDaemonArgs(await adjust(args)),
+          useFactory: async (adjust: DaemonArgsAdjustment) => loadDaemonArgs(await adjust(args)),
         },
       ],
     );
@@ -130,7 +131,7 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
     adjust: DaemonArgsAdjustment,
     dynamic: DynamicDaemonArgs,
   ): Promise<ParsedDaemonArgs> =>
-    parseDaemonArgs(
+    loadDaemonArgs(
       await adjust({
         ...dynamic,
         ...fixed,

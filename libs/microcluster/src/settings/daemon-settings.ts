@@ -85,7 +85,7 @@ export interface DaemonTimeouts {
   readonly stall?: number;
   /**
    * How long the database may take to become ready after a start, bootstrap or join, 1,000 to 3,600,000. Default
-   * 120,000.
+   * 120,000. A restarting member with a management server then keeps waiting for a quorum instead of exiting.
    */
   readonly ready?: number;
   /** The timeout for checking whether a member is alive, 50 to 3,600,000. Default 2,000. */
@@ -160,7 +160,10 @@ export interface BackupS3Settings extends S3Connection {
 
 /** How machines form a cluster without an operator (`docs/how-to/form-a-cluster.md`). */
 export interface FormationSettings {
-  /** This member's name. Default: the environment variable `MICROCLUSTER_NAME`, or else the short host name. */
+  /**
+   * The name under which this machine joins. A member keeps its recorded name. Default: the environment variable
+   * `MICROCLUSTER_NAME`, or else the short host name.
+   */
   readonly name?: string;
   /**
    * The 1 to 15 machines that form the cluster, as addresses by name or as the text

@@ -83,6 +83,20 @@ describe('the formation settings', () => {
     expect(parseDaemonArgs({ ...args, address: '10.0.0.9' }, {}).address).toBe('10.0.0.9:8443');
   });
 
+  it("match a founder's name in any letter case", () => {
+    expect(parse({ ...good, name: 'N1' })).toMatchObject({ name: 'n1', address: '10.0.0.1:8443' });
+  });
+
+  it("keep a member's recorded name, and its address unless the list has one", () => {
+    const args = { stateDir: '/s', version: '1', formation: good };
+    const recorded = { name: 'n4', address: '10.0.0.4:8443' };
+    expect(parseDaemonArgs(args, {}, recorded)).toMatchObject({
+      formation: recorded,
+      ignoredSettings: [{ problem: expect.stringContaining('has joined as n4') }],
+    });
+    expect(parseDaemonArgs(args, {}, { ...recorded, name: 'n1' }).address).toBe('10.0.0.1:8443');
+  });
+
   it('reject several members on the embedded engine', () => {
     const two = { ...good, founders: 'n1=10.0.0.1,n2=10.0.0.2' };
     expect(() => parse(two, { MICROCLUSTER_ENGINE: 'sqlite' })).toThrow('only one member');

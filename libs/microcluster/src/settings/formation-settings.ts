@@ -48,14 +48,18 @@ export const formationOptions = z.strictObject(
 /**
  * Combines the option with the environment, field by field. An empty value counts as not set.
  *
- * @param daemon the daemon's other settings
+ * @param daemon the daemon's other settings, and its recorded name and address if it is a member
  * @returns `undefined` without founders. The daemon then waits for an operator to bootstrap or join it.
  * @throws InvalidValueError that names the setting and its expected value
  */
 export function parseFormation(
   options: z.output<typeof formationOptions> = {},
   environment: NodeJS.ProcessEnv,
-  daemon: { readonly address: string | undefined; readonly engine: string | undefined },
+  daemon: {
+    readonly address: string | undefined;
+    readonly engine: string | undefined;
+    readonly recorded?: Founder | undefined;
+  },
 ): ParsedFormation | undefined {
   const founders = parseFounders(options.founders ?? environment['MICROCLUSTER_FOUNDERS'] ?? '');
   const joinOnly = options.joinOnly ?? joinOnlyIn(environment);
@@ -65,18 +69,27 @@ export function parseFormation(
       'Join-only mode needs the founders to contact; set formation.founders, MICROCLUSTER_FOUNDERS or --founders',
     );
   }
-  const name = parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? '');
+  const { recorded } = daemon;
+  const wanted =
+    recorded?.name ?? parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? '');
+  const own =
+    founders.find((founder) => founder.name === wanted) ??
+    founders.find((founder) => founder.name.toLowerCase() === wanted.toLowerCase());
+  const name = (recorded ?? own)?.name ?? wanted;
   const secretFile = parseSecretPath(
     options.secretFile ?? environment['MICROCLUSTER_SECRET_FILE'] ?? '',
   );
-  const address = daemon.address ?? founders.find((founder) => founder.name === name)?.address;
+  const address = daemon.address ?? (own ?? recorded)?.address;
   if (address === undefined) {
     const names = founders.map((founder) => founder.name).join(', ');
     throw new InvalidValueError(
       `This machine is named ${name}, and the founders are ${names}; on a founder, set formation.name, MICROCLUSTER_NAME or --name; on any other machine, set address, MICROCLUSTER_ADDRESS or --address`,
     );
   }
-  if (daemon.engine === 'sqlite' && founders.some((founder) => founder.name !== name)) {
+  if (
+    daemon.engine === 'sqlite' &&
+    founders.some((founder) => founder !== own && founder.address !== recorded?.address)
+  ) {
     throw invalidFounders('the embedded engine allows only one member; use the engine dqlite');
   }
   return { name, address, founders, secretFile, joinOnly };

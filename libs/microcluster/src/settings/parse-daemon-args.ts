@@ -14,7 +14,13 @@ import type {
   StaticDaemonArgs,
   TypeormArgs,
 } from './daemon-settings.js';
-import { formationOptions, parseFormation, type ParsedFormation } from './formation-settings.js';
+import {
+  formationOptions,
+  parseFormation,
+  type Founder,
+  type ParsedFormation,
+} from './formation-settings.js';
+import { findIgnoredSettings, type IgnoredSetting } from './ignored-settings.js';
 import {
   managementOptions,
   parseManagement,
@@ -79,6 +85,7 @@ export interface ParsedDaemonArgs {
   readonly backups: ParsedBackups | undefined;
   /** `undefined` if neither the options nor the environment name the founders. */
   readonly formation: ParsedFormation | undefined;
+  readonly ignoredSettings?: readonly IgnoredSetting[];
   readonly typeorm: TypeormArgs;
   /** Hook functions by name. */
   readonly hooks: object;
@@ -243,12 +250,14 @@ function isLogger(value: unknown): boolean {
  * Validates the application's options and applies defaults.
  *
  * @param environment the source of `STATE_DIR`, `SOCKET_GROUP` and the `MICROCLUSTER_` variables
+ * @param recorded the name and address in the state directory, if it holds a member
  * @throws TypeError that lists every invalid field with its expected value
  * @throws InvalidValueError if the path of the state directory is evidently a mistake, or an address is invalid
  */
 export function parseDaemonArgs(
   args: UnparsedDaemonArgs,
   environment: NodeJS.ProcessEnv = process.env,
+  recorded?: Founder,
 ): ParsedDaemonArgs {
   const parsed = settings.safeParse({
     ...args,
@@ -274,7 +283,9 @@ export function parseDaemonArgs(
   const formation = parseFormation(data.formation, environment, {
     ...addresses,
     engine: data.engine,
+    recorded,
   });
+  const backups = parseBackups(data.backups, environment);
   return {
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
@@ -283,8 +294,9 @@ export function parseDaemonArgs(
     address: formation?.address ?? addresses.address,
     preInitListenAddress: canonical(data.preInitListenAddress),
     engine: data.engine,
-    backups: parseBackups(data.backups, environment),
+    backups,
     formation,
+    ignoredSettings: findIgnoredSettings(args, environment, { formation, backups }),
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
     management: {

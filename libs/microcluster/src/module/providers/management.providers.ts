@@ -10,6 +10,7 @@ import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ExtensionMethods } from '../../operations/extensions/extension-methods.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
+import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { resolveManagement } from '../../settings/management-settings.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -69,6 +70,16 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();
       });
       return server;
+    },
+  },
+  {
+    provide: Symbol('the warnings about ignored settings'),
+    inject: [DAEMON_ARGS, ManagementServer],
+    useFactory: (args: ParsedDaemonArgs, server: ManagementServer) => {
+      const ignored = allIgnoredSettings(args, server);
+      for (const { problem, repair } of ignored)
+        args.logger.warn({ event: 'setting-ignored', problem, advice: repair });
+      return ignored;
     },
   },
 ];

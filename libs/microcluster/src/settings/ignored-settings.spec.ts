@@ -1,0 +1,85 @@
+import { readdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+import { allIgnoredSettings } from './ignored-settings.js';
+import { nearestVariable, unknownVariables } from './known-variables.js';
+import { parseDaemonArgs, type UnparsedDaemonArgs } from './parse-daemon-args.js';
+
+function ignored(
+  variables: Record<string, string>,
+  options: Partial<UnparsedDaemonArgs> = {},
+): string[] {
+  const entries = Object.entries(variables).map(
+    ([name, value]) => [`MICROCLUSTER_${name}`, value] as const,
+  );
+  const args = parseDaemonArgs(
+    { stateDir: '/s', version: '1', ...options },
+    Object.fromEntries(entries),
+  );
+  return allIgnoredSettings(args, { isEnabled: false }).map(({ problem }) => problem);
+}
+
+it.each([
+  ['BACKUP_DIR', 'MICROCLUSTER_BACKUP_DIRECTORY'],
+  ['backups_directory', 'MICROCLUSTER_BACKUP_DIRECTORY'],
+  ['BACKUP_S3_BUCKET', 'MICROCLUSTER_BACKUP_S3_URL'],
+  ['S3_ENDPOINT', 'MICROCLUSTER_BACKUP_S3_ENDPOINT'],
+  ['SECRET', 'MICROCLUSTER_SECRET_FILE'],
+  ['FOUNDER', 'MICROCLUSTER_FOUNDERS'],
+  ['NMAE', 'MICROCLUSTER_NAME'],
+  ['STATE_DIR', 'STATE_DIR'],
+  ['ZONE', undefined],
+])('suggests for %s the name %s', (name, nearest) => {
+  expect(nearestVariable(`MICROCLUSTER_${name}`)).toBe(nearest);
+});
+
+it('knows every variable that a package reads', async () => {
+  const libs = path.resolve(import.meta.dirname, '../../..');
+  const environment: Record<string, string> = {};
+  for (const lib of await readdir(libs)) {
+    const source = path.join(libs, lib, 'src');
+    const files = await readdir(source, { recursive: true }).catch(() => []);
+    for (const file of files.filter((name) => /(?<!\.spec)\.ts$/.test(name))) {
+      const text = await readFile(path.join(source, file), 'utf8');
+      for (const [name] of text.matchAll(/\bMICROCLUSTER_\w+(?<!_|ERRORS)\b/g))
+        environment[name] = '1';
+    }
+  }
+  expect(environment).toHaveProperty('MICROCLUSTER_HEARTBEAT');
+  expect(unknownVariables(environment)).toEqual([]);
+});
+
+it.each(['', 'MEMBERS_', 'BACKUP_'])(
+  'accepts the variables of the Kubernetes service "%s"',
+  (service) => {
+    const names = [
+      'SERVICE_HOST',
+      'SERVICE_PORT',
+      'SERVICE_PORT_CORE_API',
+      'PORT',
+      'PORT_8443_TCP',
+      'PORT_53_UDP_ADDR',
+    ];
+    expect(
+      ignored(Object.fromEntries(names.map((name) => [service + name, 'tcp://10.0.0.1:8443']))),
+    ).toEqual([]);
+  },
+);
+
+it.each<[Record<string, string>, Partial<UnparsedDaemonArgs>, string]>([
+  [{ PORT: '8443' }, {}, 'MICROCLUSTER_PORT is unknown'],
+  [{ SECRET_FILE: '/secret' }, {}, 'formation is off'],
+  [{}, { formation: { name: 'n1' } }, 'formation.name'],
+  [{ BACKUP_KEEP: '28', BACKUP_S3_REGION: 'eu' }, {}, 'Scheduled backups are off'],
+  [{ BACKUP_DIRECTORY: '/b', BACKUP_S3_REGION: 'eu' }, {}, 'Backups to S3 are off'],
+  [{}, { backups: { directory: '/b', s3: { region: 'eu' } } }, 'backups.s3.region'],
+  [{ MANAGEMENT_URL: 'https://example.com' }, {}, 'management server is off'],
+])('reports %j with the options %j', (variables, options, text) => {
+  expect(ignored(variables, options)).toEqual([expect.stringContaining(text)]);
+});
+
+it('accepts empty variables, and a management server that is turned off', () => {
+  expect(
+    ignored({ TYPO: '', NAME: '\r', MANAGEMENT_ADDRESS: 'off', MANAGEMENT_HOST_NAMES: 'a' }),
+  ).toEqual([]);
+});

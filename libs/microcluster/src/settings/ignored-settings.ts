@@ -1,0 +1,116 @@
+/** Finds the settings that have no effect, for the log and the doctor. It quotes no value, which could be a secret. */
+import { visible } from '../protocol/operator-input/typed-word.js';
+import type { ParsedBackups } from './backup-settings.js';
+import type { DynamicSettings } from './daemon-settings.js';
+import type { ParsedFormation } from './formation-settings.js';
+import { KNOWN_VARIABLES, nearestVariable, unknownVariables } from './known-variables.js';
+import type { ParsedManagement } from './management-settings.js';
+import { variableIn, type Environment } from './s3-settings.js';
+
+export interface IgnoredSetting {
+  readonly severity: 'warning' | 'info';
+  readonly problem: string;
+  readonly repair: string;
+}
+
+/** What the options and the environment have enabled. */
+interface Enabled {
+  readonly formation: ParsedFormation | undefined;
+  readonly backups: ParsedBackups | undefined;
+}
+
+export function findIgnoredSettings(
+  options: Pick<DynamicSettings, 'formation' | 'backups'>,
+  environment: Environment,
+  { formation, backups }: Enabled,
+): IgnoredSetting[] {
+  const variables = (pattern: RegExp): string[] =>
+    KNOWN_VARIABLES.filter((name) => pattern.test(name) && variableIn(environment, name));
+  const found = unknownVariables(environment).map(unknownVariable);
+  const { name, secretFile } = options.formation ?? {};
+  if (formation === undefined) {
+    const given = [
+      ...optionsIn('formation', { name, secretFile }),
+      ...variables(/^MICROCLUSTER_(?:NAME|SECRET_FILE)$/),
+    ];
+    found.push(...incomplete(given, 'Unattended formation is off', 'MICROCLUSTER_FOUNDERS'));
+  } else {
+    const wanted = (name ?? environment['MICROCLUSTER_NAME'])?.trim();
+    if (wanted && wanted.toLowerCase() !== formation.name.toLowerCase()) {
+      found.push({
+        severity: 'warning',
+        problem: `The configured name has no effect, because this member has joined as ${formation.name}`,
+        repair: `Set MICROCLUSTER_NAME or --name to ${formation.name}, and restart the daemon`,
+      });
+    }
+  }
+  if (backups === undefined) {
+    const needed = 'MICROCLUSTER_BACKUP_DIRECTORY or MICROCLUSTER_BACKUP_S3_URL';
+    found.push(
+      ...incomplete(variables(/^MICROCLUSTER_BACKUP_/), 'Scheduled backups are off', needed),
+    );
+  } else if (backups.s3 === undefined) {
+    const given = [
+      ...optionsIn('backups.s3', options.backups?.s3),
+      ...variables(/^MICROCLUSTER_BACKUP_S3_/),
+    ];
+    found.push(...incomplete(given, 'Backups to S3 are off', 'MICROCLUSTER_BACKUP_S3_URL'));
+  }
+  return found;
+}
+
+/** Adds the settings of the management server, which a library can enable after the options were parsed. */
+export function allIgnoredSettings(
+  args: {
+    readonly ignoredSettings?: readonly IgnoredSetting[];
+    readonly management: ParsedManagement;
+  },
+  server: { readonly isEnabled: boolean },
+): IgnoredSetting[] {
+  const { address, url, hostNames } = args.management;
+  const given =
+    server.isEnabled || address === 'off'
+      ? []
+      : [
+          ...(url === undefined ? [] : ['MICROCLUSTER_MANAGEMENT_URL or management.url']),
+          ...(hostNames.length === 0
+            ? []
+            : ['MICROCLUSTER_MANAGEMENT_HOST_NAMES or management.hostNames']),
+        ];
+  return [
+    ...(args.ignoredSettings ?? []),
+    ...incomplete(given, 'The management server is off', 'MICROCLUSTER_MANAGEMENT_ADDRESS'),
+  ];
+}
+
+/** A name that resembles none of ours may be the application's own, and must not make the doctor fail. */
+function unknownVariable(name: string): IgnoredSetting {
+  const nearest = nearestVariable(name);
+  const problem = `The environment variable ${visible(name)} is unknown`;
+  return nearest === undefined
+    ? {
+        severity: 'info',
+        problem,
+        repair: 'Remove it, or give it another prefix if the application reads it',
+      }
+    : {
+        severity: 'warning',
+        problem,
+        repair: `Did you mean ${nearest}? Rename or remove it, and restart the daemon`,
+      };
+}
+
+function incomplete(given: readonly string[], effect: string, needed: string): IgnoredSetting[] {
+  if (given.length === 0) return [];
+  return [
+    {
+      severity: 'warning',
+      problem: `${effect}, so these settings have no effect: ${given.toSorted().join(', ')}`,
+      repair: `Set ${needed}, or remove those settings. Then restart the daemon`,
+    },
+  ];
+}
+
+function optionsIn(group: string, options: object = {}): string[] {
+  return Object.entries(options).flatMap(([name, value]) => (value ? [`${group}.${name}`] : []));
+}
