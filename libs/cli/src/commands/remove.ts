@@ -70,7 +70,7 @@ export async function removeMember(
     ? 'on another member, run: microctl certificates renew --cluster'
     : `run: microctl ${target} certificates renew --cluster`;
   terminal.err(
-    `${name} had the key of the cluster certificate and could use it to impersonate a member; to rotate it, ${renew}\n`,
+    `${name} had the key of the cluster certificate and could create API tokens. Review those with "api-tokens list". The key lets it impersonate a member; to rotate it, ${renew}\n`,
   );
 }
 
