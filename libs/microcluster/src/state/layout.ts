@@ -108,6 +108,7 @@ export const STATE_LAYOUT = {
   newRecoveryArchive: file('recovery_db.tar.gz.new', PRIVATE, unmanaged),
   appliedRecoveryArchive: file('recovery_db.applied.tar.gz', PRIVATE),
   recoveryArchiveDigest: file('recovery_db.made-here', PRIVATE),
+  lostMembers: file('lost-members.json', PRIVATE, inDatabase),
   recoveryStaging: folder('recovery_db'),
   recoveryBackup: file('db_backup.<time>.tar.gz', PRIVATE, {
     scope: 'daemon',

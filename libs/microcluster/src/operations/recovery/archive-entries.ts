@@ -1,5 +1,6 @@
 /** Decides which entries of a recovery archive to extract into the database directory. */
 import { isRaftFile } from '@microcluster/dqlite/internal';
+import { STATE_LAYOUT } from '../../state/layout.js';
 
 /** An entry's metadata. */
 export interface ArchiveEntry {
@@ -27,7 +28,7 @@ export function decideEntry({ path, type }: ArchiveEntry): EntryDecision {
   if (path.startsWith('/') || path.includes('\\') || path.includes('\0')) {
     return reject(`its entry "${path}" is not a relative file name`);
   }
-  const name = path.replace(/^(\.\/)+/, '').replace(/\/+$/, '');
+  const name = path.replace(/^(\.\/)+/, '').replace(/(?<!\/)\/+$/, '');
   if (type === 'Directory') {
     return name === '' || name === '.'
       ? { kind: 'skip' }
@@ -35,8 +36,16 @@ export function decideEntry({ path, type }: ArchiveEntry): EntryDecision {
   }
   if (!FILE_TYPES.has(type)) return reject(`its entry "${path}" is a ${type}, not a regular file`);
   if (name.includes('/')) return reject(`its entry "${path}" is in a subdirectory`);
-  const isWanted = ARCHIVED_METADATA_FILES.includes(name) || isRaftFile(name);
-  return isWanted ? { kind: 'keep', name } : { kind: 'skip' };
+  return isArchived(name) ? { kind: 'keep', name } : { kind: 'skip' };
+}
+
+/** Whether a file of the database directory belongs in the archive. The record of lost members is optional. */
+export function isArchived(name: string): boolean {
+  return (
+    ARCHIVED_METADATA_FILES.includes(name) ||
+    name === STATE_LAYOUT.lostMembers.name ||
+    isRaftFile(name)
+  );
 }
 
 const FILE_TYPES = new Set(['File', 'OldFile', 'ContiguousFile']);

@@ -5,12 +5,11 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import * as tar from 'tar';
-import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { fileNameOf, STATE_LAYOUT } from '../../state/layout.js';
 import { isDatabaseFile } from '../../state/database-directory.js';
-import { decideEntry, ARCHIVED_METADATA_FILES } from './archive-entries.js';
+import { decideEntry, isArchived, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
 
@@ -57,7 +56,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
 /** Packs the database files that the other members need. This member's identity is left out. */
 export async function packDatabase(databasePath: string, file: string): Promise<void> {
   const names = (await readdir(databasePath))
-    .filter((name) => ARCHIVED_METADATA_FILES.includes(name) || isRaftFile(name))
+    .filter(isArchived)
     .filter((name) => !name.startsWith('tmp-'))
     .toSorted();
   const archive = tar.create({ gzip: true, cwd: databasePath, strict: true }, names);
@@ -131,7 +130,8 @@ export async function digestOfContents(file: string): Promise<string> {
       strict: true,
       onReadEntry: (entry) => {
         const decision = decideEntry({ path: entry.path, type: entry.type });
-        if (decision.kind !== 'keep') return;
+        // Earlier releases skip the record of lost members, and their stored digest must still match.
+        if (decision.kind !== 'keep' || decision.name === STATE_LAYOUT.lostMembers.name) return;
         const hash = createHash('sha256');
         entry.on('data', (chunk) => hash.update(chunk));
         entry.on('end', () => files.push(`${decision.name} ${hash.digest('hex')}\n`));

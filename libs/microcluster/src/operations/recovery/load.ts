@@ -14,7 +14,12 @@ import { backUpDatabase, digestOfContents, syncFile, unpackDatabase } from './ar
 import { checkEdit } from './check-edit.js';
 import { parseMembers, type RecoveredMember } from './member-records.js';
 import { findNewerData, newerDataError, type NewerData } from './newer-data.js';
-import { dropMemberTablePatch, writeLocalAddress, writeTrustedMembers } from './local-records.js';
+import {
+  distrustLostMembers,
+  dropMemberTablePatch,
+  writeLocalAddress,
+  writeTrustedMembers,
+} from './local-records.js';
 import { removePlan, writePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { readLocalNodeId } from './rewrite.js';
 import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
@@ -126,6 +131,7 @@ export function loadSteps(
       name: 'drop the member table changes of a superseded recovery',
       run: () => dropMemberTablePatch(stateDir),
     },
+    { name: 'stop trusting the lost members', run: () => distrustLostMembers(stateDir) },
     {
       name: 'remove the archive',
       async run() {

@@ -6,6 +6,8 @@ import { moveJournal } from '../../cluster/move/move-journal.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
+import { readLostMembers, writeLostMembers } from '../../state/lost-members.js';
+import { isLost } from '../../state/trust/lost-member.js';
 import {
   finishReplacement,
   readTrustFiles,
@@ -16,9 +18,9 @@ import type { RecoveredMember } from './member-records.js';
 import type { LostMember } from './plan.js';
 
 const PATCH_FILE = STATE_LAYOUT.patch.name;
-/** The statements that {@link patchMemberTable} writes. */
+/** The statements that a recovery writes. */
 const MEMBER_UPDATES =
-  /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
+  /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE (?:name|certificate) = '(?:[^']|'')*';\n/gm;
 
 /** Updates this member's address in `daemon.yaml`, and keeps the other settings. It replaces any pending move. */
 export async function writeLocalAddress(stateDir: string, self: RecoveredMember): Promise<void> {
@@ -48,19 +50,54 @@ export async function writeTrustedMembers(
   }
 }
 
+/** Records the lost members while the trust store still has their certificates. Forgets those that have joined again. */
+export async function recordLostMembers(
+  stateDir: string,
+  lost: readonly LostMember[] = [],
+): Promise<void> {
+  const { entries } = await readTrustFiles(path.join(stateDir, 'truststore'));
+  const trusted = [...entries.values()].filter((entry) => !isLost(entry));
+  const earlier = (await readLostMembers(stateDir)).filter(
+    ({ name }) => !trusted.some((entry) => entry.name === name),
+  );
+  const added = trusted.flatMap(({ name, address, certificate: previous, fingerprint }) => {
+    const marker = lost.find((member) => member.name === name);
+    return marker === undefined ? [] : [{ ...marker, address, previous, fingerprint }];
+  });
+  await writeLostMembers(stateDir, [...earlier, ...added]);
+}
+
+/**
+ * Stops trusting the lost members of a loaded archive before the daemon starts, or their leader could overwrite the
+ * loaded data. The patch matches certificates, because a member may have joined again under the same name.
+ */
+export async function distrustLostMembers(stateDir: string): Promise<void> {
+  const lost = await readLostMembers(stateDir);
+  await writeTrustedMembers(stateDir, [], lost);
+  const statements = lost.map(
+    ({ certificate, previous }) =>
+      `UPDATE core_cluster_members SET certificate = ${quoted(certificate)} WHERE certificate = ${quoted(previous)};\n`,
+  );
+  await appendPatch(stateDir, statements.join(''));
+}
+
 /** Appends statements to `patch.global.sql` that update the member table at the next start. */
 export async function patchMemberTable(
   stateDir: string,
   members: readonly RecoveredMember[],
   lost: readonly LostMember[] = [],
 ): Promise<void> {
-  const file = path.join(stateDir, PATCH_FILE);
   const set = (name: string, column: string, value: string) =>
     `UPDATE core_cluster_members SET ${column} = ${quoted(value)} WHERE name = ${quoted(name)};\n`;
   const patch = [
     ...members.map(({ name, address }) => set(name, 'address', address)),
     ...lost.map(({ name, certificate }) => set(name, 'certificate', certificate)),
   ].join('');
+  await appendPatch(stateDir, patch);
+}
+
+async function appendPatch(stateDir: string, patch: string): Promise<void> {
+  const file = path.join(stateDir, PATCH_FILE);
   const before = (await readWithoutLossIfPresent(file)) ?? '';
   if (before.endsWith(patch)) return;
   const separator = before === '' || before.endsWith('\n') ? '' : '\n';

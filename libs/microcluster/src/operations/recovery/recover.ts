@@ -34,11 +34,15 @@ export interface RecoveryOptions {
   readonly signal?: AbortSignal;
   /** The timeout for checking that no member is running, in milliseconds. Default 10,000. */
   readonly contactLimitMs?: number;
+  /** Called when all checks have passed, before the first change. */
+  readonly onChecked?: () => void;
 }
 
 /**
  * Rewrites the cluster's member list with new addresses or roles. Members cannot be added or removed. The daemon must
  * be stopped on every member. An interrupted earlier recovery is completed first.
+ *
+ * A member that runs behind a network partition goes undetected, and the result is then two clusters.
  *
  * @param members an edited copy of the list from {@link readOfflineMembers}
  * @throws MicroclusterError with the protocol's message if a check fails; nothing is changed in that case. If the
@@ -69,6 +73,7 @@ export async function recoverFromQuorumLoss(
       options.signal,
       options.contactLimitMs,
     );
+    options.onChecked?.();
     options.signal?.throwIfAborted();
     await removeLeftovers(stateDir);
     const plan: RecoveryPlan = {

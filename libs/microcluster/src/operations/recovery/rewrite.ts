@@ -12,7 +12,12 @@ import { isSystemError } from '../../errors/system-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { packDatabase } from './archives.js';
 import { formatMembers, nodeOf } from './member-records.js';
-import { patchMemberTable, writeLocalAddress, writeTrustedMembers } from './local-records.js';
+import {
+  patchMemberTable,
+  recordLostMembers,
+  writeLocalAddress,
+  writeTrustedMembers,
+} from './local-records.js';
 import { removePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
@@ -38,6 +43,7 @@ export function rewriteSteps(
       name: 'write the list of members',
       run: () => writeFileAtomic(list, formatMembers(members), 0o600),
     },
+    { name: 'record the lost members', run: () => recordLostMembers(stateDir, lost) },
     {
       name: 'pack the data for the other members',
       async run() {
