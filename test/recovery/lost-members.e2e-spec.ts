@@ -1,4 +1,5 @@
 /** Members that a recovery declared lost restart before the operator has removed them. */
+import { rm } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
@@ -40,8 +41,14 @@ it(
 
     await first.control('cluster', 'remove', 'c2', '--force');
     await first.control('cluster', 'remove', 'c3', '--force');
-    // A member resets itself after it has responded to the leader, so the command can return first.
-    await expect.poll(() => second.log(1_000)).toContain('from=resetting to=not-initialised');
+    // The removals must not erase the write that only the old cluster has.
+    expect(await itemsAt(second)).toMatchObject([{ name: 'known to the lost alone' }]);
+    for (const member of [first, second]) {
+      expect((await member.tryControl('doctor')).out).toContain('The cluster is split');
+    }
+    await Promise.all([second.kill(), third.kill()]);
+    await rm(second.stateDir, { recursive: true });
+    await second.start();
     await cluster.join(second);
     expect(await itemsAt(second)).toEqual(kept);
   },

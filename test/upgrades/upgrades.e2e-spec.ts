@@ -57,7 +57,7 @@ async function logged(pattern: RegExp): Promise<void> {
 
 describe('a joining member on another release', () => {
   it.each([
-    ['schema version', { RELEASE: '3' }, /schema version 6\/3.*the cluster has 6\/2/],
+    ['schema version', { RELEASE: '3' }, /it has 3 application migrations.*the cluster has 2 /],
     ['API extensions', { RELEASE: '2', EXTENSIONS: 'more' }, /different number of extensions/],
   ])('is rejected for its %s before anything is stored', async (_what, environment, reason) => {
     const joiner = cluster.member(MEMBERS + 1);

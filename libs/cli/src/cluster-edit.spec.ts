@@ -37,7 +37,8 @@ const edit = async (terminal: ReturnType<typeof recordingTerminal>, ...flags: st
 it('requires --yes with --lost if there is no terminal', async () => {
   const terminal = recordingTerminal({ input: LIST });
   expect(await edit(terminal, '--lost', 'c1')).toBe(1);
-  expect(terminal.printed.err).toBe(
+  expect(terminal.printed.err).toContain('creates a second cluster');
+  expect(terminal.printed.err).toContain(
     'Error: cluster edit: Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster\n',
   );
 });

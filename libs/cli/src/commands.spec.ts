@@ -166,7 +166,7 @@ describe('cluster', () => {
     const { code, err } = await microctl([aged], ['cluster', 'list']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'Warning: the database has no leader; the names and roles are 12 s old\n',
+      err: 'Warning: this member cannot reach a leader, and may itself be cut off; the names and roles are 12 s old\n',
     });
   });
 

@@ -8,6 +8,11 @@ import { describeError } from '../errors.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
+const RISK = `Warning: this machine cannot tell a lost member from one behind a network fault. If the other members
+still run, this command creates a second cluster. Both accept writes, and their data cannot be merged.
+To check, run the doctor on one of the other machines. If it reaches a quorum, repair the network instead.
+`;
+
 const WARNING = `Run this command only if
  - a majority of the voters is permanently lost,
  - the daemons of all members are stopped, and
@@ -19,7 +24,7 @@ with this member's data. A backup of the database is kept in the state directory
 `;
 
 const COMMENT = `# Members of the cluster. Only address and role can be changed; role is one of voter, stand-by, spare, and at
-# least one member must be a voter. Keep lost members in the list as spares, and remove them afterwards.
+# least one member must be a voter. For lost members, use --lost instead: a spare in this list stays trusted.
 `;
 
 const NO_LIST =
@@ -50,6 +55,7 @@ async function recover(
   const { terminal, signal } = settings;
   // A list on standard input is deliberate, but a name on the command line may be a mistake.
   if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
+    terminal.err(RISK);
     throw new Error(
       'Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster',
     );
@@ -57,6 +63,7 @@ async function recover(
   const app = await localAppOf(settings);
   const members = await app.getDqliteClusterMembers();
   const left = lost.length === 0 ? undefined : withoutVotes(members, lost);
+  if (terminal.isInteractive) terminal.err(`${RISK}\n`);
   if (terminal.isInteractive && !isConfirmed) {
     terminal.err(WARNING);
     const answer = await terminal.ask('Do you want to proceed? (yes/no): ', signal);
@@ -66,8 +73,12 @@ async function recover(
     }
   }
   const edited = left ?? (await editedMembers(settings, members));
+  // Scripts compare the whole output of a rejected edit, so they get the warning only after the checks.
+  const onChecked = (): void => {
+    if (!terminal.isInteractive) terminal.err(RISK);
+  };
   return withProgress(settings, 'Recovering the cluster', () =>
-    app.recoverFromQuorumLoss(edited, { lost, signal }),
+    app.recoverFromQuorumLoss(edited, { lost, signal, onChecked }),
   );
 }
 

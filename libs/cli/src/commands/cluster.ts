@@ -35,7 +35,7 @@ export async function printMembers(
   const response = await daemon.request('GET', '/core/1.0/cluster', {
     onAge: (seconds) =>
       terminal.err(
-        `Warning: the database has no leader; the names and roles are ${seconds} s old\n`,
+        `Warning: this member cannot reach a leader, and may itself be cut off; the names and roles are ${seconds} s old\n`,
       ),
   });
   const members = parseResponse(z.array(member).nullable(), 'the list of members', response) ?? [];

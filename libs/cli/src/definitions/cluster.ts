@@ -89,7 +89,9 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
       'after',
       '\nRun it on one member while all daemons are stopped. With --lost, the remaining members become the voters.' +
         '\nWithout it, you can change addresses and roles: the command opens $EDITOR, or reads the list from standard' +
-        '\ninput if that is not a terminal.',
+        '\ninput if that is not a terminal.' +
+        '\n\nFirst run the doctor on another machine. If the other members still run behind a network fault, this command' +
+        '\ncreates a second cluster. Both accept writes, and their data cannot be merged.',
     )
     .action((options: EditOptions, command: Command) =>
       perform(

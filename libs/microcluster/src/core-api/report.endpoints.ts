@@ -1,6 +1,11 @@
 /** What a member reports about itself, for the doctor and the overview. Go Microcluster has no such endpoints. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
+import {
+  SPLIT_EVIDENCE_PATH,
+  splitEvidenceSchema,
+  type SplitEvidence,
+} from '../cluster/peers/split-evidence.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { integerParameter } from '../http/core-routes/query-parameters.js';
 import { PRESENCE_PATH, presenceSchema, type Presence } from '../operations/doctor/presence.js';
@@ -57,5 +62,18 @@ export class ReportEndpoints {
   })
   presence(): Promise<Presence> {
     return this.survey.presence();
+  }
+
+  @CoreRoute('GET', SPLIT_EVIDENCE_PATH, {
+    allowedBeforeInit: true,
+    allowUntrusted: true,
+    doc: {
+      summary:
+        'List the fingerprints of this member and of the members that a recovery declared lost',
+      reply: splitEvidenceSchema,
+    },
+  })
+  splitEvidence(): Promise<SplitEvidence> {
+    return this.reports.splitEvidence();
   }
 }

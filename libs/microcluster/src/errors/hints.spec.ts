@@ -5,7 +5,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { StateDirectory } from '../state/state-directory.js';
 import { MicroclusterError } from './microcluster-error.js';
-import { withFileHint } from './hints.js';
+import { findSystemProblem, withFileHint } from './hints.js';
 
 function systemError(code: string, more: object = { path: '/state/server.key' }): Error {
   return Object.assign(new Error(`${code}: refused, open '/state/server.key'`), { code, ...more });
@@ -64,4 +64,14 @@ describe.skipIf(process.getuid?.() !== 0)('a state directory on a read-only file
       await rm(directory, { recursive: true });
     }
   });
+});
+
+it.each([
+  ['EINVAL', '10.0.0.2', 'blackhole route'],
+  ['EINVAL', 'fe80::1%eth0', 'blackhole route'],
+  ['EINVAL', 'fe80::1', 'the address is incomplete'],
+  ['EACCES', '10.0.0.2', 'prohibits the connection'],
+  ['EADDRNOTAVAIL', 'fd00::2', 'no usable address'],
+])('explains %s from a connection to %s', (code, address, text) => {
+  expect(findSystemProblem('connect-member', { code, address })?.description).toContain(text);
 });

@@ -14,6 +14,7 @@ const REASONS_BY_NAME: ReadonlyMap<string, Reason> = new Map(Object.entries(REAS
 
 /** Node's message for a failed file operation. The message survives where `code` does not, such as in a response. */
 const FILE_ERROR_MESSAGE = /^(E[A-Z]+): (?:[\w ]+, \w+ '(.*)'|.*)$/s;
+const LINK_LOCAL_WITHOUT_ZONE = /^fe[89ab][\da-f]:[^%]*$/i;
 
 /** The hint for a problem, as a lowercase clause. */
 export function hintFor(code: ProblemCode, values: TemplateValues = {}): string {
@@ -40,6 +41,10 @@ export function findReason(name: string): Reason | undefined {
 export function findSystemProblem(operation: SystemOperation, error: unknown): Problem | undefined {
   const code = stringProperty(error, 'code');
   if (code === undefined) return undefined;
+  // Linux reports a missing zone with the same code as a blackhole route.
+  const lacksZone =
+    code === 'EINVAL' && LINK_LOCAL_WITHOUT_ZONE.test(stringProperty(error, 'address') ?? '');
+  if (operation === 'connect-member' && lacksZone) return PROBLEMS.ADDRESS_INCOMPLETE;
   return Object.values<Problem>(PROBLEMS).find(
     ({ system }) => system?.[0] === operation && system.includes(code),
   );

@@ -1,8 +1,11 @@
-/** The error for a request that needs a leader while the cluster has none. The caller can retry. */
+/** The error for a request that needs a leader while this member reaches none. The caller can retry. */
 import { explain } from './hints.js';
 import type { MicroclusterError } from './microcluster-error.js';
 import { REASONS } from './problems.js';
 import { specificError } from './specific-error.js';
+
+/** The note for a removal, and for its dry run. */
+export const REMOVAL_NEEDS_QUORUM = 'No member can be removed without a quorum';
 
 /** @param note a sentence that follows the hint */
 export function noLeader(note = '', cause?: unknown): MicroclusterError {

@@ -44,19 +44,19 @@ export const REASONS = {
    * Most voters are offline or partitioned from this member, or an election is in progress.
    *
    * @message No leader was found among ...
-   * @message The cluster has no leader at the moment
-   * @remedy Retry. If the error lasts longer than 30 s, start the members that `cluster list` shows as `UNREACHABLE`.
-   * If they are lost, [recover the cluster](how-to/recover.md).
+   * @message This member cannot reach a leader
+   * @remedy Retry. If the error lasts longer than 30 s, [check from another machine](how-to/recover.md#check-from-another-machine)
+   * whether this member is cut off.
    */
   NO_LEADER: {
     refines: 'UNAVAILABLE',
-    description: 'The cluster has no leader at the moment',
-    hint: 'try again in a few seconds',
+    description: 'This member cannot reach a leader',
+    hint: 'try again in a few seconds. If this persists, it may be cut off from the others: run "microctl doctor" here and on another member',
   },
   MEMBERS_UNREACHABLE: {
     refines: 'UNAVAILABLE',
     description: 'Too few members are reachable, and nothing was changed',
-    hint: 'start more of them and try again',
+    hint: 'check the network, start any that are stopped, and try again',
   },
   /**
    * This member runs the new release. Either other members do not have it yet, or one of its migrations has failed.
@@ -382,7 +382,7 @@ export const PROBLEMS = {
     hint: 'check the network and its firewalls',
   },
   HOST_UNREACHABLE: {
-    system: ['connect-member', 'EHOSTUNREACH'],
+    system: ['connect-member', 'EHOSTUNREACH', 'EHOSTDOWN'],
     description: 'there is no route to it',
     hint: 'check the network',
   },
@@ -391,8 +391,23 @@ export const PROBLEMS = {
     description: 'there is no route to its network',
     hint: 'check the network',
   },
-  ADDRESS_INCOMPLETE: {
+  ROUTE_DISCARDS: {
     system: ['connect-member', 'EINVAL'],
+    description: 'a blackhole route on this machine discards the traffic to it',
+    hint: "check this machine's routes",
+  },
+  CONNECT_PROHIBITED: {
+    system: ['connect-member', 'EACCES', 'EPERM'],
+    description: 'a route, a firewall or a security policy prohibits the connection',
+    hint: "check this machine's routes and firewall, and the restrictions of the service",
+  },
+  NO_SOURCE_ADDRESS: {
+    system: ['connect-member', 'EADDRNOTAVAIL', 'EAFNOSUPPORT', 'ENETDOWN'],
+    description: 'this machine has no usable address or free port to connect from',
+    hint: "check this machine's network interfaces",
+  },
+  // Also EINVAL. See `findSystemProblem`.
+  ADDRESS_INCOMPLETE: {
     description: 'the address is incomplete',
     hint: 'add an IPv6 zone, such as %eth0',
   },
@@ -409,6 +424,10 @@ export const PROBLEMS = {
   PEER_CERTIFICATE_UNKNOWN: {
     description: "it presents a certificate that is not the cluster's",
     hint: 'check that the address belongs to a member of this cluster',
+  },
+  MEMBER_LOST: {
+    description: 'a recovery has declared it lost',
+    hint: 'it does not reset itself, so make sure that its daemon stays stopped',
   },
   CONNECT_FAILED: {
     description: 'the connection failed',
@@ -494,7 +513,7 @@ export const PROBLEMS = {
   ENGINE_CAN_LOSE_DATA: {
     description: 'The installed libdqlite has a known bug that can lose an acknowledged write',
     // The package name depends on the member's platform, which a doctor on another machine does not know.
-    hint: "install the package @microcluster/engine-linux-<arch> that 'npm run pack' writes, unset MICROCLUSTER_LIBDQLITE, and restart the daemon",
+    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon. To build that package, run: npm run pack',
   },
   ENGINES_DIFFER: {
     description: 'The members use different database engines',
@@ -525,8 +544,8 @@ export const PROBLEMS = {
     hint: "search the leader's log for heartbeat-round-failed, and compare the clocks",
   },
   QUORUM_LOST: {
-    description: 'No member knows a leader',
-    hint: 'start the daemon on the unreachable members; a quorum needs more than half of the voters',
+    description: 'No member that responds knows a leader',
+    hint: 'check that more than half of the voters are running and can reach each other. This member may be cut off, so on another member, run: microctl doctor',
   },
   TRUST_ENTRY_OUTDATED: {
     description: 'A trust store entry differs from the member table',

@@ -199,7 +199,7 @@ export class SimulatedMember {
 
   private assemble() {
     const { world, identity, trust, life } = this;
-    const args = { timeouts: TIMEOUTS, heartbeatIntervalMs: INTERVAL };
+    const args = { timeouts: TIMEOUTS, heartbeatIntervalMs: INTERVAL, stateDir: '/nonexistent' };
     const peers = new SimulatedPeers(this.caller(), identity, trust);
     const propagation = new TrustPropagation(trust, peers);
     const runtime = { opened: this.engine(life) };

@@ -84,7 +84,7 @@ describe('a member', () => {
     });
     expect(await leaderless.request('c2')).toEqual({
       kind: 'later',
-      reason: 'its cluster has no leader',
+      reason: 'it cannot reach a leader',
     });
   });
 });

@@ -41,7 +41,7 @@ export class Admissions {
       );
     } catch (error) {
       const isUnavailable = [503, 504].includes(statusOf(error));
-      const reason = isUnavailable ? 'its cluster has no leader' : errorMessage(error);
+      const reason = isUnavailable ? 'it cannot reach a leader' : errorMessage(error);
       return { kind: 'later', reason };
     }
   }

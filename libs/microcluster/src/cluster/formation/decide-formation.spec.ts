@@ -109,7 +109,10 @@ describe('any other machine', () => {
   it.each<[Partial<Answer>, string]>([
     [{ admission: { kind: 'removed' } }, 'run "microctl formation admit n4" on a member'],
     [{ admission: { kind: 'name-taken' } }, 'run "microctl cluster remove n4 --force" and then'],
-    [{ release: 'schema 6/2', version: '2.0.0' }, 'different release (version 2.0.0, schema 6/2)'],
+    [
+      { release: 'schema 6/2', version: '2.0.0' },
+      'different release (version 2.0.0, 2 application migrations and 6 framework migrations)',
+    ],
   ])('says what to do if a member answers %j', (answer, status) => {
     expect(outcomeOf(n4, down, answerOf('n1', { ...member(), ...answer }))).toContain(status);
   });

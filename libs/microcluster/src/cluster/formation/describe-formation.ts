@@ -1,4 +1,5 @@
 /** Explains the state of formation to an operator: whom this machine waits for, why, and what to do. Pure. */
+import { describeSchema } from '../../database/tables/schema-versions.js';
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import type { ParsedFormation } from '../../settings/formation-settings.js';
 import type { ClusterSize } from './decide-admission.js';
@@ -129,8 +130,8 @@ function describeObstacle(self: Self, obstacle: Obstacle): Explanation {
       };
     case 'other-release':
       return {
-        problem: `${name} runs a different release (version ${obstacle.answer.version}, ${obstacle.answer.release})`,
-        repair: `install the same release on every machine; this machine runs version ${self.version}, ${self.release}`,
+        problem: `${name} runs a different release (version ${obstacle.answer.version}, ${describeRelease(obstacle.answer)})`,
+        repair: `install the same release on every machine; this machine runs version ${self.version}, ${describeRelease(self)}`,
       };
     case 'other-cluster':
       return {
@@ -165,6 +166,13 @@ function describeObstacle(self: Self, obstacle: Obstacle): Explanation {
     case 'name-taken':
       return { problem: `${name} is starting, joining or stopping`, repair: ASK_THERE };
   }
+}
+
+/** Machines of all releases compare the text of `release`, so only its display can change. */
+function describeRelease({ release }: Self): string {
+  return release.replace(/^schema (\d+)\/(\d+)/, (_all, internal: string, external: string) =>
+    describeSchema({ internal: Number(internal), external: Number(external) }),
+  );
 }
 
 function clusterOf({ standing }: Self): string {

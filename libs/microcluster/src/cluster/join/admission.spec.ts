@@ -116,7 +116,8 @@ describe('a join request with an invalid secret', () => {
     deps = { ...deps, records: { ...deps.records, read: () => Promise.reject(lost) } };
     await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       status: 503,
-      message: 'The cluster has no leader at the moment; try again in a few seconds',
+      message:
+        'This member cannot reach a leader; try again in a few seconds. If this persists, it may be cut off from the others: run "microctl doctor" here and on another member',
     });
   });
 

@@ -8,6 +8,7 @@ import type { LoggerService } from '@nestjs/common';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { checkRelease } from '../../database/schema/check-versions.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
+import { describeSchema } from '../../database/tables/schema-versions.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
@@ -236,7 +237,11 @@ export function requireDistinctName(name: string, members: readonly { name: stri
 function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
   const { internal, external } = schema.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
-    const message = `The joining member has schema version ${joiner.schema_internal_version}/${joiner.schema_external_version} (internal/external) but the cluster has ${internal}/${external}`;
+    const joining = {
+      internal: joiner.schema_internal_version,
+      external: joiner.schema_external_version,
+    };
+    const message = `The joining member has another schema version: it has ${describeSchema(joining)}, but the cluster has ${describeSchema(schema.versions)}`;
     throw specificError('RELEASE_DIFFERS', message);
   }
 }

@@ -30,7 +30,7 @@ it.each<[string | undefined, Candidate[], number, string]>([
   [undefined, cluster(), 409, 'the cluster has only one member'],
   ['c2', cluster({ role: 'spare' }), 409, 'add a third member first'],
   [undefined, cluster(offline, offline), 409, 'no other voter is online'],
-  ['c1', [], 503, 'The cluster has no leader'],
+  ['c1', [], 503, 'cannot reach a leader'],
 ])('rejects %j and says why (%#)', (name, members, status, text) => {
   expect(() => decideSuccessor(members, name)).toThrow(
     expect.objectContaining({ status, message: expect.stringContaining(text) }),

@@ -76,7 +76,7 @@ function noQuorum({ from }: MoveCheck, findings: readonly Finding[]): Objection 
   }
   const states = findings.map((finding) => `"${finding.name}" ${stateOf(finding)}`);
   return wait(
-    `the other members have no quorum without it (${states.join(', ')}). Start them, or restart this member at ` +
+    `the members that it reaches have no quorum without it (${states.join(', ')}). Check the network, start any that are stopped, or restart this member at ` +
       `${from}. If most members have new addresses, stop all and run "microctl cluster edit". Members with host ` +
       'names need no quorum when their IPs change',
   );

@@ -29,6 +29,7 @@ export function leaderOf(
   }));
   const network = {
     args: {
+      stateDir: '/nonexistent',
       heartbeatIntervalMs: 1_000,
       timeouts: { ...timeoutsOf(1_000), request: requestMs },
     },

@@ -29,7 +29,7 @@ export interface ReaperDeps extends Pick<
 > {
   readonly effects: RemovalDeps['effects'];
   readonly failpoints: RemovalDeps['failpoints'];
-  readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts'>;
+  readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'stateDir'>;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly logger: LoggerService;
   readonly queue: MembershipQueue;

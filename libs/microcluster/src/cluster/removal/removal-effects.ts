@@ -4,6 +4,7 @@ import type { ReplicationMembers } from '../../database/engine/engine-runtime.js
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
@@ -27,7 +28,7 @@ export interface RemovalEffects {
 }
 
 export interface NetworkEffectsDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
+  readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'stateDir'>;
   readonly identity: MemberIdentity;
   readonly runtime: { readonly opened: ReplicationMembers };
   readonly peers: Pick<Peers, 'callEach' | 'others' | 'with'>;
@@ -41,8 +42,13 @@ export interface NetworkEffectsDeps {
 export class NetworkEffects implements RemovalEffects {
   constructor(private readonly deps: NetworkEffectsDeps) {}
 
-  async reach({ address }: RemovalTarget, signal: AbortSignal): Promise<void> {
+  async reach({ name, address, isRetry }: RemovalTarget, signal: AbortSignal): Promise<void> {
     const { peers, args } = this.deps;
+    // The first attempt may have deleted the trust entry by which `Peers` refuses to contact a lost member.
+    const lost = isRetry ? await readLostMembers(args.stateDir) : [];
+    if (lost.some((member) => member.name === name && member.address === address)) {
+      throw new Error('a recovery has declared it lost');
+    }
     try {
       await peers.with(address, (client) =>
         client.ready({ signal, timeoutMs: args.timeouts.probe }),

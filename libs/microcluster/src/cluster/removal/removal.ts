@@ -1,7 +1,7 @@
 /** Removes members. The leader does the work, and any other member forwards the request (protocol.md, "Removal"). */
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { noLeader } from '../../errors/no-leader.js';
+import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -199,9 +199,7 @@ export class Removal {
   private async leader(signal: AbortSignal): Promise<string> {
     const leader = await this.deps.runtime.opened.leader(signal);
     if (leader === undefined) {
-      throw noLeader(
-        'If quorum is permanently lost, no member can be removed: see "microctl cluster edit --help"',
-      );
+      throw noLeader(REMOVAL_NEEDS_QUORUM);
     }
     return leader;
   }

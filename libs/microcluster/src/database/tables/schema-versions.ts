@@ -11,6 +11,11 @@ export type SchemaKind = 'internal' | 'external';
 /** The number of applied migrations of each kind. */
 export type SchemaVersions = Readonly<Record<SchemaKind, number>>;
 
+/** For example `2 application migrations and 6 framework migrations`. */
+export function describeSchema({ internal, external }: SchemaVersions): string {
+  return `${external} application migration${external === 1 ? '' : 's'} and ${internal} framework migrations`;
+}
+
 const TYPE_OF_KIND: SchemaVersionsByKind = { internal: 0, external: 1 };
 type SchemaVersionsByKind = Readonly<Record<SchemaKind, 0 | 1>>;
 

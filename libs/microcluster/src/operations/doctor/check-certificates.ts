@@ -1,5 +1,4 @@
-/** Checks that certificates are valid and consistent across members, and that key files are private. */
-import { shellWord } from '../../protocol/operator-input/typed-word.js';
+/** Checks that certificates are valid and consistent across members. */
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -15,14 +14,6 @@ export function checkCertificates(facts: Facts): Finding[] {
     ...reporters.flatMap((reporter) => validity(facts, reporter)),
     ...identities(facts, reporters),
     ...clusterCertificate(facts, reporters),
-    ...facts.exposedKeys.map((path): Finding => ({
-      severity: 'critical',
-      check: 'certificates',
-      member: facts.self?.name ?? '',
-      problem: `Users other than the daemon's account can read the private key ${path}`,
-      repair: `Run: chmod 600 ${shellWord(path)}`,
-      fix: { kind: 'restrict-key', path },
-    })),
   ];
 }
 

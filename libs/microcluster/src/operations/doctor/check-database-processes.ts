@@ -31,9 +31,15 @@ export function enginesOf(facts: Facts): MemberEngine[] {
     .filter(({ engine }) => engine !== '');
 }
 
-export function checkDatabaseProcesses(facts: Facts): Finding[] {
+export function checkLibraries(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
-    process === undefined ? [] : [...dataLoss(name, process), ...stall(name, process)],
+    process === undefined ? [] : dataLoss(name, process),
+  );
+}
+
+export function checkStalls(facts: Facts): Finding[] {
+  return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
+    process === undefined ? [] : stall(name, process),
   );
 }
 

@@ -1,4 +1,5 @@
-/** Checks for compromised keys that are still in use. */
+/** Checks that key files are private, and that no compromised key is still in use. */
+import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import { certificateLabel } from './check-certificates.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -22,6 +23,14 @@ export function checkExposedKeys(facts: Facts): Finding[] {
     ? []
     : facts.recordedKeys.map((key) => ({ member: localName, key }));
   return [
+    ...facts.exposedKeys.map((path): Finding => ({
+      severity: 'critical',
+      check: 'certificates',
+      member: facts.self?.name ?? '',
+      problem: `Users other than the daemon's account can read the private key ${path}`,
+      repair: `Run: chmod 600 ${shellWord(path)}`,
+      fix: { kind: 'restrict-key', path },
+    })),
     ...[...reported, ...recorded].flatMap(({ member, key }) =>
       exposedKeyFindings(facts, member, key),
     ),

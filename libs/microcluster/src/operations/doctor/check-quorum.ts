@@ -1,4 +1,4 @@
-/** Checks whether the cluster has a quorum, and whether it would survive one more failure. */
+/** Checks whether this member reaches a quorum, and whether the cluster would survive one more failure. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
@@ -34,11 +34,21 @@ export function checkQuorum(facts: Facts): Finding[] {
 
   if (facts.members.some(({ response }) => response.kind === 'skipped')) return [];
   if (up.length < needed) {
+    const others = down
+      .filter(({ address }) => !sameAddress(address, facts.self?.address ?? ''))
+      .map(({ address }) => nameAt(facts, address));
+    // Otherwise starting the local daemon restores the quorum.
+    const mayBeCutOff = others.length > voters.length - needed;
     return [
       finding(
         'critical',
-        `The cluster has no quorum: ${up.length} of ${voters.length} voters online, ${needed} required`,
-        `Start the daemon on ${names}${recovery(facts, down, voters.length - needed)}`,
+        `${facts.self?.name ?? 'This member'} cannot reach a quorum: it reaches ${up.length} of ${voters.length} voters, and needs ${needed}` +
+          (mayBeCutOff
+            ? `. It may itself be cut off, while ${formatList(others)} still ${others.length === 1 ? 'serves' : 'serve'}`
+            : ''),
+        mayBeCutOff
+          ? checkElsewhere(others) + recovery(facts)
+          : `Start the daemon on ${names}, and check the network between the members`,
       ),
     ];
   }
@@ -77,26 +87,24 @@ export function checkQuorum(facts: Facts): Finding[] {
   return [];
 }
 
-/**
- * The advice for offline voters that never return. This machine is never counted as lost, even if its daemon is down.
- */
-function recovery(facts: Facts, down: readonly Addressed[], mostLost: number): string {
-  const isLost = ({ address }: Addressed) =>
-    !sameAddress(address, facts.self?.address ?? '') &&
-    down.some((node) => sameAddress(node.address, address));
-  const lost = down.filter(isLost).map(({ address }) => nameAt(facts, address));
-  if (lost.length <= mostLost) return '';
-  const ifLost = `. If ${formatList(lost)} ${lost.length === 1 ? 'is' : 'are'} permanently lost,`;
-  const nodes = nodesOf(facts) ?? facts.lastNodes;
-  if (nodes.every((node) => node.role === 'spare' || isLost(node))) {
-    return `${ifLost} so is the data, because spares have no copy: bootstrap a new cluster and restore a backup into it`;
-  }
-  const command = microctl(facts, `cluster edit --lost ${lost.join(',')}`);
-  return `${ifLost} stop the remaining daemons, and on one of those members run: ${command}`;
+function checkElsewhere(voters: readonly string[]): string {
+  return (
+    `On ${voters.join(' or ')}, run: microctl doctor. If it reaches a quorum there, repair the network, and change nothing here. ` +
+    'If a daemon is stopped, start it'
+  );
 }
 
-interface Addressed {
-  readonly address: string;
+/** The advice for voters that never return. It offers no command that could be pasted to split the cluster. */
+function recovery(facts: Facts): string {
+  const onlyIf = '. Only if you have confirmed that those machines are permanently lost,';
+  const hasData = (nodesOf(facts) ?? facts.lastNodes).some(
+    (node) =>
+      node.role !== 'spare' &&
+      (isUp(facts, node) || sameAddress(node.address, facts.self?.address ?? '')),
+  );
+  return hasData
+    ? `${onlyIf} read about the recovery and its risk: microctl cluster edit --help`
+    : `${onlyIf} bootstrap a new cluster and restore a backup into it, because spares have no copy of the data`;
 }
 
 function withoutLeader(facts: Facts): Finding[] {
@@ -107,7 +115,7 @@ function withoutLeader(facts: Facts): Finding[] {
       severity: 'critical',
       check: 'quorum',
       member: '',
-      problem: 'No member knows of a database leader',
+      problem: 'No member that responds knows of a database leader',
       repair: repairFor('QUORUM_LOST'),
     },
   ];

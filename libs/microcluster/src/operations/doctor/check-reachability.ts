@@ -9,20 +9,31 @@ import {
   hasLostOwnAddress,
   isOnlineButUnresolved,
   isReachedByOthers,
+  lacksQuorum,
   microctl,
-  quorumStatus,
+  reportersOf,
 } from './fact-queries.js';
 
 export function checkReachability(facts: Facts): Finding[] {
-  return [...localDaemon(facts), ...facts.members.flatMap((member) => machine(facts, member))];
+  return facts.members.flatMap((member) => machine(facts, member));
 }
 
-function localDaemon(facts: Facts): Finding[] {
+export function checkOpenDatabases(facts: Facts): Finding[] {
+  if (facts.self === undefined) return [];
+  return reportersOf(facts)
+    .filter(({ address, report }) => !report.database_open && !isBlockedByUpgrade(facts, address))
+    .map(({ name, address, report }) => ({
+      severity: 'critical',
+      check: 'database',
+      member: name,
+      problem: `The database of ${name || address} is not open: ${report.database_status}`,
+      repair: `On ${name || address}, check the daemon's log, and that it can reach a quorum of voters`,
+    }));
+}
+
+export function checkLocalDaemon(facts: Facts): Finding[] {
   const { daemonError, self, stateDir, members } = facts;
-  if (daemonError === undefined) {
-    // With formation settings, `checkFormation` says why the daemon has no cluster.
-    return self === undefined && facts.formation === undefined ? [withoutCluster(facts)] : [];
-  }
+  if (daemonError === undefined) return [];
   const isUp = members.some(
     ({ address, response }) =>
       sameAddress(address, self?.address ?? '') && response.kind === 'report',
@@ -41,6 +52,13 @@ function localDaemon(facts: Facts): Finding[] {
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
     },
   ];
+}
+
+/** With formation settings, `checkFormation` says why the daemon has no cluster. */
+export function checkInitialized(facts: Facts): Finding[] {
+  const isIdle =
+    facts.daemonError === undefined && facts.self === undefined && facts.formation === undefined;
+  return isIdle ? [withoutCluster(facts)] : [];
 }
 
 function withoutCluster(facts: Facts): Finding {
@@ -62,8 +80,9 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
   const isSelf = sameAddress(address, facts.self?.address ?? '');
   switch (response.kind) {
     case 'unreachable':
-      // `localDaemon` reports this case.
+      // `checkLocalDaemon` reports this case.
       if (isSelf && facts.daemonError !== undefined) return [];
+      if (response.isLost === true) return [declaredLost(facts, name)];
       // `checkAddresses` reports these cases, in which the cause is on this machine.
       if (hasLostOwnAddress(facts) || isOnlineButUnresolved(facts, member)) return [];
       if (isReachedByOthers(member)) return [partitioned(facts, member, response.reason)];
@@ -73,7 +92,9 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           check: 'daemon',
           member: knownName,
           problem: `${endpoint} does not respond: ${response.reason}`,
-          repair: `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
+          repair: lacksQuorum(facts)
+            ? `Check the network between this machine and ${name}, and whether its daemon is running`
+            : `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
         },
       ];
     case 'forbidden':
@@ -85,7 +106,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           problem: `${endpoint} does not trust this member: ${response.reason}`,
           repair:
             `On ${name}, run: microctl doctor --fix; if ${name} no longer lists this member, stop this daemon, ` +
-            'empty its state directory, and join it again',
+            'move its state directory aside, and join it again',
         },
       ];
     case 'skipped':
@@ -100,19 +121,8 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
               repair: repairFor('DOCTOR_CANNOT_READ_KEYS'),
             },
           ];
-    case 'report': {
-      const { database_open: isOpen, database_status: status } = response.report;
-      if (isOpen || facts.self === undefined || isBlockedByUpgrade(facts, address)) return [];
-      return [
-        {
-          severity: 'critical',
-          check: 'database',
-          member: knownName,
-          problem: `The database of ${name} is not open: ${status}`,
-          repair: `On ${name}, check the daemon's log, and make sure that a quorum of voters is running`,
-        },
-      ];
-    }
+    case 'report':
+      return [];
     case 'no-report':
       if (response.isLate === true) return [late(name)];
       return [
@@ -141,6 +151,16 @@ function partitioned({ self }: Facts, member: MemberFacts, reason: string): Find
   };
 }
 
+function declaredLost(facts: Facts, name: string): Finding {
+  return {
+    severity: 'warning',
+    check: 'membership',
+    member: name,
+    problem: `A recovery has declared ${name} lost, but it is still listed as a member`,
+    repair: `Make sure that its daemon stays stopped, then run: ${microctl(facts, `cluster remove ${name} --force`)}`,
+  };
+}
+
 function late(name: string): Finding {
   return {
     severity: 'info',
@@ -151,13 +171,9 @@ function late(name: string): Finding {
   };
 }
 
-/**
- * The advice to remove a lost member. It is omitted without a quorum, because removal is then impossible and the quorum
- * check gives the advice. It is also omitted for an unnamed node, which the membership check covers.
- */
+/** The advice to remove a lost member. It is omitted for an unnamed node, which the membership check covers. */
 function removal(facts: Facts, name: string): string {
-  const votes = quorumStatus(facts);
-  return name === '' || (votes !== undefined && votes.up.length < votes.needed)
+  return name === ''
     ? ''
     : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
 }

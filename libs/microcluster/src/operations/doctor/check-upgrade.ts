@@ -1,9 +1,10 @@
 /** Tells the operator the next step of a rolling upgrade: roll back, wait, or upgrade the remaining members. */
 import { isDeepStrictEqual } from 'node:util';
+import { describeSchema } from '../../database/tables/schema-versions.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { upgradeOf, type Release, type Upgrade, type UpgradeMember } from './upgrade-state.js';
-import { formatList, microctl } from './fact-queries.js';
+import { formatList, lacksQuorum, microctl } from './fact-queries.js';
 
 const RUN_AGAIN = 'Wait, then run the doctor again';
 
@@ -52,7 +53,9 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
   const { name, release, activity } = member;
   const isOutage = behind.every((candidate) => candidate.activity === 'down');
   const install = `On ${name}, install the new release and`;
-  const remove = microctl(facts, `cluster remove ${name} --force`);
+  const ifLost = lacksQuorum(facts)
+    ? ''
+    : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
   return {
     severity: isOutage ? 'critical' : 'warning',
     check: 'versions',
@@ -60,17 +63,17 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
     problem: `The upgrade is waiting for ${name}, which has ${describeRelease(release, target)}`,
     repair:
       activity === 'down'
-        ? `${install} start its daemon; if the machine is lost: ${remove}`
+        ? `${install} start its daemon${ifLost}`
         : `${install} restart its daemon${behind.length > 1 ? '. Upgrade one member at a time' : ''}`,
   };
 }
 
 function describeRelease(release: Release, target: Release): string {
   if (isDeepStrictEqual(release, target)) return "an older version of a library's tables";
-  return (
-    `schema version ${release.internal}/${release.external} and ${release.extensions} API extensions; ` +
-    `the new release has ${target.internal}/${target.external} and ${target.extensions}`
-  );
+  if (release.internal === target.internal && release.external === target.external) {
+    return `${release.extensions} of the new release's ${target.extensions} API extensions`;
+  }
+  return `${describeSchema(release)}; the new release has ${describeSchema(target)}`;
 }
 
 function namesOf(members: readonly UpgradeMember[]): string {

@@ -1,4 +1,5 @@
 /** Checks that all members run the same release, schema version, API extensions and engine. */
+import { describeSchema } from '../../database/tables/schema-versions.js';
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -34,7 +35,11 @@ function differingReleases(members: readonly Reporter[]): Finding[] {
       severity: 'warning',
       check: 'versions',
       what: 'schema versions',
-      of: (report) => `${report.schema_internal_version}/${report.schema_external_version}`,
+      of: (report) =>
+        describeSchema({
+          internal: report.schema_internal_version,
+          external: report.schema_external_version,
+        }),
       repair: repairFor('SCHEMA_VERSIONS_DIFFER'),
     }),
     ...differing(members, {

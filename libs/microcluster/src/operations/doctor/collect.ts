@@ -21,9 +21,12 @@ import type { ClusterMember } from '../../protocol/schemas.js';
 import { exposedKeys } from '../../state/certificates/exposed-keys.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
 import { findInsecurePaths } from '../../state/insecure-paths.js';
+import { isLost } from '../../state/trust/lost-member.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
+import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
+import { SplitProbe } from './split-probe.js';
 
 /** A member that does not respond within this time counts as unreachable. */
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -64,7 +67,7 @@ export async function collectFacts(
   options.onProgress?.('Querying the local daemon');
   const [config, trusted, files] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
-    trustedEndpoints(path.join(daemon.stateDir, 'truststore')),
+    trustedMembers(path.join(daemon.stateDir, 'truststore')),
     readFileFacts(daemon),
   ]);
   const local = daemon.localClient();
@@ -98,13 +101,15 @@ export async function collectFacts(
       const response =
         isSelf && daemonError === undefined
           ? localResponse
-          : await queryMember(endpoint, credentials, call);
+          : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, credentials, call)));
       return { ...endpoint, response };
     }),
   );
   options.signal?.throwIfAborted();
   const table = localTable ?? (await tableFromPeers(members, credentials, call));
   const unreachableFrom = await findOneWayPeers(localResponse, members, credentials, call);
+  const probe = new SplitProbe(options.signal ?? new AbortController().signal);
+  const otherSide = await probe.otherSide(members);
   // Aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   return {
@@ -113,9 +118,11 @@ export async function collectFacts(
     self,
     daemonError,
     formation: localResponse.kind === 'report' ? localResponse.report.formation : undefined,
+    settings: localResponse.kind === 'report' ? localResponse.report.settings : undefined,
     table,
     members,
     unreachableFrom,
+    otherSide,
   };
 }
 
@@ -157,8 +164,28 @@ async function requestReport(client: MicroclusterClient, call: Call): Promise<Me
   } catch (error) {
     const status = isClientError(error, 'REPLIED') ? error.status : undefined;
     if (status === 404) return requestVersion(client, call);
-    return { kind: status === 403 ? 'forbidden' : 'unreachable', reason: errorMessage(error) };
+    return failedResponse(error, errorMessage(error));
   }
+}
+
+/** The response of a member whose report request has failed with `error`. */
+export function failedResponse(error: unknown, reason: string): MemberResponse {
+  if (isClientError(error, 'REPLIED') && error.status === 403) return { kind: 'forbidden', reason };
+  return {
+    kind: 'unreachable',
+    reason,
+    ...(isClientError(error, 'UNTRUSTED') && { isUntrusted: true }),
+  };
+}
+
+/** A member that a recovery has declared lost is not asked, because its report would describe another cluster. */
+export function lostResponse(
+  { name }: Endpoint,
+  trusted: readonly TrustedMember[],
+): MemberResponse | undefined {
+  return trusted.some((member) => member.name === name && isLost(member))
+    ? { kind: 'unreachable', reason: 'A recovery has declared it lost', isLost: true }
+    : undefined;
 }
 
 /** Requests a member's report, and compares its clock with the local one. */
@@ -288,9 +315,9 @@ function selfOf(config: Endpoint | undefined, response: MemberResponse): Endpoin
   return { name: response.report.name, address: response.report.address };
 }
 
-async function trustedEndpoints(directory: string): Promise<Endpoint[]> {
+async function trustedMembers(directory: string): Promise<TrustedMember[]> {
   const files = await readTrustFiles(directory).catch(() => undefined);
-  return [...(files?.entries.values() ?? [])].map(({ name, address }) => ({ name, address }));
+  return [...(files?.entries.values() ?? [])];
 }
 
 async function findReadableKeys(stateDir: string): Promise<string[]> {

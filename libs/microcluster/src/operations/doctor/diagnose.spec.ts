@@ -95,9 +95,9 @@ const cases: readonly Case[] = [
       ...members(machine(1), machine(2, unresolved), machine(3, unresolved)),
     }),
     found: [
-      { severity: 'warning', check: 'quorum', problem: expect.stringContaining('2 of 3 voters') },
       { severity: 'warning', check: 'address', member: 'c2' },
       { severity: 'warning', check: 'daemon', member: 'c3' },
+      { severity: 'warning', check: 'quorum', problem: expect.stringContaining('2 of 3 voters') },
     ],
   },
   {
@@ -128,9 +128,9 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         check: 'quorum',
-        repair: expect.stringMatching(/^Start the daemon on c2 and c3\. .* edit --lost c2,c3$/),
+        repair: expect.stringMatching(/^On c2 or c3, run: microctl doctor\. .* edit --help$/),
       },
-      { severity: 'warning', check: 'daemon', repair: expect.stringMatching(/service$/) },
+      { severity: 'warning', check: 'daemon', repair: expect.stringMatching(/is running$/) },
       { severity: 'warning', check: 'daemon', member: 'c3' },
     ],
   },
@@ -149,9 +149,9 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         check: 'quorum',
-        repair: expect.stringMatching(/If c2 and c3 are permanently lost, .* --lost c2,c3$/),
+        repair: expect.stringMatching(/Only if you have confirmed .* edit --help$/),
       },
-      { severity: 'warning', check: 'daemon', repair: expect.stringMatching(/service$/) },
+      { severity: 'warning', check: 'daemon', repair: expect.stringMatching(/is running$/) },
       { severity: 'warning', check: 'daemon', member: 'c3' },
     ],
   },
@@ -171,9 +171,7 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         check: 'quorum',
-        repair: expect.stringMatching(
-          /If c2 is permanently lost, so is the data, .* restore a backup/,
-        ),
+        repair: expect.stringMatching(/Only if you have confirmed .* restore a backup/),
       },
       { severity: 'warning', check: 'daemon', member: 'c2' },
     ],
@@ -191,8 +189,12 @@ const cases: readonly Case[] = [
       ),
     }),
     found: [
-      { severity: 'critical', check: 'quorum', repair: 'Start the daemon on c1 and c2' },
       { severity: 'critical', check: 'daemon', member: 'c1' },
+      {
+        severity: 'critical',
+        check: 'quorum',
+        repair: 'Start the daemon on c1 and c2, and check the network between the members',
+      },
       { severity: 'warning', check: 'daemon', member: 'c2' },
     ],
   },
@@ -351,18 +353,18 @@ const cases: readonly Case[] = [
     facts: healthy({ table: [row(1), row(2), row(3, { certificate: otherCertificate })] }),
     found: [
       {
+        severity: 'critical',
+        check: 'certificates',
+        member: 'c3',
+        problem: expect.stringContaining('differs from the one in the member table'),
+      },
+      {
         check: 'trust',
         member: 'c1',
         problem: 'The trust store of c1 lists c3 with a different certificate',
       },
       { check: 'trust', member: 'c2' },
       { check: 'trust', member: 'c3' },
-      {
-        severity: 'critical',
-        check: 'certificates',
-        member: 'c3',
-        problem: expect.stringContaining('differs from the one in the member table'),
-      },
     ],
   },
   {
@@ -515,8 +517,8 @@ const cases: readonly Case[] = [
       recordedKeys: [{ name: 'server', how: 'file', detail: '/var/lib/x/server.key' }],
     }),
     found: [
-      { check: 'quorum' },
       { check: 'daemon' },
+      { check: 'quorum' },
       { check: 'certificates', member: 'c1', repair: 'On c1, run: microctl certificates renew' },
     ],
   },
@@ -557,7 +559,8 @@ const cases: readonly Case[] = [
       { severity: 'critical', check: 'engine' },
       {
         severity: 'warning',
-        problem: 'The members have different schema versions (c1: 6/2; c2 and c3: 6/1)',
+        problem:
+          'The members have different schema versions (c1: 2 application migrations and 6 framework migrations; c2 and c3: 1 application migration and 6 framework migrations)',
       },
       {
         severity: 'warning',
@@ -639,6 +642,33 @@ describe('the doctor', () => {
 
   it.each(cases)('reports the expected findings when $when', ({ facts, found }) => {
     expect(diagnose(facts)).toEqual(found.map((finding) => expect.objectContaining(finding)));
+  });
+
+  it('puts a split first, and omits the advice that would discard the other side', () => {
+    const other = machine(3, { kind: 'forbidden', reason: 'not authorized' });
+    const facts = healthy({
+      members: [machine(1, reported(report(1, { disk_free: 0 }))), machine(2), other],
+      otherSide: [{ ...other, isRecovered: true }],
+    });
+    expect(diagnose(facts).map(({ check }) => check)).toEqual(['split', 'disk']);
+  });
+
+  it('lists a cause before its consequences', () => {
+    const starting = report(1, { disk_free: 0, database_open: false });
+    const members = [
+      machine(1, reported(starting)),
+      machine(2, unreachable),
+      machine(3, unreachable),
+    ];
+    const checks = diagnose(healthy({ members })).map(({ check }) => check);
+    expect(checks).toEqual(['disk', 'quorum', 'database', 'daemon', 'daemon']);
+  });
+
+  it('delimits every command, so that the console can offer to copy it', () => {
+    for (const { repair } of cases.flatMap(({ facts }) => diagnose(facts))) {
+      expect(repair).not.toMatch(/(?<!: |")microctl |(?<![Rr]un: )(?:chmod|timedatectl|npm) /);
+      expect(repair).not.toMatch(/: microctl [^;.]*(?:, | (?:and|on|or|then) )/);
+    }
   });
 
   it('gives a repair with every finding', () => {

@@ -2,38 +2,59 @@
 import { checkAddresses } from './check-addresses.js';
 import { checkBackups } from './check-backups.js';
 import { checkCertificates } from './check-certificates.js';
-import { checkDatabaseProcesses } from './check-database-processes.js';
+import { checkLibraries, checkStalls } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkQuorum } from './check-quorum.js';
-import { checkReachability } from './check-reachability.js';
+import {
+  checkInitialized,
+  checkLocalDaemon,
+  checkOpenDatabases,
+  checkReachability,
+} from './check-reachability.js';
+import { checkSettings } from './check-settings.js';
+import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkTrust } from './check-trust.js';
 import { checkUpgrade } from './check-upgrade.js';
 import { checkVersions } from './check-versions.js';
 import type { Facts } from './facts.js';
-import { bySeverity, type Finding } from './finding.js';
+import type { Finding, Severity } from './finding.js';
 
+/** In the order in which an operator should act: causes before their consequences, safe repairs before removals. */
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
+  checkSplit,
   checkAddresses,
-  checkReachability,
-  checkFormation,
-  checkQuorum,
-  checkMembership,
-  checkTrust,
-  checkCertificates,
-  checkExposedKeys,
-  checkUpgrade,
-  checkVersions,
-  checkDatabaseProcesses,
+  checkLocalDaemon,
   checkMachines,
+  checkCertificates,
+  checkTrust,
+  checkReachability,
+  checkStalls,
+  checkQuorum,
+  checkUpgrade,
+  checkSettings,
+  checkInitialized,
+  checkFormation,
+  checkOpenDatabases,
+  checkVersions,
   checkBackups,
+  checkMembership,
+  checkExposedKeys,
+  checkLibraries,
   checkFeatures,
 ];
+const SEVERITIES: readonly Severity[] = ['critical', 'warning', 'info'];
 
-/** All findings, most severe first. The list is empty for a healthy cluster. */
+/** All findings, most severe first, and then in the order of the checks. The list is empty for a healthy cluster. */
 export function diagnose(facts: Facts): Finding[] {
-  return CHECKS.flatMap((check) => check(facts)).toSorted(bySeverity);
+  return CHECKS.flatMap((check) => check(facts).toSorted(byMember))
+    .filter((finding) => !isExplainedBySplit(facts, finding))
+    .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+}
+
+function byMember(a: Finding, b: Finding): number {
+  return a.member.localeCompare(b.member, 'en', { numeric: true });
 }

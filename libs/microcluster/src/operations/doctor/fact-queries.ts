@@ -14,7 +14,7 @@ export interface Reporter {
 }
 
 /** The members that returned a report. */
-export function reportersOf(facts: Facts): Reporter[] {
+export function reportersOf(facts: Pick<Facts, 'members'>): Reporter[] {
   return facts.members.flatMap(({ name, address, response }) =>
     response.kind === 'report' ? [{ ...response, name, address }] : [],
   );
@@ -61,8 +61,9 @@ export function isReachedByOthers({ reachedBy = [] }: MemberFacts): boolean {
   return reachedBy.length > 0;
 }
 
-/** Whether the member at a node's address is known to run. */
+/** Whether the member at a node's address is known to run in this cluster. */
 export function isUp(facts: Facts, { address }: { readonly address: string }): boolean {
+  if (facts.otherSide?.some((member) => sameAddress(member.address, address))) return false;
   return facts.members.some(
     (member) =>
       sameAddress(member.address, address) &&
@@ -90,6 +91,12 @@ export function quorumStatus(facts: Facts):
     down: voters.filter((node) => !isUp(facts, node)),
     needed: Math.floor(voters.length / 2) + 1,
   };
+}
+
+/** Whether too few voters are known to run. The others may still have a quorum behind a network fault. */
+export function lacksQuorum(facts: Facts): boolean {
+  const votes = quorumStatus(facts);
+  return votes !== undefined && votes.up.length < votes.needed;
 }
 
 /** A `microctl` command line for this state directory. */

@@ -17,6 +17,8 @@ export interface Facts {
   readonly daemonError: string | undefined;
   /** What the local daemon reports about formation. */
   readonly formation?: MemberReport['formation'];
+  /** The local daemon's ignored settings. Before initialization, `members` does not have its report. */
+  readonly settings?: MemberReport['settings'];
   /** The release whose migrations failed at the local member's last start, if any. */
   readonly failedUpdates: SchemaVersions | undefined;
   /** The member table, from the first member that could read it; `undefined` if none could. */
@@ -29,12 +31,21 @@ export interface Facts {
   readonly members: readonly MemberFacts[];
   /** The members that cannot reach the local member, if it listens on another address than it advertises. */
   readonly unreachableFrom: readonly string[];
+  /** The machines that run the other side of a split cluster. */
+  readonly otherSide?: readonly SplitMember[];
   /** Local key files that users other than the owner can access. */
   readonly exposedKeys: readonly string[];
   /** Local keys that were exposed in the past, for use when the local daemon gives no report. */
   readonly recordedKeys: MemberReport['exposed_keys'];
   /** Local paths that are writable by accounts that are not allowed to control the daemon. */
   readonly insecurePaths: readonly InsecurePath[];
+}
+
+export interface SplitMember {
+  readonly name: string;
+  readonly address: string;
+  /** Whether its side was recovered without ours. Otherwise ours was recovered without it. */
+  readonly isRecovered: boolean;
 }
 
 export interface MemberFacts {
@@ -60,7 +71,15 @@ export type MemberResponse =
   | { readonly kind: 'no-report'; readonly version: string; readonly isLate?: true }
   /** The member responds, but does not trust the local member. */
   | { readonly kind: 'forbidden'; readonly reason: string }
-  /** With `isUnresolved`, the doctor could not resolve the member's host name, and sent no request. */
-  | { readonly kind: 'unreachable'; readonly reason: string; readonly isUnresolved?: true }
+  | {
+      readonly kind: 'unreachable';
+      readonly reason: string;
+      /** The doctor could not resolve the member's host name, and sent no request. */
+      readonly isUnresolved?: true;
+      /** A recovery has declared the member lost, so no request was sent. */
+      readonly isLost?: true;
+      /** A server responds, but does not present the cluster certificate. */
+      readonly isUntrusted?: true;
+    }
   /** No request was sent, because the doctor cannot read the local member's key. */
   | { readonly kind: 'skipped'; readonly reason: string };

@@ -49,20 +49,10 @@ export interface Finding<TFix = Fix> {
   readonly member: string;
   /** A short description, without a final period. */
   readonly problem: string;
-  /** What to do, including the command if there is one. */
+  /** What to do. A command follows `run: `, and ends at a semicolon or with its sentence. */
   readonly repair: string;
   /** From a library's check: the problem without application data. */
   readonly summary?: string | undefined;
   /** Present if `doctor --fix` can repair the problem. */
   readonly fix?: TFix;
-}
-
-const ORDER: readonly Severity[] = ['critical', 'warning', 'info'];
-
-/** Sorts by descending severity, then by member name. */
-export function bySeverity(a: Finding, b: Finding): number {
-  return (
-    ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity) ||
-    a.member.localeCompare(b.member, 'en', { numeric: true })
-  );
 }

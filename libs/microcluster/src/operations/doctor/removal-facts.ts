@@ -1,4 +1,5 @@
 /** Builds a removal plan from the doctor's facts. */
+import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import { planRemoval, type PlannedMember, type RemovalPlan } from './removal-plan.js';
@@ -7,17 +8,19 @@ import { isReachedByOthers, isResponding, nodesOf, reportersOf } from './fact-qu
 /**
  * Predicts the effects of removing the member `name`.
  *
- * @throws Error if the member table cannot be read or has no such member
+ * @throws MicroclusterError 503 without a leader, like the removal; Error if the member table cannot be read or has no such member
  */
 export function planRemovalFromFacts(facts: Facts, name: string): RemovalPlan {
+  const reports = reportersOf(facts).map(({ report }) => report);
+  const leader = reports.find((report) => report.leader !== '')?.leader;
+  // A Go member gives no report, and an uninitialized daemon has no engine.
+  if (leader === undefined && reports.some(({ engine }) => engine !== ''))
+    throw noLeader(REMOVAL_NEEDS_QUORUM);
   if (facts.table === undefined) {
     throw new Error(
-      `The removal of "${name}" cannot be planned: no member can read the member table; run microctl doctor`,
+      `The removal of "${name}" cannot be planned: no member that responds can read the member table; run "microctl doctor"`,
     );
   }
-  const leader = reportersOf(facts)
-    .map(({ report }) => report.leader)
-    .find((address) => address !== '');
   return planRemoval(plannedMembers(facts, facts.table), name, leader);
 }
 

@@ -41,10 +41,16 @@ describe('a removal plan', () => {
     ]);
   });
 
-  it('warns about an offline member and a missing quorum', () => {
+  it('fails without a quorum, as the removal does', () => {
     const members = [member(1), member(2, 'voter', false), member(3, 'voter', false)];
+    expect(() => planRemoval(members, 'c3', undefined)).toThrow(
+      expect.objectContaining({ status: 503, reason: 'NO_LEADER' }),
+    );
+  });
+
+  it('warns about an offline member', () => {
+    const members = [member(1), member(2), member(3, 'voter', false)];
     expect(planRemoval(members, 'c3', undefined).warnings).toEqual([
-      'The removal needs a quorum: 1 of 3 voters online, 2 required. Start c2, c3 first.',
       'c3 is offline, so the removal needs --force, and its pre-remove hook will not run.',
       'After the removal, one more voter failure stops the cluster.',
     ]);
@@ -64,6 +70,8 @@ describe('a removal plan', () => {
       .map((list) => list.map(([of, isOnline], at) => member(at, of, isOnline)));
     fc.assert(
       fc.property(members, fc.nat(), (list, pick) => {
+        const voters = list.filter((it) => it.role === 'voter');
+        fc.pre(voters.filter(({ isOnline }) => isOnline).length > voters.length / 2);
         const target = list[pick % list.length]?.name ?? '';
         const { before, after } = planRemoval(list, target, undefined);
         expect(after.members).toBe(before.members - 1);

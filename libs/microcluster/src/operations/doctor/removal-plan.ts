@@ -1,4 +1,5 @@
 /** Predicts how removing a member would affect the quorum and the roles. Pure. */
+import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 
 /** A member, according to the member table and the Raft configuration. */
 export interface PlannedMember {
@@ -40,7 +41,7 @@ export interface Quorum {
  * Predicts a removal.
  *
  * @param leader the leader's address, if known
- * @throws Error if no member is called `name`
+ * @throws Error if no member is called `name`; MicroclusterError 503 if too few voters are online
  */
 export function planRemoval(
   members: readonly PlannedMember[],
@@ -53,6 +54,7 @@ export function planRemoval(
   const remaining = rest.filter(({ role }) => role === 'voter');
   const promoted = promotions(rest, WANTED_VOTERS - remaining.length);
   const before = quorumOf(members);
+  if (before.voters > 0 && before.online < before.needed) throw noLeader(REMOVAL_NEEDS_QUORUM);
   const demoted = demotion(rest, leader);
   const roleAfter = (member: PlannedMember) => {
     if (promoted.includes(member)) return 'voter';
@@ -74,14 +76,12 @@ export function planRemoval(
     `Voters: ${before.voters} before, ${after.voters} after (${after.online} online, ${after.needed} required ` +
       'for a quorum).',
   ];
-  return { steps, warnings: warningsOf(members, target, rest, before, after), before, after };
+  return { steps, warnings: warningsOf(target, rest, after), before, after };
 }
 
 function warningsOf(
-  members: readonly PlannedMember[],
   target: PlannedMember,
   rest: readonly PlannedMember[],
-  before: Quorum,
   after: Quorum,
 ): string[] {
   const warnings: string[] = [];
@@ -89,13 +89,6 @@ function warningsOf(
     return [
       `${target.name} is the only member and cannot be removed; to start over, stop its daemon and delete its state.`,
     ];
-  }
-  if (before.online < before.needed) {
-    const down = members.filter((member) => member.role === 'voter' && !member.isOnline);
-    warnings.push(
-      `The removal needs a quorum: ${before.online} of ${before.voters} voters online, ${before.needed} ` +
-        `required. Start ${down.map((member) => member.name).join(', ')} first.`,
-    );
   }
   if (!target.isOnline) {
     warnings.push(

@@ -8,6 +8,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import type { ClusterRecords, Tables } from '../../cluster/records/cluster-records.js';
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import type { EngineView } from '../../database/engine/engine-runtime.js';
@@ -17,9 +18,11 @@ import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificat
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import { zeroTime } from '../../protocol/time.js';
+import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
-import { publicKeyIdOf } from '../../state/certificates/inspect.js';
+import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
+import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -37,7 +40,10 @@ interface ClusterPart extends Pick<MemberReport, 'leader' | 'nodes' | 'database_
   readonly findings: ReportedFinding[];
 }
 
-type Exposure = Awaited<ReturnType<Tables['exposedKeys']['list']>>[number];
+type Exposure = Awaited<ReturnType<Tables['exposedKeys']['list']>>[number] & {
+  /** The last address of a member that was removed without confirming it, while it has the current cluster key. */
+  readonly address?: string | undefined;
+};
 
 export class ReportBuilder {
   /** Every member with a management server asks for a report after the same event, so they share the queries. */
@@ -62,7 +68,7 @@ export class ReportBuilder {
     },
     private readonly formation: Pick<FormationStatus, 'findings'>,
     private readonly backups: { readonly status: BackupStatus[] },
-    private readonly management: Pick<ManagementServer, 'url' | 'certificate'>,
+    private readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>,
   ) {}
 
   /** Where the Core API listens, if that is not the member's address. */
@@ -81,7 +87,12 @@ export class ReportBuilder {
     ]);
     const exposed = await this.exposedKeys(exposures);
     const memory = await this.memory();
+    const former = [
+      ...(await this.lostMembers()),
+      ...exposures.flatMap(({ member: name, address }) => (address ? [{ name, address }] : [])),
+    ];
     const formation = [...this.formation.findings];
+    const settings = allIgnoredSettings(this.args, this.management);
     const backups = this.backups.status;
     const status = this.daemon.databaseStatus();
     const features = [...this.schema.featureVersions.keys()];
@@ -117,8 +128,22 @@ export class ReportBuilder {
       // Without a leader, every check that uses the database would only repeat that problem.
       ...(findings.length > 0 && database.leader !== '' && { findings }),
       ...(formation.length > 0 && { formation }),
+      ...(settings.length > 0 && { settings }),
       ...(backups.length > 0 && { backups }),
+      ...(former.length > 0 && { former_members: former }),
     };
+  }
+
+  async splitEvidence(): Promise<SplitEvidence> {
+    const lost = (await this.lostMembers()).map(({ fingerprint }) => fingerprint);
+    return { member: fingerprintOf(this.identity.server.certificate), lost };
+  }
+
+  /** Omits a member that has joined again with the same certificate. */
+  private async lostMembers(): Promise<{ name: string; address: string; fingerprint: string }[]> {
+    return (await readLostMembers(this.state.path))
+      .filter(({ fingerprint }) => this.trust.byFingerprint(fingerprint) === undefined)
+      .map(({ name, address, fingerprint }) => ({ name, address, fingerprint }));
   }
 
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
@@ -143,8 +168,18 @@ export class ReportBuilder {
     return this.runtime.opened.view(this.queryLimit());
   }
 
-  private readExposures(): Promise<readonly Exposure[]> {
-    return this.records.read((tables) => tables.exposedKeys.list(), { signal: this.queryLimit() });
+  private async readExposures(): Promise<readonly Exposure[]> {
+    const clusterKey = publicKeyIdOf(this.identity.cluster.certificate);
+    const read = async (tables: Tables): Promise<Exposure[]> => {
+      const found: Exposure[] = [];
+      for (const exposure of await tables.exposedKeys.list()) {
+        const mayRun = exposure.how === 'removed' && exposure.key === clusterKey;
+        const removal = mayRun ? await tables.removals.byName(exposure.member) : undefined;
+        found.push({ ...exposure, address: removal?.address });
+      }
+      return found;
+    };
+    return this.records.read(read, { signal: this.queryLimit() });
   }
 
   private async readSize(): Promise<number> {

@@ -72,6 +72,8 @@ export const reportedFindingSchema = z.object({
 });
 export type ReportedFinding = z.output<typeof reportedFindingSchema>;
 
+const adviceSchema = reportedFindingSchema.omit({ check: true, scope: true, summary: true });
+
 /** One member's view. */
 export const memberReportSchema = goObject({
   name: textSchema,
@@ -130,8 +132,12 @@ export const memberReportSchema = goObject({
   waiting_for: z.array(textSchema).optional(),
   findings: z.array(reportedFindingSchema).optional(),
   /** What formation waits for, and the problems that it has found. Absent if there are none. */
-  formation: z
-    .array(reportedFindingSchema.omit({ check: true, scope: true, summary: true }))
+  formation: z.array(adviceSchema).optional(),
+  /** The settings that have no effect. Absent if there are none. */
+  settings: z.array(adviceSchema).optional(),
+  /** Machines that may still run as members. Only one that a recovery has declared lost has a `fingerprint`. */
+  former_members: z
+    .array(z.object({ name: z.string(), address: z.string(), fingerprint: z.string().optional() }))
     .optional(),
   /** The destinations of scheduled backups. Absent if the member has none. */
   backups: z.array(backupStatusSchema).optional(),

@@ -64,7 +64,7 @@ describe('readiness', () => {
     [
       'has no leader',
       { leader: { kind: 'succeeded', value: '' } },
-      'leader: the cluster has no leader; a quorum of voters must be online and able to reach each other',
+      'leader: this member cannot reach a leader, and may itself be cut off; run "microctl doctor" here and on another member',
     ],
     [
       'gets no response from the database',
@@ -72,7 +72,7 @@ describe('readiness', () => {
         leader: { kind: 'failed', reason: 'no response within 2000 ms' },
         query: { kind: 'failed', reason: 'no response within 2000 ms' },
       },
-      'leader: no response within 2000 ms; query: no response within 2000 ms',
+      'leader: no response within 2000 ms; this member cannot reach a leader, and may itself be cut off; run "microctl doctor" here and on another member; query: no response within 2000 ms',
     ],
     [
       'is not listening',

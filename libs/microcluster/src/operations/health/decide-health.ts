@@ -144,18 +144,18 @@ function listenerCheck({ isListening, lostAddress }: ReadyFacts): HealthCheck {
     : failed('listener', "the Core API is not listening at the member's address");
 }
 
+const NO_LEADER =
+  'this member cannot reach a leader, and may itself be cut off; run "microctl doctor" here and on another member';
+
 function leaderCheck(leader: Outcome<string>): HealthCheck {
   switch (leader.kind) {
     case 'skipped':
       return failed('leader', 'not checked, because the database is not open');
     case 'failed':
-      return failed('leader', leader.reason);
+      return failed('leader', `${leader.reason}; ${NO_LEADER}`);
     case 'succeeded':
       return leader.value === ''
-        ? failed(
-            'leader',
-            'the cluster has no leader; a quorum of voters must be online and able to reach each other',
-          )
+        ? failed('leader', NO_LEADER)
         : ok('leader', `the leader is ${leader.value}`);
   }
 }

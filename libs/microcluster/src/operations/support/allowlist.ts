@@ -37,6 +37,8 @@ export const REPORT_FIELDS: readonly string[] = [
   'features',
   'waiting_for',
   'formation',
+  'settings',
+  'former_members',
   'backups',
   'problem_ages_ms',
   'reached',
