@@ -133,10 +133,11 @@ async function openDatabase(
   signal: AbortSignal,
 ): Promise<void> {
   const { runtime, management } = deps;
+  let overdue: Promise<void> | undefined;
   // An exit would close the management server, which the operator needs most while the quorum is missing.
   const plan: OpenPlan = {
     kind: 'restart',
-    ...(management.isEnabled && { onReadyTimeout: () => reportOverdue(deps, signal) }),
+    ...(management.isEnabled && { onReadyTimeout: () => (overdue = reportOverdue(deps, signal)) }),
   };
   try {
     await runtime.openDatabase(plan, signal);
@@ -148,7 +149,7 @@ async function openDatabase(
     await runtime.openDatabase(plan, signal);
   }
   const resumed = { type: 'delay', obstacle: undefined } as const;
-  if (deps.life.accepts(resumed)) deps.life.transition(resumed);
+  if (overdue !== undefined && deps.life.accepts(resumed)) deps.life.transition(resumed);
 }
 
 /** Only the log gets the certificate faults, because the application's clients can read the obstacle. */
