@@ -1,5 +1,5 @@
 /** The cases that stop members or change the membership. They share one cluster. */
-import { chmod, stat } from 'node:fs/promises';
+import { chmod, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readLogHistory } from '@microcluster/dqlite/internal';
 import type { Locator, Page } from 'playwright-core';
@@ -127,6 +127,28 @@ it('adds a member with the token from the dialog, and removes it after a dry run
   await expect(rowOf(page, 'c4')).not.toBeVisible();
   await cluster.settled();
   await spare.destroy();
+});
+
+it('replaces a dead member with a join token', async ({ cluster, page, logIn }) => {
+  const dead = cluster.member(3);
+  await dead.kill();
+  await rm(dead.stateDir, { recursive: true });
+  await logIn();
+  await expect(headline(page)).toShow('2 of 3 members online');
+  await visit(page, 'Members');
+  const dialog = page.getByRole('dialog');
+
+  await page.getByRole('button', { name: 'Remove c3' }).click();
+  await dialog.getByLabel('Type c3 to confirm').fill('c3');
+  await dialog.getByRole('button', { name: 'Remove member' }).click();
+  await dialog.getByRole('button', { name: 'Replace c3' }).click();
+  await dialog.getByRole('button', { name: 'Create token' }).click();
+  await dead.start();
+  await dead.join(
+    await dialog.getByRole('figure', { name: 'Join token' }).getByRole('code').innerText(),
+  );
+
+  await expect(dialog).toShow('c3 has joined the cluster');
 });
 
 it('keeps the last state when the serving member dies, and continues on another', async ({

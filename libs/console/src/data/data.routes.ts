@@ -11,6 +11,8 @@ import { readSizes } from './table-sizes.js';
 
 /** For all queries of one request. It limits a view, whose query can take any time. */
 const DEADLINE_MS = 5000;
+/** Measuring the tables takes a few seconds per GiB. */
+const SIZES_DEADLINE_MS = 30_000;
 const READ = { scope: 'data:read' };
 
 const querySchema = z.object({
@@ -36,7 +38,7 @@ export class DataRoutes {
 
   @ManagementRoute('GET', 'console/tables/sizes', READ)
   sizes(request: Request): Promise<TableSizes> {
-    return this.withCatalog(request, readSizes);
+    return this.withCatalog(request, readSizes, SIZES_DEADLINE_MS);
   }
 
   @ManagementRoute('GET', 'console/tables/schema', READ)
@@ -67,14 +69,15 @@ export class DataRoutes {
   private async withCatalog<T>(
     { signal, hasScope }: Request,
     work: (catalog: Catalog) => Promise<T>,
+    deadlineMs: number = DEADLINE_MS,
   ): Promise<T> {
     try {
       return await this.dataSource.readTransaction(
         async (manager) => work(await Catalog.load(manager, hasScope('sql'))),
-        { signal, deadlineMs: DEADLINE_MS },
+        { signal, deadlineMs },
       );
     } catch (error) {
-      throw explain(error);
+      throw explain(error, deadlineMs);
     }
   }
 }
@@ -86,11 +89,11 @@ function parseQuery(query: URLSearchParams): z.output<typeof querySchema> {
   throw new BadRequestException(`Invalid query parameters: ${problems.join('; ')}`);
 }
 
-function explain(error: unknown): unknown {
+function explain(error: unknown, deadlineMs: number): unknown {
   const cause = error instanceof Error && 'driverError' in error ? error.driverError : error;
   if (isDqliteError(cause, 'TIMEOUT')) {
     return new ServiceUnavailableException(
-      `The query was canceled after ${DEADLINE_MS / 1000} s. Either it is too slow, or this member cannot reach a leader`,
+      `The query was canceled after ${deadlineMs / 1000} s. Either it is too slow, or this member cannot reach a leader`,
       { cause },
     );
   }

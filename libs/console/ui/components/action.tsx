@@ -5,7 +5,7 @@ import { ApiError, messageOf } from '../api/client.js';
 import { refreshResources } from '../api/resource.js';
 import { can, isDisconnected } from '../api/session.js';
 import { Button, type ButtonProps } from './button.js';
-import { Command } from './command.js';
+import { Advice, Command } from './command.js';
 import { closeDialog, Dialog, openDialog } from './dialog.js';
 import { Notice } from './notice.js';
 import { showToast } from './toast.js';
@@ -85,7 +85,9 @@ export function ActionError({ error }: { readonly error: unknown }): JSX.Element
           current state before you repeat it.
         </p>
       )}
-      <p>{messageOf(error)}</p>
+      <p>
+        <Advice text={messageOf(error)} />
+      </p>
     </Notice>
   );
 }

@@ -6,6 +6,7 @@ import type { Resource } from '../api/resource.js';
 import { isDisconnected } from '../api/session.js';
 import { formatTime } from '../format.js';
 import { Button } from './button.js';
+import { Advice } from './command.js';
 import { Notice } from './notice.js';
 
 export function Loading(): JSX.Element {
@@ -43,7 +44,9 @@ export function Failure(props: {
   return (
     <div role="alert">
       <Empty icon={CloudOff} title="Not available">
-        <p>{messageOf(props.error)}</p>
+        <p>
+          <Advice text={messageOf(props.error)} />
+        </p>
         <Button small onClick={props.onRetry}>
           Try again
         </Button>

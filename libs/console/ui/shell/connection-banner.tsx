@@ -35,8 +35,11 @@ export function ConnectionBanner({ session }: { readonly session: Session }): JS
   }
   const rank = (member: string): number =>
     members.some(({ name, status }) => name === member && status !== 'online') ? 1 : 0;
+  const lacksDatabase = (member: string): boolean =>
+    members.some(({ name, status }) => name === member && ['waiting', 'starting'].includes(status));
   const shown = [...links]
     .filter(([, url]) => /^https?:\/\//.test(url))
+    .filter(([member]) => isDisconnected.value || !lacksDatabase(member))
     .toSorted(([a], [b]) => rank(a) - rank(b))
     .slice(0, MAX_LINKS);
   const buttons = shown.map(([member, url]) => (

@@ -1,7 +1,7 @@
 import type { DaemonBackupSettings } from '@microcluster/nest/client';
 import { Download as DownloadIcon } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { messageOf } from '../../api/client.js';
+import { isDatabaseDown, messageOf } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
@@ -69,7 +69,7 @@ function BackupPanel(): JSX.Element {
             variant="primary"
             icon={DownloadIcon}
             busy={current !== undefined && isActive(current)}
-            disabled={isDisconnected.value}
+            disabled={isDisconnected.value || isDatabaseDown.value}
             onClick={() => void downloadBackup()}
           >
             Download a backup

@@ -15,7 +15,7 @@ export function describeEvent(event: EventJson): readonly [Tone, string] {
     case 'member-left':
       return ['warning', `${member} was removed from the cluster`];
     case 'member-offline':
-      return ['critical', `${member} went offline`];
+      return ['critical', `${member} stopped responding`];
     case 'member-online':
       return ['good', `${member} is online again`];
     case 'address-changed':

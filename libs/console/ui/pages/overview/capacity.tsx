@@ -16,6 +16,8 @@ import { formatBytes, formatTime } from '../../format.js';
 
 /** Measuring the tables reads the whole database, so a larger one is measured only after a click. */
 const MAX_AUTOMATIC_BYTES = 64 * 1024 * 1024;
+/** Longer than the member's timeout, whose message is more specific. */
+const MEASURE_TIMEOUT_MS = 35_000;
 
 export function Capacity(): JSX.Element | null {
   const { data } = useOverview();
@@ -39,7 +41,7 @@ export function Capacity(): JSX.Element | null {
 
 function DatabaseSize({ database }: { readonly database: Overview['database'] }): JSX.Element {
   const { size = null, limit = null } = database ?? {};
-  if (size === null) return <p class="muted">The size is not available.</p>;
+  if (size === null) return <p class="muted">The size is unknown.</p>;
   if (limit === null) return <p>{formatBytes(size)}</p>;
   return (
     <>
@@ -59,7 +61,7 @@ function DatabaseSize({ database }: { readonly database: Overview['database'] })
 }
 
 function Memory({ member: { name, memory } }: { readonly member: OverviewMember }): JSX.Element {
-  if (!memory) return <Progress role="meter" label={name} fraction={0} detail="Not available" />;
+  if (!memory) return <Progress role="meter" label={name} fraction={0} detail="Unknown" />;
   const { used, available, total } = memory;
   return (
     <Progress
@@ -79,14 +81,18 @@ function toneOf(fraction: number): Tone | undefined {
 
 function LargestTables({ databaseBytes }: { readonly databaseBytes: number }): JSX.Element {
   const clicks = useSignal(0);
-  const isWanted = clicks.value > 0 || databaseBytes <= MAX_AUTOMATIC_BYTES;
+  const isWanted =
+    clicks.value > 0 || (databaseBytes <= MAX_AUTOMATIC_BYTES && !isDatabaseDown.value);
   // The resource also loads when the tab becomes visible and after every action. Only a click measures again.
   let measured: (TableSizes & { readonly at: number }) | undefined;
   const sizes = useLoader(
     isWanted ? `sizes ${clicks.value}` : undefined,
     async (signal) =>
       (measured ??= {
-        ...(await request<TableSizes>('GET', 'core/features/console/tables/sizes', { signal })),
+        ...(await request<TableSizes>('GET', 'core/features/console/tables/sizes', {
+          signal,
+          timeoutMs: MEASURE_TIMEOUT_MS,
+        })),
         at: Date.now(),
       }),
     { retries: false },

@@ -80,7 +80,7 @@ export function explainOutage(overview: Overview | undefined): Statement {
   if (!initialized) return { tone: 'info', text: 'It is not a member of a cluster yet.' };
   if (mayBeCutOff(overview)) {
     return critical(
-      `${member} cannot reach ${namesOf(members.filter(isOutOfReach))}, which may still be serving. ` +
+      `It cannot reach ${namesOf(members.filter(isOutOfReach))}, which may still be serving. ` +
         'Before you change anything, open the console there, or log in there and run: microctl doctor',
     );
   }
@@ -98,7 +98,7 @@ export function explainOutage(overview: Overview | undefined): Statement {
 /** What the history of the members' availability means. */
 export function explainAvailability(overview: Overview | undefined): string {
   return overview !== undefined && mayBeCutOff(overview)
-    ? `${overview.member} may be cut off. Members that it cannot reach count as unavailable here, but may be serving.`
+    ? `${overview.member} may be cut off. These bars show only which members it reached, not which ones were serving.`
     : 'When each member responded with an open database, with or without a quorum. Gray periods were not observed.';
 }
 
