@@ -8,7 +8,7 @@ import { TestCluster } from '../support/cluster.js';
 import { failed, form, prepare, restartAs, waiting } from '../upgrades/releases.js';
 import { loginLink } from './support/cluster.js';
 import { it, redeem, visit } from './support/harness.js';
-import { databaseBanner, expectUsable, headline } from './support/pages.js';
+import { databaseBanner, expectUsable, headline, startReplacement } from './support/pages.js';
 
 it('counts only the members that serve during an upgrade, and reports a failed one', async ({
   page,
@@ -61,12 +61,7 @@ it('replaces a dead founder without a command', async ({ page }) => {
     .poll(() => dead.log(), { timeout: 60_000 })
     .toContain('already has a member named c3');
 
-  await visit(page, 'Members');
-  const dialog = page.getByRole('dialog');
-  await page.getByRole('button', { name: 'Remove c3' }).click();
-  await dialog.getByLabel('Type c3 to confirm').fill('c3');
-  await dialog.getByRole('button', { name: 'Remove member' }).click();
-  await dialog.getByRole('button', { name: 'Replace c3' }).click();
+  const dialog = await startReplacement(page, 'c3');
   await expect(dialog).toShow('microctl formation admit c3');
   // The replacement may arrive days later.
   await page.reload();

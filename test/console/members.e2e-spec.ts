@@ -6,7 +6,13 @@ import type { Locator, Page } from 'playwright-core';
 import { beforeEach, expect } from 'vitest';
 import type { ConsoleCluster } from './support/cluster.js';
 import { it, visit } from './support/harness.js';
-import { databaseBanner, everyPage, expectUsable, headline } from './support/pages.js';
+import {
+  databaseBanner,
+  everyPage,
+  expectUsable,
+  headline,
+  startReplacement,
+} from './support/pages.js';
 
 function rowOf(page: Page, name: string): Locator {
   const rows = page.getByRole('table', { name: 'Members' }).getByRole('row');
@@ -135,13 +141,7 @@ it('replaces a dead member with a join token', async ({ cluster, page, logIn }) 
   await rm(dead.stateDir, { recursive: true });
   await logIn();
   await expect(headline(page)).toShow('2 of 3 members online');
-  await visit(page, 'Members');
-  const dialog = page.getByRole('dialog');
-
-  await page.getByRole('button', { name: 'Remove c3' }).click();
-  await dialog.getByLabel('Type c3 to confirm').fill('c3');
-  await dialog.getByRole('button', { name: 'Remove member' }).click();
-  await dialog.getByRole('button', { name: 'Replace c3' }).click();
+  const dialog = await startReplacement(page, 'c3');
   await dialog.getByRole('button', { name: 'Create token' }).click();
   await dead.start();
   await dead.join(

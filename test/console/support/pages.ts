@@ -1,6 +1,7 @@
 /** Finds the pages of the console through its navigation, so that a new page is tested without a change here. */
 import type { Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { visit } from './harness.js';
 
 /** The Overview's summary, such as "3 of 3 members online. One more can fail." */
 export function headline(page: Page): Locator {
@@ -16,6 +17,17 @@ export async function expectUsable(page: Page): Promise<void> {
   await loaded(page);
   await expect.soft(page).toBeAccessible();
   await expect.soft(page).toFitPhone();
+}
+
+/** Removes an offline member, and returns the dialog that lets its replacement join. */
+export async function startReplacement(page: Page, name: string): Promise<Locator> {
+  await visit(page, 'Members');
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: `Remove ${name}` }).click();
+  await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
+  await dialog.getByRole('button', { name: 'Remove member' }).click();
+  await dialog.getByRole('button', { name: `Replace ${name}` }).click();
+  return dialog;
 }
 
 /** Waits until no panel is loading. */

@@ -30,6 +30,15 @@ export function summarize(overview: Overview): Summary {
     const outlook = isForming(overview) ? 'Waiting to form or join one.' : 'Bootstrap or join one.';
     return { tone: worstTone(overview, 'info'), state: 'Not in a cluster yet.', outlook };
   }
+  if (
+    overview.problems.some(({ check, severity }) => check === 'split' && severity === 'critical')
+  ) {
+    return {
+      tone: 'critical',
+      state: 'The cluster has split.',
+      outlook: 'Choose which side to keep.',
+    };
+  }
   if (mayBeCutOff(overview)) {
     const missing = members.filter(isOutOfReach);
     return {
@@ -117,8 +126,6 @@ function outageOf(overview: Overview): Statement | undefined {
   const failed = failedMembers(overview);
   const urgent = problems.filter(({ severity }) => severity === 'critical');
   if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
-  if (urgent.some(({ check }) => check === 'split'))
-    return critical('The cluster has split in two.');
   if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
   // A member that only others can reach may be serving.
   if (!members.some(({ status }) => status === 'online' || status === 'unreachable'))

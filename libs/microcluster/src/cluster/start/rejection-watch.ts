@@ -3,10 +3,11 @@ import { currentDate, sleep as pause } from '@microcluster/dqlite/internal/timer
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
-import { isWithinValidity } from '../../state/certificates/inspect.js';
+import { fingerprintOf, isWithinValidity } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
+import { SPLIT_EVIDENCE_PATH, splitEvidenceSchema } from '../peers/split-evidence.js';
 import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
 
 /**
@@ -39,7 +40,19 @@ export async function isRejected(
   const replies = await peers.callEach(peers.others(), (client, member) =>
     verdictOf(client, member, { signal, timeoutMs: probeMs }),
   );
-  return isRemovedBy(replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear')));
+  if (!isRemovedBy(replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear'))))
+    return false;
+  // A recovery also makes the peers reject this member, which may then hold writes that they lack.
+  const own = fingerprintOf(identity.server.certificate);
+  const responders = replies
+    .filter((reply) => 'answer' in reply && reply.answer === 'rejects')
+    .map(({ member }) => member);
+  const evidence = await peers.callEach(responders, async (client) =>
+    splitEvidenceSchema.parse(
+      await client.request('GET', SPLIT_EVIDENCE_PATH, { signal, timeoutMs: probeMs }),
+    ),
+  );
+  return !evidence.some((reply) => 'answer' in reply && reply.answer.lost.includes(own));
 }
 
 /** Whether any known member accepts this one now. */

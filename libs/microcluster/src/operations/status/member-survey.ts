@@ -16,13 +16,21 @@ import { sameAddress } from '../../protocol/address.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
-import { distinct, fetchReport, readFileFacts, type Endpoint } from '../doctor/collect.js';
+import {
+  distinct,
+  failedResponse,
+  fetchReport,
+  lostResponse,
+  readFileFacts,
+  type Endpoint,
+} from '../doctor/collect.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
 import { fetchPresence, localPresence, type Presence } from '../doctor/presence.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
+import { SplitProbe } from '../doctor/split-probe.js';
 
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
-const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8 };
+const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8, split: 0.2 };
 /** How many members are asked whether they reach a member that the local one does not. */
 const WITNESSES = 3;
 
@@ -40,6 +48,8 @@ export type CalledMember = Endpoint & { readonly presence?: Presence };
 
 @Injectable()
 export class MemberSurvey {
+  private readonly split: SplitProbe;
+
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly state: StateDirectory,
@@ -49,7 +59,9 @@ export class MemberSurvey {
     private readonly records: ClusterRecords,
     private readonly peers: Peers,
     private readonly reports: ReportBuilder,
-  ) {}
+  ) {
+    this.split = new SplitProbe(daemon.signal, args);
+  }
 
   /** This member's presence. */
   presence(): Promise<Presence> {
@@ -136,8 +148,10 @@ export class MemberSurvey {
       self,
       daemonError: undefined,
       formation: report.formation,
+      settings: report.settings,
       table: tableOf(rows, members),
       members,
+      otherSide: await this.split.otherSide(members, this.limit('split')),
       unreachableFrom: testimonies
         .filter(({ reached }) => isForwarded && !reached.includes(report.name))
         .map(({ name }) => name),
@@ -145,6 +159,8 @@ export class MemberSurvey {
   }
 
   private async ask(member: CalledMember, reach: readonly string[]): Promise<MemberFacts> {
+    const lost = lostResponse(member, this.peers.others());
+    if (lost !== undefined) return { ...member, response: lost };
     const query = {
       timeout_ms: String(this.limitMs('reportQueries')),
       ...(reach.length > 0 && { reach: reach.join(',') }),
@@ -195,7 +211,7 @@ function withoutReport({ presence }: CalledMember, error: unknown): MemberRespon
   }
   // The advice after the semicolon would repeat the finding's repair.
   const [reason = ''] = errorMessage(error).split('; ', 1);
-  return { kind: status === 403 ? 'forbidden' : 'unreachable', reason };
+  return failedResponse(error, reason);
 }
 
 function isAt({ address }: Endpoint): (other: Endpoint) => boolean {
