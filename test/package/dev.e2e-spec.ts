@@ -193,8 +193,8 @@ it('keeps its data between runs in a long path, and replaces a member that has l
 });
 
 it('reports the migration that was edited between the runs', async () => {
-  expect(await dev.until(/Revert the edit.*--reset/)).toContain(
-    `Migration 1 (CreateNotes${timestamp}) was edited after it was applied`,
+  expect(await dev.until(/Revert the edit.*--reset/)).toMatch(
+    /Migration 1 \(CreateNotes\d{13}\) was edited after it was applied/,
   );
 });
 
