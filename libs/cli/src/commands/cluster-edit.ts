@@ -13,6 +13,10 @@ still run, this command creates a second cluster. Both accept writes, and their 
 To check, run the doctor on one of the other machines. If it reaches a quorum, repair the network instead.
 `;
 
+const STILL_TRUSTED = `Every member in an edited list stays trusted, and can corrupt the data if it runs without the recovery
+archive. Name lost members with --lost instead.
+`;
+
 const WARNING = `Run this command only if
  - a majority of the voters is permanently lost,
  - the daemons of all members are stopped, and
@@ -53,9 +57,10 @@ async function recover(
   { yes: isConfirmed = false, lost = [] }: EditOptions,
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
+  const risk = lost.length > 0 ? RISK : RISK + STILL_TRUSTED;
   // A list on standard input is deliberate, but a name on the command line may be a mistake.
   if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
-    terminal.err(RISK);
+    terminal.err(risk);
     throw new Error(
       'Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster',
     );
@@ -63,7 +68,7 @@ async function recover(
   const app = await localAppOf(settings);
   const members = await app.getDqliteClusterMembers();
   const left = lost.length === 0 ? undefined : withoutVotes(members, lost);
-  if (terminal.isInteractive) terminal.err(`${RISK}\n`);
+  if (terminal.isInteractive) terminal.err(`${risk}\n`);
   if (terminal.isInteractive && !isConfirmed) {
     terminal.err(WARNING);
     const answer = await terminal.ask('Do you want to proceed? (yes/no): ', signal);
@@ -75,7 +80,7 @@ async function recover(
   const edited = left ?? (await editedMembers(settings, members));
   // Scripts compare the whole output of a rejected edit, so they get the warning only after the checks.
   const onChecked = (): void => {
-    if (!terminal.isInteractive) terminal.err(RISK);
+    if (!terminal.isInteractive) terminal.err(risk);
   };
   return withProgress(settings, 'Recovering the cluster', () =>
     app.recoverFromQuorumLoss(edited, { lost, signal, onChecked }),
