@@ -347,7 +347,7 @@ describe('certificates', () => {
     const reply = { metadata: { members: { c3: 'it does not respond' } } };
     expect(await microctl([reply], ['certificates', 'renew', '--cluster'])).toMatchObject({
       out: 'Replaced the certificate of the cluster, except on c3.\n',
-      err: 'c3: it does not respond\n',
+      err: expect.stringMatching(/^c3: it does not respond\n.*remove it and rotate again/),
     });
   });
 

@@ -80,7 +80,7 @@ export const DQLITE_ERRORS = {
     'No leader was found among {servers} ({reason})',
     'other-node',
     'not-executed',
-    'check that a majority of the voters is running',
+    'check that a majority of the voters is running and reachable from this machine',
   ),
   CONNECTION_LOST: entry(
     'The connection to the node at {address} was lost ({reason})',

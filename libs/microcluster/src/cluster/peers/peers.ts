@@ -4,10 +4,14 @@ import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
 import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
+import { MicroclusterClientError } from '../../errors/client-error.js';
+import { explain } from '../../errors/hints.js';
+import { PROBLEMS } from '../../errors/problems.js';
 import { localAddress, type MemberAddresses } from '../../settings/member-addresses.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { isLost } from '../../state/trust/lost-member.js';
 import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbound.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
@@ -65,6 +69,11 @@ export class Peers implements OnApplicationShutdown {
   }
 
   private target(address: string) {
+    // A lost member that still runs trusts this one, and would apply its requests to the old cluster.
+    if (this.trust.list().some((member) => member.address === address && isLost(member))) {
+      const message = `Cannot connect to ${address}: ${explain(PROBLEMS.MEMBER_LOST)}`;
+      throw MicroclusterClientError.local('UNREACHABLE', message);
+    }
     return {
       address,
       identity: this.identity.clientIdentity,

@@ -90,7 +90,7 @@ describe('an application error', () => {
 
 describe('a framework error', () => {
   const members = '10.0.0.1:9000';
-  const noLeader = `No leader was found among ${members} (refused); check that a majority of the voters is running`;
+  const noLeader = `No leader was found among ${members} (refused); check that a majority of the voters is running and reachable from this machine`;
 
   it.each<[string, Error, number, string, string, string]>([
     [

@@ -14,6 +14,12 @@ export async function generateLostMemberCertificate(name: string): Promise<strin
   return (await generateKeyPair({ commonName: name, subject })).certificate;
 }
 
-export function isLost({ certificate }: Pick<TrustedMember, 'certificate'>): boolean {
-  return subjectOf(certificate).includes(`O=${ORGANIZATION}`);
+/** Every call to a member asks, and parsing a certificate is slow. */
+const verdicts = new WeakMap<object, boolean>();
+
+export function isLost(member: Pick<TrustedMember, 'certificate'>): boolean {
+  const verdict =
+    verdicts.get(member) ?? subjectOf(member.certificate).includes(`O=${ORGANIZATION}`);
+  verdicts.set(member, verdict);
+  return verdict;
 }
