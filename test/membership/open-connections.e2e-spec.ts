@@ -11,6 +11,7 @@ import {
 } from '../../libs/microcluster/src/http/listeners/raw-client.fixture.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
+import { overTls } from '../support/requests.js';
 
 const ROTATE = '/core/1.0/cluster/certificates/cluster?generate=1';
 const WEB_SOCKET = {
@@ -86,9 +87,15 @@ it('replaces the connections of the old cluster certificate, without failing a t
 it("sends no key to a holder of the old cluster key at an offline member's address", async () => {
   await c3.kill();
   const requests: string[] = [];
+  let forwardsWith = await keyPairOf(c1, 'cluster');
   // It imitates a Go member, which has no proof endpoint, and reports success for everything else.
   const server = createServer(await keyPairOf(c1, 'cluster'), async (request, response) => {
-    requests.push(`${request.url} ${await text(request).catch(() => '')}`);
+    const body = await text(request).catch(() => '');
+    requests.push(`${request.url} ${body}`);
+    if (request.url?.endsWith('?target=c1')) {
+      const tls = { ...forwardsWith, rejectUnauthorized: false };
+      await overTls(c1.address, tls, 'POST', request.url, JSON.parse(body));
+    }
     if (request.method === 'GET')
       response.writeHead(404).end('{"type":"error","error":"not found"}');
     else response.end('{"type":"sync","metadata":{}}');
@@ -106,6 +113,9 @@ it("sends no key to a holder of the old cluster key at an offline member's addre
     .poll(() => requests.length > 20 && requests.slice(-20).every((it) => /^\S*key-proof/.test(it)))
     .toBe(true);
   expect(requests.join()).not.toContain('PRIVATE KEY');
+
+  forwardsWith = await keyPairOf(c3, 'server');
+  await expect.poll(() => requests.join()).toContain('PRIVATE KEY');
 
   stop();
   await c3.start();
