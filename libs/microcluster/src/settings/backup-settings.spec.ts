@@ -56,7 +56,6 @@ describe('the backup settings', () => {
     ['MICROCLUSTER_BACKUP_RECIPIENTS', 'AGE-SECRET-KEY-1hidden', 'recipient 1 is a private key'],
     ['MICROCLUSTER_BACKUP_RECIPIENTS', `"${RECIPIENT}"`, 'has quotes'],
     ['MICROCLUSTER_BACKUP_RECIPIENTS', 'ssh-ed25519 hidden', 'is not an age public key'],
-    ['MICROCLUSTER_BACKUP_RECIPIENTS', `${RECIPIENT},age1pq1qqq`, 'use keys of one kind'],
     ['MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE', 'host', 'write path or virtual'],
     ['MICROCLUSTER_BACKUP_S3_URL', 's3://id:hidden@bucket', 'Invalid S3 URL'],
     ['MICROCLUSTER_BACKUP_S3_URL', 's3://bucket/../other', 'Invalid S3 URL'],

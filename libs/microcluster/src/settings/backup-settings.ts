@@ -20,6 +20,8 @@ export interface ParsedBackups {
   readonly s3?: S3Location | undefined;
   /** Empty if backups are not encrypted. */
   readonly recipients: readonly string[];
+  /** Whether post-quantum keys were listed with classical ones. `recipients` then has only the classical keys. */
+  readonly hasMixedRecipients?: boolean;
   readonly intervalMs: number;
   readonly keep: number;
 }
@@ -87,12 +89,10 @@ export function parseBackups(
       'Scheduled backups need a destination; set backups.directory or backups.s3.url, or the variable MICROCLUSTER_BACKUP_DIRECTORY or MICROCLUSTER_BACKUP_S3_URL',
     );
   }
-  const recipients = (options?.recipients ?? recipientsIn(environment)).map(parseRecipient);
-  if (new Set(recipients.map((recipient) => recipient.startsWith('age1pq1'))).size > 1) {
-    throw new InvalidValueError(
-      'The backup recipients mix post-quantum keys (age1pq1) with classical ones, which removes the post-quantum protection; use keys of one kind',
-    );
-  }
+  const listed = (options?.recipients ?? recipientsIn(environment)).map(parseRecipient);
+  // The age specification advises against one file for both kinds, which is only as strong as its classical key.
+  const classical = listed.filter((recipient) => !recipient.startsWith('age1pq1'));
+  const recipients = classical.length > 0 ? classical : listed;
   if (url !== undefined && recipients.length === 0) {
     throw new InvalidValueError(
       'Backups in S3 are encrypted; create a key with age-keygen on another machine, and set backups.recipients or MICROCLUSTER_BACKUP_RECIPIENTS to its public key',
@@ -102,6 +102,7 @@ export function parseBackups(
     directory: directory === undefined ? undefined : path.resolve(directory),
     s3: url === undefined ? undefined : parseS3Location(url, options?.s3 ?? {}, environment),
     recipients,
+    ...(recipients.length < listed.length && { hasMixedRecipients: true }),
     intervalMs:
       options?.intervalMs ??
       numberIn(environment, 'MICROCLUSTER_BACKUP_INTERVAL', parseTimeLimit, intervalSchema) ??

@@ -83,3 +83,14 @@ it('accepts empty variables, and a management server that is turned off', () => 
     ignored({ TYPO: '', NAME: '\r', MANAGEMENT_ADDRESS: 'off', MANAGEMENT_HOST_NAMES: 'a' }),
   ).toEqual([]);
 });
+
+it('never encrypts for both kinds of recipient, and reports the kind that it omits', () => {
+  const [classical, postQuantum] = [`age1${'q'.repeat(58)}`, 'age1pq1qqq'];
+  const parse = (...recipients: string[]) =>
+    parseDaemonArgs({ stateDir: '/s', version: '1', backups: { directory: '/b', recipients } }, {});
+  expect(parse(postQuantum).backups?.recipients).toEqual([postQuantum]);
+  expect(parse(postQuantum, classical)).toMatchObject({
+    backups: { recipients: [classical] },
+    ignoredSettings: [{ severity: 'warning', problem: expect.stringContaining('cannot decrypt') }],
+  });
+});

@@ -56,6 +56,15 @@ export function findIgnoredSettings(
     ];
     found.push(...incomplete(given, 'Backups to S3 are off', 'MICROCLUSTER_BACKUP_S3_URL'));
   }
+  if (backups?.hasMixedRecipients === true) {
+    found.push({
+      severity: 'warning',
+      problem:
+        'The post-quantum recipients (age1pq1) cannot decrypt new backups, because they are mixed with classical recipients',
+      repair:
+        'List keys of one kind in MICROCLUSTER_BACKUP_RECIPIENTS or backups.recipients, and restart the daemon',
+    });
+  }
   return found;
 }
 
