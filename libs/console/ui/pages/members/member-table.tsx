@@ -72,7 +72,7 @@ function Versions({ member }: { readonly member: OverviewMember }): JSX.Element 
   return (
     <>
       {version ?? <Missing />}{' '}
-      {schema !== null && <span class="muted nowrap">{count(schema, 'migration')}</span>}{' '}
+      {schema !== null && <span class="muted nowrap">({count(schema, 'migration')})</span>}{' '}
       <small>{engine}</small>
     </>
   );
