@@ -75,10 +75,15 @@ export class DaemonLogger extends ConsoleLogger {
     if (stack) super.printStackTrace(escapeStack(`\n${stack}`).slice(1));
   }
 
+  protected override stringifyJsonLogObject(record: Record<string, unknown>): string {
+    return jsonOf(record, this.showStacks);
+  }
+
+  /** Nest 12.0 does not call {@link stringifyJsonLogObject}. */
   protected override printAsJson(
     ...[message, options]: Parameters<ConsoleLogger['printAsJson']>
   ): void {
-    const line = jsonOf(this.getJsonLogObject(message, options), this.showStacks);
+    const line = this.stringifyJsonLogObject(this.getJsonLogObject(message, options));
     process[options.writeStreamType ?? 'stdout'].write(`${line}\n`);
   }
 }
