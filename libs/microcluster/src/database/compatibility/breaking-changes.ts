@@ -1,0 +1,108 @@
+/** Checks the claim of `expand()`: that the previous release works on the migrated schema. */
+import { quoteAlways } from '../sql/sql-literals.js';
+import { foreignKeyChanges } from './foreign-key-changes.js';
+import type { Definition, SchemaSnapshot } from './schema-snapshot.js';
+import { flatten, is, isName, keyOf, mentions, normalize } from './sql-terms.js';
+import { describeColumn, tableChanges } from './table-changes.js';
+import { eventOf, firesOn, isSafeIndex, triggerRisk } from './writes.js';
+
+/**
+ * The changes that can make a statement fail on `after` that worked on `before`, or that remove behavior. Each is a
+ * clause that names the object, such as `drops the column "notes"."text"`. A rename is reported as a drop.
+ */
+export function breakingChanges(before: SchemaSnapshot, after: SchemaSnapshot): string[] {
+  const changes: string[] = [];
+  for (const [key, old] of before.tables) {
+    const table = after.tables.get(key);
+    if (table === undefined) changes.push(`drops the table ${quoteAlways(old.name)}`);
+    else changes.push(...tableChanges(old, table));
+  }
+  changes.push(...foreignKeyChanges(before, after));
+  for (const [id, old] of before.definitions) {
+    if (before.tables.has(old.table) && !after.tables.has(old.table)) continue;
+    const current = after.definitions.get(id);
+    if (current === undefined) changes.push(`drops ${describe(old)}`);
+    else if (!isSame(old, current)) changes.push(`changes ${describe(old)}`);
+    else changes.push(...conflictingColumns(old, before, after));
+  }
+  for (const [id, added] of after.definitions) {
+    const risk = before.definitions.has(id) ? undefined : riskOf(added, before, after);
+    if (risk !== undefined) changes.push(`adds ${describe(added)}, which may fail because ${risk}`);
+  }
+  return changes;
+}
+
+function describe({ type, name }: Definition): string {
+  return `the ${type} ${quoteAlways(name)}`;
+}
+
+function isSame(old: Definition, current: Definition): boolean {
+  return old.isUnique === current.isUnique && normalize(old.terms) === normalize(current.terms);
+}
+
+/** Why a new index or trigger may make a write of the previous release fail. */
+function riskOf(
+  added: Definition,
+  before: SchemaSnapshot,
+  after: SchemaSnapshot,
+): string | undefined {
+  const [old, table] = [before.tables.get(added.table), after.tables.get(added.table)];
+  if (old === undefined || table === undefined) {
+    // Only a view that already had a trigger was writable.
+    const wasWritable = [...before.definitions.values()].some(
+      (it) => it.type === 'trigger' && it.table === added.table && eventOf(it) === eventOf(added),
+    );
+    return wasWritable ? 'the previous release can write to its view' : undefined;
+  }
+  if (added.type === 'index') {
+    return isSafeIndex(table, added) ? undefined : 'its expression does not accept every value';
+  }
+  if (eventOf(added) === 'update' && !firesOn(added, [...old.columns.keys()])) return undefined;
+  return triggerRisk(table, added);
+}
+
+/** A new column breaks an unchanged view or trigger that relies on the number of columns, or on a name being unique. */
+function* conflictingColumns(
+  definition: Definition,
+  before: SchemaSnapshot,
+  after: SchemaSnapshot,
+): Generator<string> {
+  if (definition.type !== 'view' && definition.type !== 'trigger') return;
+  const terms = flatten(definition.terms);
+  const selectsAll = terms.some(
+    (term, at) =>
+      is(term, '*') &&
+      is(terms[at - 1], 'select', 'distinct', 'all', ',', '.') &&
+      !is(terms[at - 3], 'exists'),
+  );
+  const hasFixedWidth =
+    definition.type === 'trigger' ||
+    terms[0]?.kind === 'group' ||
+    terms.some((term) => is(term, 'union', 'intersect', 'except'));
+  const isNaturalJoin = terms.some((term) => is(term, 'natural'));
+
+  for (const [key, table] of after.tables) {
+    const old = before.tables.get(key);
+    if (old === undefined || !mentions(definition.terms, key)) continue;
+    const usesAfter = (...keywords: string[]): number[] =>
+      [...terms.keys()].filter((at) => keyOf(terms[at]) === key && is(terms[at - 1], ...keywords));
+    const isRead = usesAfter('from', 'join', ',', '.').length > 0;
+    const countsColumns =
+      (isRead && (isNaturalJoin || (selectsAll && hasFixedWidth))) ||
+      usesAfter('into').some((at) => terms[at + 1]?.kind !== 'group');
+    for (const [name, column] of table.columns) {
+      if (old.columns.has(name)) continue;
+      const isUnqualified = terms.some(
+        (term, at) =>
+          isName(term) &&
+          term.text === name &&
+          !is(terms[at - 1], '.', 'as', 'from', 'join') &&
+          !is(terms[at + 1], '.') &&
+          terms[at + 1]?.kind !== 'group',
+      );
+      if (countsColumns || (isRead && isUnqualified)) {
+        yield `adds ${describeColumn(table, column)}, which can break ${describe(definition)} because it does not name and qualify its columns`;
+      }
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/** The schema of a database at one moment, in the form that `breakingChanges()` compares. */
+import { z } from 'zod';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import type { SchemaObject } from '../schema/contents.js';
+import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
+import { foldName } from '../sql/sql-literals.js';
+import { keyParts, parseTable, type TableDefinition, type UniqueKey } from './parse-table.js';
+import { following, is, parseTerms, type Terms } from './sql-terms.js';
+
+/** A schema object other than an ordinary table. */
+export interface Definition {
+  readonly type: 'index' | 'trigger' | 'view' | 'virtual table';
+  readonly name: string;
+  /** The key of the table or view to which an index or a trigger belongs. */
+  readonly table: string;
+  readonly isUnique: boolean;
+  /** The CREATE statement after the object's name. */
+  readonly terms: Terms;
+}
+
+export interface Table extends TableDefinition {
+  readonly name: string;
+  /** The name in lower case. */
+  readonly key: string;
+  readonly indexes: readonly Definition[];
+  readonly triggers: readonly Definition[];
+}
+
+export interface SchemaSnapshot {
+  readonly tables: ReadonlyMap<string, Table>;
+  /** By type and name, because a trigger can have the name of another object. */
+  readonly definitions: ReadonlyMap<string, Definition>;
+}
+
+const objectRow = z.object({
+  type: z.enum(['table', 'index', 'trigger', 'view']),
+  name: z.string(),
+  table: z.string(),
+  sql: z.string(),
+});
+
+/** Reads the schema with one statement. It leaves out SQLite's own tables and the shadow tables of virtual tables. */
+export async function readSchemaSnapshot(
+  executor: Pick<SqlExecutor, 'query'>,
+): Promise<SchemaSnapshot> {
+  const rows = await executor.query(
+    `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
+  );
+  const objects = rows.map((row): SchemaObject => ({ kind: 'object', ...objectRow.parse(row) }));
+  const shadows = new Set(objects.flatMap((object) => shadowTablesOf(object, objects)));
+  const definitions = objects.filter((object) => !isOrdinaryTable(object)).map(toDefinition);
+  const tables = objects
+    .filter((object) => isOrdinaryTable(object) && !shadows.has(object))
+    .map((object) => toTable(object, definitions));
+  return {
+    tables: new Map(tables.map((table) => [table.key, table])),
+    definitions: new Map(definitions.map((it) => [`${it.type} ${foldName(it.name)}`, it])),
+  };
+}
+
+/** The indexed columns or expressions, and the condition of a partial index. */
+export function indexKey({ terms }: Definition): Pick<UniqueKey, 'parts' | 'where'> {
+  return { parts: keyParts(terms[2]?.terms ?? []), where: following(terms, 'where') };
+}
+
+function isOrdinaryTable(object: SchemaObject): boolean {
+  return object.type === 'table' && !isVirtualTable(object);
+}
+
+function toDefinition({ type, name, table, sql }: SchemaObject): Definition {
+  // SQLite stores the statement without IF NOT EXISTS and without the name of the database.
+  const terms = parseTerms(sql);
+  return {
+    type: type === 'table' ? 'virtual table' : type,
+    name,
+    table: foldName(table),
+    isUnique: is(terms[1], 'unique'),
+    terms: following(terms, type).slice(1),
+  };
+}
+
+function toTable({ name, sql }: SchemaObject, definitions: readonly Definition[]): Table {
+  const key = foldName(name);
+  const parsed = parseTable(parseTerms(sql));
+  const own = definitions.filter(({ table }) => table === key);
+  const indexes = own.filter(({ type }) => type === 'index');
+  const uniqueIndexes = indexes
+    .filter(({ isUnique }) => isUnique)
+    .map((it) => ({ ...indexKey(it), onConflict: 'abort', isPrimary: false, index: it.name }));
+  return {
+    ...parsed,
+    name,
+    key,
+    indexes,
+    triggers: own.filter(({ type }) => type === 'trigger'),
+    uniqueKeys: [...parsed.uniqueKeys, ...uniqueIndexes],
+  };
+}
