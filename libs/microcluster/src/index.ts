@@ -83,6 +83,7 @@ export {
   type ManagementRouteOptions,
   type MemberRequest,
 } from './operations/extensions/decorators.js';
+export { NeedsProvider } from './operations/extensions/needs-provider.js';
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-routes/core-route.js';

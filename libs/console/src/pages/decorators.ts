@@ -1,6 +1,6 @@
 /** The decorators with which an application adds pages to the console. */
 import 'reflect-metadata';
-import type { Actor } from '@microcluster/nest';
+import { NeedsProvider, type Actor } from '@microcluster/nest';
 import type { ColumnType, FieldType, FieldValue, StatusTone } from './pages.types.js';
 
 type MaybePromise<T> = T | Promise<T>;
@@ -110,6 +110,9 @@ export interface DeclaredAction {
   readonly options: unknown;
 }
 
+/** The token that is provided if the console serves the pages. */
+export const PAGES_SERVED = Symbol.for('@microcluster/console:pages-served');
+
 const PAGE = Symbol.for('@microcluster/console:page');
 const ACTIONS = Symbol.for('@microcluster/console:actions');
 
@@ -128,8 +131,13 @@ export function ConsolePage(
   title: string,
   options: ConsolePageOptions = {},
 ): (target: abstract new (...args: never[]) => ConsolePageProvider) => void {
-  return (target) =>
+  return (target) => {
     Reflect.defineMetadata(PAGE, { title, options } satisfies DeclaredPage, target);
+    NeedsProvider(
+      PAGES_SERVED,
+      '@ConsolePage() has no effect without the console. Add ConsoleModule.forRoot() to the imports of the root module',
+    )(target);
+  };
 }
 
 /**

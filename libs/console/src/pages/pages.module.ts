@@ -3,6 +3,7 @@ import { MicroclusterModule } from '@microcluster/nest';
 import { Module } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { DEFAULT_SCOPE } from './declaration.js';
+import { PAGES_SERVED } from './decorators.js';
 import { PageRegistry } from './page-registry.js';
 import { PAGE_TIMEOUTS, PageRoutes, type PageTimeouts } from './page-routes.js';
 
@@ -19,6 +20,11 @@ const TIMEOUTS: PageTimeouts = { readMs: 10_000, actionMs: 60_000 };
       },
     }),
   ],
-  providers: [PageRegistry, PageRoutes, { provide: PAGE_TIMEOUTS, useValue: TIMEOUTS }],
+  providers: [
+    PageRegistry,
+    PageRoutes,
+    { provide: PAGE_TIMEOUTS, useValue: TIMEOUTS },
+    { provide: PAGES_SERVED, useValue: true },
+  ],
 })
 export class PagesModule {}

@@ -7,6 +7,7 @@ import { Peers } from '../../cluster/peers/peers.js';
 import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
 import { ExtensionCommands } from '../../operations/extensions/extension-commands.js';
 import { ExtensionMethods } from '../../operations/extensions/extension-methods.js';
+import { NeededProviders } from '../../operations/extensions/needs-provider.js';
 import { LocalFiles } from '../../operations/extensions/local-files.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -14,6 +15,7 @@ import { TrustStore } from '../../state/trust/trust-store.js';
 
 export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionMethods,
+  NeededProviders,
   ExtensionChecks,
   ExtensionCommands,
   LocalFiles,
