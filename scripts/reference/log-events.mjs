@@ -174,6 +174,10 @@ export const WARNING_EVENTS = {
     description: 'The start times of problems could not be saved. A restart resets them.',
     hint: 'Check the disk of the state directory.',
   },
+  'entity-mismatch': {
+    description: 'An entity does not match its table, so its queries or inserts fail.',
+    hint: '[Add the missing migration](how-to/add-a-migration.md).',
+  },
   'exposed-key-not-remembered': {
     description: 'A key is compromised, and the daemon could not record that for the doctor.',
     hint: 'Rotate the key now: [Rotate certificates](how-to/rotate-certificates.md).',
@@ -296,6 +300,10 @@ export const WARNING_EVENTS = {
   'metrics-failed': {
     description: 'A request for metrics failed.',
     hint: 'See the reason in the line.',
+  },
+  'module-missing': {
+    description: 'A decorator such as `@ConsolePage()` has no effect without its module.',
+    hint: 'Import the module that the line names.',
   },
   'move-delayed': {
     description: 'This member cannot move to its new address yet, and keeps retrying.',

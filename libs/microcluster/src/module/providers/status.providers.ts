@@ -7,6 +7,7 @@ import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
+import { EntityCheck } from '../../operations/doctor/entity-check.js';
 import { ReportBuilder } from '../../operations/doctor/report-builder.js';
 import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
@@ -36,10 +37,12 @@ export const STATUS_PROVIDERS: Provider[] = [
       FormationStatus,
       ScheduledBackups,
       ManagementServer,
+      EntityCheck,
     ],
     useFactory: (...dependencies: ConstructorParameters<typeof ReportBuilder>) =>
       new ReportBuilder(...dependencies),
   },
+  EntityCheck,
   MemberSurvey,
   StatusMemory,
   ClusterStatus,

@@ -3,6 +3,7 @@ import { checkAddresses } from './check-addresses.js';
 import { checkBackups } from './check-backups.js';
 import { checkCertificates } from './check-certificates.js';
 import { checkLibraries, checkStalls } from './check-database-processes.js';
+import { checkEntities } from './check-entities.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
@@ -35,6 +36,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkStalls,
   checkQuorum,
   checkUpgrade,
+  checkEntities,
   checkSettings,
   checkInitialized,
   checkFormation,

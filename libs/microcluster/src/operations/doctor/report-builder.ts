@@ -26,6 +26,7 @@ import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { EntityCheck } from './entity-check.js';
 import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { SharedCall } from './shared-call.js';
@@ -35,7 +36,10 @@ export const DATABASE_TIMEOUT_MS = 3_000;
 const DATABASE_SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
 
 /** The parts of a report that depend on the leader. */
-interface ClusterPart extends Pick<MemberReport, 'leader' | 'nodes' | 'database_size'> {
+interface ClusterPart extends Pick<
+  MemberReport,
+  'leader' | 'nodes' | 'database_size' | 'entity_mismatches'
+> {
   readonly exposures: readonly Exposure[];
   readonly findings: ReportedFinding[];
 }
@@ -69,6 +73,7 @@ export class ReportBuilder {
     private readonly formation: Pick<FormationStatus, 'findings'>,
     private readonly backups: { readonly status: BackupStatus[] },
     private readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>,
+    private readonly entities: Pick<EntityCheck, 'mismatches'>,
   ) {}
 
   /** Where the Core API listens, if that is not the member's address. */
@@ -149,11 +154,12 @@ export class ReportBuilder {
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
   private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
     const { open } = this.daemon.databaseStatus();
-    const [view, exposures, findings, size] = await Promise.all([
+    const [view, exposures, findings, size, mismatches] = await Promise.all([
       this.view.result(signal),
       open ? this.exposures.resultOrPrevious(signal) : [],
       open ? this.findings.resultOrPrevious(signal) : [],
       open ? this.size.resultOrPrevious(signal) : undefined,
+      this.entities.mismatches(signal),
     ]);
     return {
       leader: view?.leader ?? '',
@@ -161,6 +167,7 @@ export class ReportBuilder {
       exposures: exposures ?? [],
       findings: findings ?? [],
       ...(size !== undefined && { database_size: size }),
+      ...(mismatches.length > 0 && { entity_mismatches: mismatches }),
     };
   }
 

@@ -135,6 +135,8 @@ export const memberReportSchema = goObject({
   formation: z.array(adviceSchema).optional(),
   /** The settings that have no effect. Absent if there are none. */
   settings: z.array(adviceSchema).optional(),
+  /** How the release's entities differ from the database. Absent if they match. */
+  entity_mismatches: z.array(adviceSchema.omit({ severity: true })).optional(),
   /** Machines that may still run as members. Only one that a recovery has declared lost has a `fingerprint`. */
   former_members: z
     .array(z.object({ name: z.string(), address: z.string(), fingerprint: z.string().optional() }))

@@ -38,6 +38,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'waiting_for',
   'formation',
   'settings',
+  'entity_mismatches',
   'former_members',
   'backups',
   'problem_ages_ms',
