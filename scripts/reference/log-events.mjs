@@ -364,6 +364,16 @@ export const WARNING_EVENTS = {
     description: 'Another member has a newer schema.',
     hint: '[Upgrade](how-to/upgrade.md) this member.',
   },
+  'schema-contract-failed': {
+    description:
+      'A `contract()` migration failed. All members keep serving, and the leader retries it.',
+    hint: 'Fix the data, or roll out a release with a corrected migration.',
+  },
+  'schema-expand-invalid': {
+    description:
+      'An `expand()` migration would break the previous release. A new database accepts it, but an upgrade will not.',
+    hint: '[Split the migration](how-to/add-a-migration.md), or remove the mark.',
+  },
   'schema-trial-skipped': {
     description:
       "The dry run of the new release's migrations was skipped, for the reason in the line.",
