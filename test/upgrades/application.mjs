@@ -3,7 +3,8 @@
  * An application that can run as a different release at each start. Environment variables:
  *
  * - `RELEASE`: the number of migrations in this release.
- * - `EXTENSIONS`: its API extensions, comma-separated.
+ * - `EXTENSIONS`: its API extensions, comma-separated. A leading `+` marks one with `expand()`.
+ * - `EXPAND`, `CONTRACT`: the numbers of the migrations with that mark, comma-separated.
  * - `BREAK_UPDATE`: the number of a migration that fails after it has made a change.
  * - `PAUSE_UPDATE`: the number of a migration that logs `update-paused` inside its transaction and then hangs.
  * - `UNIQUE_UPDATE`: the number of a migration that makes names unique regardless of case.
@@ -13,14 +14,25 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Body, ConsoleLogger, Controller, Get, Inject, Module, Post } from '@nestjs/common';
-import { CoreApi, MicroclusterModule, ServeUnix, runDaemon } from '@microcluster/nest';
+import {
+  ClusterState,
+  CoreApi,
+  MicroclusterModule,
+  ServeUnix,
+  contract,
+  expand,
+  runDaemon,
+} from '@microcluster/nest';
 import { DataSource } from 'typeorm';
 
 const { values: flags } = parseArgs({
   options: { 'state-dir': { type: 'string' }, heartbeat: { type: 'string' } },
 });
 const release = Number(process.env['RELEASE'] ?? '1');
-const extensions = (process.env['EXTENSIONS'] ?? '').split(',').filter((name) => name !== '');
+const listOf = (variable) => (process.env[variable] ?? '').split(',').filter((it) => it !== '');
+const extensions = listOf('EXTENSIONS').map((name) =>
+  name.startsWith('+') ? expand(name.slice(1)) : name,
+);
 const logger = new ConsoleLogger({ json: true, colors: false });
 
 /** The first migration is a class, and the others are functions. Each inserts a row, so tests can count them. */
@@ -54,7 +66,8 @@ function addColumn(number) {
     }
   };
   Object.defineProperty(update, 'name', { value: `addColumn${number}` });
-  return update;
+  if (listOf('EXPAND').includes(String(number))) return expand(update);
+  return listOf('CONTRACT').includes(String(number)) ? contract(update) : update;
 }
 
 const updates = [CreateEntries1];
@@ -62,8 +75,12 @@ for (let number = 2; number <= release; number += 1) updates.push(addColumn(numb
 
 /** Adding an entry is idempotent, so a client can retry after a lost response. */
 class EntriesController {
-  constructor(source) {
+  constructor(source, cluster) {
     this.source = source;
+    this.cluster = cluster;
+  }
+  async searchable() {
+    return { all: await this.cluster.allMembersHaveExtension('search') };
   }
   async list() {
     const rows = await this.source.query('SELECT name FROM entries ORDER BY id');
@@ -75,6 +92,8 @@ class EntriesController {
   }
 }
 Inject(DataSource)(EntriesController, undefined, 0);
+Inject(ClusterState)(EntriesController, undefined, 1);
+decorate('searchable', Get('searchable'));
 decorate('list', Get());
 decorate('add', Post());
 Body()(EntriesController.prototype, 'add', 0);

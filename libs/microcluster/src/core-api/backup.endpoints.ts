@@ -175,7 +175,7 @@ export class BackupEndpoints {
       file,
       'The backup',
       this.versions(),
-      (engine) => schema.applyOn(engine, signal),
+      (engine, targets) => schema.applyOn(engine, signal, { upTo: () => targets }),
       signal,
     );
     const { features: _features, ...summary } = { ...header, tables, rows };

@@ -82,7 +82,7 @@ it('reports the pending migrations and how long they take', async () => {
   expect(
     await tryUpdates(application([createNotes, addAuthors]), (args) => args, backup, signal),
   ).toMatch(
-    /^The pending migrations can be applied: 2\. They took \d+\.\d s on a copy of the data$/,
+    /^The pending migrations can be applied: 2\. They took \d+\.\d s on a copy of the data\nThis is a waiting upgrade.* migration 2 is not marked/,
   );
   expect(await tryUpdates(application([createNotes]), (args) => args, backup, signal)).toBe(
     'No migrations are pending for this release',

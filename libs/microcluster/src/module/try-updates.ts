@@ -7,7 +7,7 @@ import type { Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
-import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+import { SchemaGate, type UpgradeTrial } from '../cluster/upgrade/schema-gate.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
 import { hasApplied, type AppliedMigrations } from '../database/schema/migrations.js';
 import { withCopy } from '../database/migration-dry-run/database-copy.js';
@@ -27,7 +27,7 @@ const SILENT = { log: () => undefined, warn: () => undefined, error: () => undef
  *
  * @param adjust applies the daemon's flags
  * @param backup the backup file to use. Default: a new backup of the member in the application's state directory.
- * @returns the result, in one sentence
+ * @returns the result, and on a second line the kind of upgrade
  * @throws SchemaUpdateError if a migration fails
  * @throws MicroclusterError or MicroclusterClientError if the data cannot be read
  */
@@ -69,8 +69,10 @@ async function dryRunIn(
     const records = backupContents(file, file, name, signal);
     return await withCopy(copy, name, records, signal, async (sql) => {
       const began = performance.now();
-      const applied = await app.get(SchemaGate).applyOn(sql, signal);
-      return summarize(applied, performance.now() - began);
+      const trial = await app.get(SchemaGate).tryOn(sql, signal);
+      return [summarize(trial.applied, performance.now() - began), ...describeKind(trial)].join(
+        '\n',
+      );
     });
   } finally {
     await app.close();
@@ -123,4 +125,13 @@ function summarize(applied: AppliedMigrations, ms: number): string {
     `The pending migrations can be applied: ${numbers.join(', ')}. They took ${(ms / 1_000).toFixed(1)} s on a ` +
     'copy of the data'
   );
+}
+
+function describeKind({ applied, waitingReason, hasContracts }: UpgradeTrial): string[] {
+  if (waitingReason !== undefined) {
+    return [`This is a waiting upgrade, with a pause in service, because ${waitingReason}`];
+  }
+  if (!hasApplied(applied)) return [];
+  const limit = hasContracts ? ' until the last one is upgraded' : '';
+  return [`This is an online upgrade: all members keep serving, and can be rolled back${limit}`];
 }

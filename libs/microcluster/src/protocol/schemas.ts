@@ -43,6 +43,10 @@ export const clusterMemberSchema = goObject({
   secret: textSchema,
   /** In a join request, whether the joining member can use host names as addresses. Go members cannot. */
   host_names: z.boolean({ error: 'must be true or false' }).optional(),
+  /** In a join request, what the joining member can serve without. Absent unless it supports online upgrades. */
+  compatibility: z
+    .object({ required_schema: countSchema, optional_extensions: extensionsSchema })
+    .optional(),
 });
 export type ClusterMember = z.output<typeof clusterMemberSchema>;
 

@@ -350,14 +350,14 @@ export interface StaticDaemonArgs {
   readonly entities?: readonly (Type | EntitySchema)[];
   /**
    * The application's migrations, in order: TypeORM migration classes or functions. Only append to this list; never
-   * reorder or remove an entry. Default: none.
+   * reorder or remove an entry. Mark one with `expand()` or `contract()` to upgrade without an outage. Default: none.
    */
   readonly migrations?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /** Another name for `migrations`, taken from Go Microcluster. Set only one of the two. Default: none. */
   readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
    * The names of the application's API features, in order. Use lowercase letters, digits and `_`. All members must have
-   * the same list. Only append to it. Default: none.
+   * the same list, except for names marked with `expand()`. Only append to it. Default: none.
    */
   readonly apiExtensions?: readonly string[];
   /** Groups of controllers and the listeners that serve them, by unique name. Default: none. */

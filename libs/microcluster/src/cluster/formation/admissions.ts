@@ -7,7 +7,9 @@ import { generateTokenSecret } from '../../protocol/join-token.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 import type { Reaper } from '../removal/reaper.js';
+import { canJoinOnline } from '../upgrade/plan-upgrade.js';
 import { decideRefusal, isSameName, type Roster } from './decide-admission.js';
+import { releaseOf } from './local-machine.js';
 import type { Admission } from './messages.js';
 
 /** The lifetime of a token in milliseconds. It is used at once, but the leader's clock may differ from the issuer's. */
@@ -44,6 +46,25 @@ export class Admissions {
       const reason = isUnavailable ? 'it cannot reach a leader' : errorMessage(error);
       return { kind: 'later', reason };
     }
+  }
+
+  /** The members' releases with which a machine can join during an online upgrade. Empty without a leader. */
+  async joinableReleases(): Promise<string[]> {
+    const state = await this.deps.records
+      .read(({ schemaState }) => schemaState(), { deadlineMs: READ_TIMEOUT_MS })
+      .catch(() => undefined);
+    if (state === undefined) return [];
+    return state.members
+      .map(
+        ({
+          schemaInternal: internal,
+          schemaExternal: external,
+          extensions = [],
+          compatibility,
+        }) => ({ versions: { internal, external }, extensions, compatibility }),
+      )
+      .filter((release) => canJoinOnline('', release, state))
+      .map(releaseOf);
   }
 
   /**

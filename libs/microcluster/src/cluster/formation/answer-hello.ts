@@ -15,7 +15,7 @@ const REJECTION_DELAY_MS = 200;
 export interface AnswerDeps {
   readonly settings: Pick<ParsedFormation, 'founders'>;
   readonly machine: Pick<LocalMachine, 'secrets' | 'self' | 'update'>;
-  readonly admissions: Pick<Admissions, 'request'>;
+  readonly admissions: Pick<Admissions, 'request' | 'joinableReleases'>;
 }
 
 /**
@@ -52,6 +52,8 @@ async function answerHello(
       : record,
   );
   const { self } = machine;
-  if (!isApplicant(self, hello)) return self;
+  const isMixed = self.standing.kind === 'member' && hello.release !== self.release;
+  const others = isMixed ? await admissions.joinableReleases() : [];
+  if (!isApplicant(self, hello, others)) return self;
   return { ...self, admission: await admissions.request(hello.name) };
 }

@@ -80,9 +80,17 @@ export function decidePromise(self: Self, founders: readonly Founder[], hello: H
   );
 }
 
-/** Whether the sender of `hello` may ask `self` for admission to its cluster. */
-export function isApplicant(self: Self, { standing, release }: Hello): boolean {
-  if (self.standing.kind !== 'member' || release !== self.release) return false;
+/**
+ * Whether the sender of `hello` may ask `self` for admission to its cluster.
+ *
+ * @param others the releases that serve beside that of `self`
+ */
+export function isApplicant(
+  self: Self,
+  { standing, release }: Hello,
+  others: readonly string[] = [],
+): boolean {
+  if (self.standing.kind !== 'member' || ![self.release, ...others].includes(release)) return false;
   if (standing.kind === 'former') return standing.cluster === self.standing.cluster;
   return standing.kind === 'blank' || standing.kind === 'join-only';
 }
@@ -144,8 +152,12 @@ function decideJoin({ standing, release }: Self, members: readonly AnsweringMemb
     const { founder, answer } = member;
     const { admission } = answer;
     if (!isEligible(member)) obstacles.push({ founder, answer, kind: 'other-cluster' });
-    else if (answer.release !== release) obstacles.push({ founder, answer, kind: 'other-release' });
-    else if (admission === undefined) obstacles.push({ founder, answer, kind: 'busy' });
+    else if (admission === undefined)
+      obstacles.push({
+        founder,
+        answer,
+        kind: answer.release === release ? 'busy' : 'other-release',
+      });
     else if (admission.kind === 'token') return { kind: 'join', token: admission.token };
     else if (admission.kind === 'later') obstacles.push({ founder, ...admission });
     else obstacles.push({ founder, answer, kind: admission.kind });

@@ -100,7 +100,7 @@ export class LocalMachine {
 }
 
 /** What the leader compares before it admits a member. */
-function releaseOf({ versions, extensions }: LocalMachineDeps['schema']): string {
+export function releaseOf({ versions, extensions }: LocalMachineDeps['schema']): string {
   const digest = createHash('sha256').update(extensions.join()).digest('hex').slice(0, 8);
   return `schema ${versions.internal}/${versions.external}, API ${digest}`;
 }

@@ -11,7 +11,7 @@ const profileSchema = z.object({
   machine: idSchema,
   /** The sender's list of founders, in canonical form. */
   founders: z.string(),
-  /** The schema versions and API extensions, which must be equal on all members. */
+  /** The schema versions and API extensions, which must be those of a member. */
   release: z.string(),
   /** The application's version, for messages only. */
   version: z.string(),

@@ -10,6 +10,8 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { decodeExtensionsCell } from '../../protocol/extensions-cell.js';
+import { extensionName } from '../../settings/migration-marks.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -110,9 +112,24 @@ export class ClusterState {
     return this.deps.declared.additional.map((server) => server.name);
   }
 
-  /** Whether this release has the named API extension. All members have the same extensions. */
+  /** Whether this release has the named API extension. Other members can lack it only if it is marked with `expand()`. */
   hasExtension(name: string): boolean {
     return this.deps.schema.extensions.includes(name);
+  }
+
+  /**
+   * Whether every member, including offline ones, had the named API extension at its last start. Each call reads the
+   * database. A rollback can make the result `false` again.
+   *
+   * @throws DqliteError `NOT_OPEN` if the database is not open
+   */
+  async allMembersHaveExtension(name: string): Promise<boolean> {
+    const rows = await this.deps.dataSource.query<{ api_extensions: unknown }[]>(
+      'SELECT api_extensions FROM core_cluster_members',
+    );
+    return rows.every((row) =>
+      decodeExtensionsCell(row.api_extensions)?.includes(extensionName(name)),
+    );
   }
 
   /**

@@ -6,7 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
-import { checkRelease } from '../../database/schema/check-versions.js';
+import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { statusOf } from '../../errors/error-mapping.js';
@@ -28,6 +28,7 @@ import type { TrustPropagation } from '../peers/trust-propagation.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 import type { ConsistencyCheck } from '../records/consistency-check.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
+import { canJoinOnline } from '../upgrade/plan-upgrade.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { requireHostNameSupport, requireUsableAddress } from './host-names.js';
 
@@ -116,10 +117,8 @@ export async function checkCredentials(
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<void> {
-  const mismatch = describeExtensionsMismatch(joiner.extensions, schema.extensions);
-  if (mismatch !== undefined) {
-    throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
-  }
+  // The leader decides whether a joiner that supports online upgrades may differ.
+  if (joiner.compatibility === undefined) requireEqualExtensions(joiner, schema);
   const callOptions = { signal, deadlineMs: TOKEN_LOOKUP_TIMEOUT_MS };
   await records
     .read(({ tokens }) => tokens.requireIssued(joiner.secret), callOptions)
@@ -147,7 +146,7 @@ export async function admitMember(
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<TokenResponse> {
-  requireEqualSchema(joiner, schema);
+  const release = releaseOf(joiner);
   await consistency.require(signal);
   const own = memberKeysOf([{ name: identity.name, certificate: identity.server.certificate }]);
   const additional = [...(await additionalKeyPairs())]
@@ -159,13 +158,20 @@ export async function admitMember(
     .map(([name, pair]): [string, WireKeyPair] => [name, wireOf(pair)]);
   const names = dnsNamesOf(joiner.certificate);
   await failpoints.reach('admission:checked');
-  const admission = async ({ members, tokens, removals }: Tables) => {
+  const admission = async ({ members, tokens, removals, schemaState }: Tables) => {
     await removals.forget(joiner.name);
     const token = await tokens.reserve(joiner.secret, joiner.certificate, currentDate());
     requireTokenName(token, joiner.name, names);
     const rows = await members.list();
     requireDistinctName(joiner.name, rows);
-    requireNoUpgrade(joiner, rows);
+    if (
+      release.compatibility === undefined ||
+      !canJoinOnline(joiner.name, release, await schemaState())
+    ) {
+      requireEqualExtensions(joiner, schema);
+      requireEqualSchema(joiner, schema);
+      requireNoUpgrade(release, rows);
+    }
     await members.insertPending({
       name: joiner.name,
       address: joiner.address,
@@ -231,27 +237,41 @@ export function requireDistinctName(name: string, members: readonly { name: stri
   throw new MicroclusterError('CONFLICT', { reason });
 }
 
+function releaseOf({ extensions, compatibility, ...joiner }: ClusterMember): Release {
+  return {
+    versions: {
+      internal: joiner.schema_internal_version,
+      external: joiner.schema_external_version,
+    },
+    extensions,
+    compatibility: compatibility && {
+      requiredSchema: compatibility.required_schema,
+      optionalExtensions: compatibility.optional_extensions,
+    },
+  };
+}
+
+function requireEqualExtensions(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
+  const mismatch = describeExtensionsMismatch(joiner.extensions, schema.extensions);
+  if (mismatch !== undefined) throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
+}
+
 /**
  * Rejects a joiner with a different schema version before anything is stored. It would block the cluster or be blocked.
  */
 function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
   const { internal, external } = schema.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
-    const joining = {
-      internal: joiner.schema_internal_version,
-      external: joiner.schema_external_version,
-    };
+    const joining = releaseOf(joiner).versions;
     const message = `The joining member has another schema version: it has ${describeSchema(joining)}, but the cluster has ${describeSchema(schema.versions)}`;
     throw specificError('RELEASE_DIFFERS', message);
   }
 }
 
 /**
- * During an upgrade, a joiner with the old release would fail later, and one with the new release would have to wait.
+ * During a waiting upgrade, a joiner with the old release would fail later, and one with the new release would wait.
  */
-function requireNoUpgrade(joiner: ClusterMember, rows: readonly MemberRow[]): void {
-  const { schema_internal_version: internal, schema_external_version: external } = joiner;
-  const release = { versions: { internal, external }, extensions: joiner.extensions };
+function requireNoUpgrade(release: Release, rows: readonly MemberRow[]): void {
   const checks = [checkRelease('schema', release, rows), checkRelease('extensions', release, rows)];
   const others = checks.flatMap((check) => {
     if (check.kind === 'proceed') return [];

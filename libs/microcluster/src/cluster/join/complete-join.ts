@@ -5,6 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import { canJoinOnline } from '../upgrade/plan-upgrade.js';
 
 /**
  * Marks the token as used and writes the member's first heartbeat. Until then, the leader may remove it as a failed
@@ -25,22 +26,22 @@ export function completeJoin(
 }
 
 async function completeIn(
-  { members, tokens, formation }: Tables,
+  { members, tokens, formation, schemaState }: Tables,
   certificate: string,
   release: Release,
   now: Date,
 ): Promise<void> {
   const rows = await members.list();
-  const check = checkRelease('schema', release, rows);
-  if (check.kind === 'behind') {
-    throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
-  }
   // Do not compare the strings: the leader stored only the file's first certificate, as Node formats it.
   const row = rows.find((entry) => isSameCertificate(entry.certificate, certificate));
   if (row === undefined) {
     throw new MicroclusterError('FAILED', {
       reason: 'The cluster removed this member while it was joining; join again with a new token',
     });
+  }
+  const check = checkRelease('schema', release, rows);
+  if (check.kind === 'behind' && !canJoinOnline(row.name, release, await schemaState())) {
+    throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
   await members.recordRound([{ id: row.id, role: row.role, heartbeat: now }]);
   await tokens.confirm(row.certificate);

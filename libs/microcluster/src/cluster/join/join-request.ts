@@ -7,6 +7,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
+import type { Release } from '../../database/schema/check-versions.js';
 import { toError } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { explain, identifyReason } from '../../errors/hints.js';
@@ -22,7 +23,6 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { explainRejectedHostName } from './host-names.js';
 import { beginInitialization } from './initialization-journal.js';
 import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
@@ -36,7 +36,7 @@ const WITHDRAWAL_TIMEOUT_MS = 60_000;
 
 export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
-  readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
+  readonly schema: Release;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: LoggerService;
 }
@@ -185,6 +185,10 @@ async function requestAt(
         extensions: [...schema.extensions],
         secret: token.secret,
         host_names: true,
+        compatibility: schema.compatibility && {
+          required_schema: schema.compatibility.requiredSchema,
+          optional_extensions: [...schema.compatibility.optionalExtensions],
+        },
       },
       { signal },
     );

@@ -1,5 +1,6 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
+import { readSchemaState, type SchemaState } from '../../database/schema/schema-state.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
@@ -24,6 +25,7 @@ export interface Tables {
   readonly formation: FormationTables;
   readonly backupId: BackupIdTable;
   readonly credentials: CredentialsTables;
+  readonly schemaState: () => Promise<SchemaState>;
 }
 
 /** Whether a transaction may be retried if its outcome is unknown, and when to give up. */
@@ -113,5 +115,6 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): 
     formation: new FormationTables(executor),
     backupId: new BackupIdTable(executor),
     credentials: new CredentialsTables(executor),
+    schemaState: () => readSchemaState(executor),
   };
 }

@@ -30,6 +30,7 @@ import type { ClusterRecords } from '../records/cluster-records.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
 import type { SchemaGate, Waiting } from '../upgrade/schema-gate.js';
+import { sendUpgradeNotice } from '../upgrade/upgrade-notices.js';
 import { certificateFaults } from './certificate-faults.js';
 import { refillTable } from './emptied-table.js';
 import { requireKeyPair } from './holds-member.js';
@@ -281,12 +282,7 @@ async function passGate(
   signal: AbortSignal,
   waiting: Waiting,
 ): Promise<void> {
-  // An offline member checks again by itself, and must not delay this member's startup.
-  const timeoutMs = args.timeouts.probe;
-  const notify = () =>
-    peers.notify('upgrade-notice', (client) =>
-      client.patchDatabase({ notification: true, timeoutMs }),
-    );
+  const notify = () => sendUpgradeNotice(peers, args.timeouts.probe);
   let announced: Promise<void> | undefined;
   try {
     await schema.pass(identity.name, signal, (blockedBy, failure) => {

@@ -1,13 +1,19 @@
 /** A cluster whose members run different releases, with an in-memory database and the test's fake clock. */
 import {
   checkRelease,
-  relevantMembers,
   type MemberRelease,
   type UpgradePhase,
 } from '../../database/schema/check-versions.js';
+import {
+  schemaOf,
+  type MemberState,
+  type SchemaState,
+} from '../../database/schema/schema-state.js';
+import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { PENDING } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { zeroTime } from '../../protocol/time.js';
+import type { MigrationKind } from '../../settings/migration-marks.js';
 import {
   databaseStatus,
   nextState,
@@ -16,6 +22,13 @@ import {
 } from '../member/life-cycle.js';
 import { checkWaitingRemoval } from '../removal/decide-waiting-removal.js';
 import { awaitUpgrade, type UpgradeSteps } from './await-upgrade.js';
+import {
+  canJoinOnline,
+  dueContracts,
+  planUpgrade,
+  requiredVersion,
+  type MarkedRelease,
+} from './plan-upgrade.js';
 import { UpgradeNotices } from './upgrade-notices.js';
 
 const INTERNAL = 6;
@@ -52,6 +65,10 @@ export class VirtualCluster {
   constructor(
     names: readonly string[],
     private readonly chance: Chance,
+    /** The kind of each migration. The default is unmarked. */
+    private readonly kinds: readonly MigrationKind[] = [],
+    /** Whether release 1 predates the compatibility record. */
+    private readonly isFirstLegacy = false,
   ) {
     for (const name of names) {
       this.insert(name, 1, { role: 'voter', heartbeat: new Date() });
@@ -82,9 +99,10 @@ export class VirtualCluster {
   /** Starts the join of a new member. Until it completes, the member is a `PENDING` row without a heartbeat. */
   join(name: string, release: number): void {
     const leader = this.running().find(([, { state }]) => state.name === 'ready');
-    if (leader === undefined || leader[1].release !== release) return;
-    if (this.rows.has(name) || this.processes.has(name)) return;
-    if (this.check('schema', release).kind !== 'proceed') return;
+    if (leader === undefined || this.rows.has(name) || this.processes.has(name)) return;
+    const isEqual =
+      leader[1].release === release && this.check('schema', release).kind === 'proceed';
+    if (!isEqual && !this.canJoin(name, release)) return;
     this.insert(name, release, { role: PENDING, heartbeat: zeroTime() });
     const process = newProcess(release, { name: 'starting' });
     this.processes.set(name, process);
@@ -93,9 +111,34 @@ export class VirtualCluster {
         const row = this.rows.get(name);
         if (row === undefined) throw new Error('removed');
         const check = this.check('schema', release);
-        if (check.kind === 'behind') throw new Error(check.message);
+        if (check.kind === 'behind' && !this.canJoin(name, release)) throw new Error(check.message);
         this.rows.set(name, { ...row, heartbeat: new Date() });
       }),
+    );
+  }
+
+  /** Imitates the leader's round, whose probes may be outdated by the time of its transaction. */
+  contract(name: string): void {
+    const process = this.processes.get(name);
+    if (process?.state.name !== 'ready') return;
+    const { release } = process;
+    this.transaction(process, () => {
+      this.migrate(dueContracts(this.marked(release), this.stateFor(release)).get(APPLICATION));
+    }).catch(() => undefined);
+  }
+
+  /** The authors' claims, independently of the protocol. */
+  supports(release: number): boolean {
+    if (release === this.schema) return true;
+    if (release > this.schema)
+      return this.kindsOf(release)
+        .slice(this.schema)
+        .every((kind) => kind === 'contract');
+    return (
+      !this.isLegacy(release) &&
+      this.kindsOf(this.schema)
+        .slice(release)
+        .every((kind) => kind === 'expand')
     );
   }
 
@@ -141,59 +184,94 @@ export class VirtualCluster {
       return;
     }
     this.happen(process, { type: 'opened' });
-    if (process.release !== this.schema) {
-      this.violations.push(
-        `${name} is ready with release ${process.release} on schema ${this.schema}`,
-      );
-    }
+    this.checkInvariant();
     for (const [, other] of this.running()) if (this.chance.arrives()) other.notices.notify();
   }
 
   private stepsOf(name: string, process: Process): UpgradeSteps {
     const { release } = process;
+    const plan = () => planUpgrade(name, this.marked(release), this.stateFor(release));
     return {
       compare: (phase) =>
         this.transaction(process, () => {
           const row = this.rows.get(name);
           if (row === undefined) throw new Error('removed');
-          const check = this.check(phase, release, name);
+          const check = plan().checks[phase];
           if (check.kind === 'behind') throw new Error(check.message);
           this.rows.set(name, { ...row, schemaExternal: release });
           return check.kind === 'wait' ? check.blockedBy : [];
         }),
       update: () =>
         this.transaction(process, () => {
-          if (this.schema > release) throw new Error('the schema is more recent');
-          if (this.schema === release) return true;
-          // Imitates the trigger that a member installs when it returns to an older release.
-          if (this.check('schema', release, name).kind === 'wait') return false;
-          this.requireAgreement(name, release);
-          if (release === this.broken) throw new Error('the migration fails');
-          this.schema = release;
+          const { checks, targets } = plan();
+          if (checks.schema.kind !== 'proceed') return false;
+          if (release < schemaOf(this.stateFor(release), APPLICATION).oldestCompatible) {
+            throw new Error('the schema is more recent');
+          }
+          this.migrate(targets.get(APPLICATION));
           return true;
         }),
     };
   }
 
-  /** The central invariant: a migration never changes the schema under a member that is serving another release. */
-  private requireAgreement(name: string, release: number): void {
-    for (const [other, { state, release: theirs }] of this.running()) {
-      if (state.name === 'ready' && theirs !== release) {
-        this.violations.push(`${name} updates to ${release} while ${other} works with ${theirs}`);
+  private migrate(version = 0): void {
+    if (version <= this.schema) return;
+    if (version === this.broken) throw new Error('the migration fails');
+    this.schema = version;
+    this.checkInvariant();
+  }
+
+  /** No member serves on a schema that its release does not support. */
+  private checkInvariant(): void {
+    for (const [name, { state, release }] of this.running()) {
+      if (state.name === 'ready' && !this.supports(release)) {
+        this.violations.push(`${name} serves with release ${release} on schema ${this.schema}`);
       }
     }
   }
 
-  private check(phase: UpgradePhase, release: number, self?: string) {
-    const own = { versions: versionsOf(release), extensions: [] };
-    const rows = [...this.rows.values()];
-    if (self === undefined) return checkRelease(phase, own, rows);
-    const counting = relevantMembers({ ...own, name: self }, versionsOf(this.schema), rows);
-    return checkRelease(
-      phase,
-      own,
-      counting.filter((row) => row.name !== self),
-    );
+  private check(phase: UpgradePhase, release: number) {
+    return checkRelease(phase, this.marked(release), [...this.rows.values()]);
+  }
+
+  private canJoin(name: string, release: number): boolean {
+    return canJoinOnline(name, this.marked(release), this.stateFor(release));
+  }
+
+  private isLegacy(release: number): boolean {
+    return this.isFirstLegacy && release === 1;
+  }
+
+  private kindsOf(release: number): MigrationKind[] {
+    return Array.from({ length: release }, (_, index) => this.kinds[index] ?? 'unmarked');
+  }
+
+  private marked(release: number): MarkedRelease {
+    const kinds = this.kindsOf(release);
+    const compatibility = { requiredSchema: requiredVersion(kinds), optionalExtensions: [] };
+    return {
+      versions: versionsOf(release),
+      extensions: [],
+      kinds: new Map([[APPLICATION, kinds]]),
+      ...(!this.isLegacy(release) && { compatibility }),
+    };
+  }
+
+  /** The database, as far as `release` understands it. */
+  private stateFor(release: number): SchemaState {
+    const isAware = !this.isLegacy(release);
+    return {
+      internal: INTERNAL,
+      applied: new Map([[APPLICATION, this.schema]]),
+      expansions: this.kindsOf(this.schema).flatMap((kind, index) =>
+        isAware && kind === 'expand' ? { owner: APPLICATION, version: index + 1, name: '' } : [],
+      ),
+      members: [...this.rows.values()].map((row): MemberState => ({
+        ...row,
+        versions: new Map([[APPLICATION, row.schemaExternal]]),
+        compatibility: isAware ? this.marked(row.schemaExternal).compatibility : undefined,
+      })),
+    };
   }
 
   /** Admits one writer at a time. It takes time, and has no effect if its process dies before the commit. */

@@ -162,9 +162,53 @@ describe('a joiner of the old release', () => {
   });
 });
 
+describe('marked migrations', () => {
+  const three = (kinds, isFirstLegacy = false) =>
+    new VirtualCluster(['c1', 'c2', 'c3'], prompt, ['unmarked', ...kinds], isFirstLegacy);
+
+  it('expand with the first member, and contract after the last', async () => {
+    const cluster = three(['expand', 'contract']);
+    const schemas = [];
+    for (const [name, release] of [
+      ['c1', 3],
+      ['c2', 3],
+      ['c2', 1],
+      ['c2', 3],
+      ['c3', 3],
+    ]) {
+      await upgrade(cluster, name, release);
+      cluster.contract('c1');
+      await pass(1_000);
+      expect(cluster.members.map((member) => cluster.stateOf(member))).toEqual(
+        Array(3).fill('ready'),
+      );
+      schemas.push(cluster.schema);
+    }
+    expect(schemas).toEqual([2, 2, 2, 2, 3]);
+    await upgrade(cluster, 'c1', 2);
+    expect(cluster.stateOf('c1')).toBe('down');
+  });
+
+  it.each([
+    [['contract', 'expand'], false],
+    [['expand', 'unmarked'], false],
+    [['expand', 'expand'], true],
+  ])('%j wait, and admit no joiner (legacy members: %s)', async (kinds, isFirstLegacy) => {
+    const cluster = three(kinds, isFirstLegacy);
+    await upgrade(cluster, 'c1', 3);
+    cluster.join('c4', 1);
+    cluster.join('c5', 3);
+    expect([cluster.stateOf('c1'), cluster.schema, cluster.members.length]).toEqual([
+      'waiting',
+      1,
+      3,
+    ]);
+  });
+});
+
 type Step =
   | { readonly kind: 'start' | 'join' | 'upgrade'; readonly name: string; readonly release: number }
-  | { readonly kind: 'crash' | 'remove'; readonly name: string }
+  | { readonly kind: 'crash' | 'remove' | 'contract'; readonly name: string }
   | { readonly kind: 'pass'; readonly ms: number };
 
 const name = fc.constantFrom(...NAMES);
@@ -172,7 +216,10 @@ const release = fc.integer({ min: 1, max: 3 });
 const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constantFrom('start' as const, 'join' as const), name, release }),
   fc.record({ kind: fc.constant('upgrade' as const), name, release: fc.constantFrom(2, 2, 2, 3) }),
-  fc.record({ kind: fc.constantFrom('crash' as const, 'remove' as const), name }),
+  fc.record({
+    kind: fc.constantFrom('crash' as const, 'remove' as const, 'contract' as const),
+    name,
+  }),
   fc.record({ kind: fc.constant('pass' as const), ms: fc.integer({ min: 1, max: 40_000 }) }),
 );
 
@@ -186,6 +233,8 @@ function apply(cluster: VirtualCluster, happened: Step): void | Promise<unknown>
       return cluster.join(happened.name, happened.release);
     case 'crash':
       return cluster.crash(happened.name);
+    case 'contract':
+      return cluster.contract(happened.name);
     case 'remove':
       cluster.removeByForce(happened.name);
       return undefined;
@@ -201,42 +250,61 @@ describe('any number of members with any releases, started, killed and removed i
   /** The members that are upgraded in the end. The others are lost. */
   const survivors = fc.subarray(NAMES, { minLength: 1 });
 
-  it('never serve on a schema that one of them does not know, and never get stuck', async () => {
-    await fc.assert(
-      fc.asyncProperty(history, delays, notices, survivors, async (steps, ms, arrive, kept) => {
-        vi.clearAllTimers();
-        const cluster = new VirtualCluster(['c1', 'c2', 'c3'], {
-          delay: cycle(ms),
-          arrives: cycle(arrive),
-        });
-        for (const happened of steps) await apply(cluster, happened);
-        expect(cluster.violations).toEqual([]);
-        await finish(cluster, kept);
+  const kind = fc.constantFrom('unmarked', 'expand', 'contract');
+  const marks = fc.tuple(fc.tuple(fc.constant('unmarked'), kind, kind), fc.boolean());
 
-        expect(cluster.violations).toEqual([]);
-        const left = cluster.members.filter((member) => cluster.stateOf(member) !== 'down');
-        expect(
-          left.map((member) => [member, cluster.stateOf(member), cluster.releaseOf(member)]),
-        ).toEqual(left.map((member) => [member, 'ready', 3]));
-        expect(left.length).toBeGreaterThan(0);
-        expect(cluster.schema).toBe(3);
-      }),
-      { numRuns: 400 },
+  it('never serve on a schema that their release does not support, and never get stuck', async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        history,
+        delays,
+        notices,
+        survivors,
+        marks,
+        async (steps, ms, arrive, kept, marked) => {
+          vi.clearAllTimers();
+          const cluster = new VirtualCluster(
+            ['c1', 'c2', 'c3'],
+            {
+              delay: cycle(ms),
+              arrives: cycle(arrive),
+            },
+            ...marked,
+          );
+          for (const happened of steps) await apply(cluster, happened);
+          expect(cluster.violations).toEqual([]);
+          await finish(cluster, kept);
+
+          expect(cluster.violations).toEqual([]);
+          const left = cluster.members.filter((member) => cluster.stateOf(member) !== 'down');
+          expect(
+            left.map((member) => [member, cluster.stateOf(member), cluster.releaseOf(member)]),
+          ).toEqual(left.map((member) => [member, 'ready', 3]));
+          expect(left.length).toBeGreaterThan(0);
+          expect(cluster.schema).toBe(3);
+        },
+      ),
+      { numRuns: 1_000 },
     );
   });
 
-  it("can all return to the release that matches the database's schema", async () => {
+  it("can all return to the oldest release that supports the database's schema", async () => {
     await fc.assert(
-      fc.asyncProperty(history, delays, notices, async (steps, ms, arrive) => {
+      fc.asyncProperty(history, delays, notices, marks, async (steps, ms, arrive, marked) => {
         vi.clearAllTimers();
-        const cluster = new VirtualCluster(['c1', 'c2', 'c3'], {
-          delay: cycle(ms),
-          arrives: cycle(arrive),
-        });
+        const cluster = new VirtualCluster(
+          ['c1', 'c2', 'c3'],
+          {
+            delay: cycle(ms),
+            arrives: cycle(arrive),
+          },
+          ...marked,
+        );
         cluster.broken = 3;
         for (const happened of steps) await apply(cluster, happened);
         for (const one of cluster.members) cluster.crash(one);
-        for (const one of cluster.members) cluster.start(one, cluster.schema);
+        const oldest = [1, 2, 3].find((candidate) => cluster.supports(candidate));
+        for (const one of cluster.members) cluster.start(one, oldest);
         await pass(2 * RECHECK_MS + 60_000);
         expect(cluster.violations).toEqual([]);
         const states = cluster.members.map((member) => cluster.stateOf(member));
@@ -260,6 +328,10 @@ async function finish(cluster: VirtualCluster, kept: readonly string[]): Promise
   await pass(60_000);
   for (const one of lost) cluster.removeByForce(one);
   await pass(2 * RECHECK_MS + 60_000);
+  // A serving leader also removes the rows of failed joins.
+  for (const one of lost) cluster.removeByForce(one);
+  for (const one of upgraded) cluster.contract(one);
+  await pass(60_000);
 }
 
 /** Returns the values in turn, and then starts over. */

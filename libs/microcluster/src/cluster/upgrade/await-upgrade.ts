@@ -13,12 +13,12 @@ export interface UpgradeSteps {
   /**
    * Stores this member's release and compares it with all others, in one transaction.
    *
-   * @returns the names of the members that are behind; empty if this member may proceed
+   * @returns the names of the members that must be upgraded first; empty if this member may proceed
    * @throws if this member is behind. It must not store its release then, or the others would wait for it.
    */
   compare(phase: UpgradePhase): Promise<readonly string[]>;
   /**
-   * Applies the pending migrations.
+   * Applies the migrations that this member needs in order to serve.
    *
    * @returns `false` if a member has returned to an older release since the comparison
    */
@@ -26,7 +26,7 @@ export interface UpgradeSteps {
 }
 
 /**
- * Resolves when every member has this release and the database has its schema.
+ * Resolves when the database has a schema that this release supports, and no member blocks the release.
  *
  * @param waiting called after each check with the names of the members that are behind
  * @throws any error of `steps`, or the reason of `signal`

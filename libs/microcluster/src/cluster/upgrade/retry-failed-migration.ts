@@ -9,6 +9,10 @@ import type { UpgradeNotices } from './upgrade-notices.js';
 /** The retry delay doubles up to this many milliseconds. */
 const LONGEST_PAUSE = 10 * 60_000;
 
+export function nextRetryDelay(previousMs: number): number {
+  return Math.min(2 * previousMs, LONGEST_PAUSE);
+}
+
 export interface MigrationRetryDeps {
   /** The versions of this member's release. */
   readonly release: SchemaVersions;
@@ -32,7 +36,7 @@ export async function retryFailedMigration(
   signal: AbortSignal,
   waiting: (failure: string) => void,
 ): Promise<void> {
-  for (let pauseMs = RECHECK_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE)) {
+  for (let pauseMs = RECHECK_MS; ; pauseMs = nextRetryDelay(pauseMs)) {
     const { count } = notices;
     const hasFailed = await failed.includes(release);
     try {

@@ -1,19 +1,16 @@
-/**
- * Migrates an open database to this release's schema, after waiting for all members to be upgraded (protocol.md,
- * "Schema versions").
- */
+/** Migrates an open database to a schema that this release supports (protocol.md, "Schema versions"). */
 import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { EntityManager } from 'typeorm';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import {
+  BOOTSTRAP_MEMBER_ID,
   checkRelease,
+  isHalfJoined,
   isNewer,
-  relevantMembers,
+  type Compatibility,
   type MemberRelease,
-  type Release,
   type UpgradePhase,
   type VersionCheck,
 } from '../../database/schema/check-versions.js';
@@ -22,34 +19,43 @@ import { restoreSchemaVersions } from '../../database/schema/lost-versions.js';
 import { exchangeReleases, storedVersions } from '../../database/schema/release-exchange.js';
 import { guardSchema, isRejectedByGuard } from '../../database/schema/schema-guard.js';
 import {
-  applyMigrations,
-  hasApplied,
-  type AppliedMigrations,
-  type SchemaTarget,
-} from '../../database/schema/migrations.js';
+  announceRelease,
+  readSchemaState,
+  schemaOf,
+  type SchemaState,
+} from '../../database/schema/schema-state.js';
+import type { AppliedMigrations, MigrationOptions } from '../../database/schema/migrations.js';
+import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
-import { MembersTable } from '../../database/tables/members-table.js';
+import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
+import { errorMessage } from '../../errors/causes.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';
+import { kindOf, markedExtensions, withoutMark } from '../../settings/migration-marks.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { readRecoveryDigest } from '../../state/recovery-digest.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedMigrations } from './failed-migrations.js';
-import { FeatureGate, FeatureRolledBackError } from './feature-gate.js';
+import { Migrator, RETRY_OPTIONS } from './migrator.js';
+import {
+  dueContracts,
+  hasOlder,
+  pendingVersions,
+  planUpgrade,
+  requiredVersion,
+  type MarkedRelease,
+} from './plan-upgrade.js';
+import { rejectReplacedMigrations } from './replaced-migrations.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
+import { upgradeStatus, type UpgradeStatus } from './upgrade-status.js';
 
-/** The statement timeout, in milliseconds. Migrations and patches may rebuild large tables. */
-const MIGRATION_TIMEOUT_MS = 60 * 60_000;
-/**
- * Another member may be migrating, which locks the database until it finishes. Members that start together also cause
- * elections. Retries are safe, because a second comparison or migration finds what the first has stored.
- */
-const RETRY_OPTIONS = { deadlineMs: MIGRATION_TIMEOUT_MS, idempotent: true };
 /** A file of statements that run once at the next start (protocol.md, "State directory"). */
 const PATCH_FILE = 'patch.global.sql';
-/** Publishes the application's migrations whenever the database has all of them. `microcluster dev` detects edits with it. */
+/** Publishes the application's migrations once the member can serve. `microcluster dev` detects edits with it. */
 const MIGRATED = channel('microcluster:migrated');
 
 /** Called when a member has started with newer versions than it had stored. */
@@ -59,9 +65,23 @@ export type OnUpgraded = (member: string, from: SchemaVersions, to: SchemaVersio
  */
 export type Waiting = (blockedBy: readonly string[], failure?: string) => void;
 
+export interface UpgradeTrial {
+  readonly applied: AppliedMigrations;
+  /** `undefined` if the upgrade is online. */
+  readonly waitingReason: string | undefined;
+  readonly hasContracts: boolean;
+}
+
+/** Another member has changed its release between the comparison and the migrations. */
+class ComparisonOutdatedError extends Error {}
+
 /** Checks versions and applies migrations. The application may use the database only after passing this gate. */
-export class SchemaGate implements Release {
-  private readonly featureGate: FeatureGate;
+export class SchemaGate implements MarkedRelease {
+  readonly kinds: MarkedRelease['kinds'];
+  readonly compatibility: Compatibility;
+  private readonly migrator: Migrator;
+  private waitingReason: string | undefined;
+  private contractFailure: string | undefined;
 
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -75,29 +95,58 @@ export class SchemaGate implements Release {
     private readonly onUpgraded: OnUpgraded = () => undefined,
     private readonly features: Features = new Features(),
   ) {
-    this.featureGate = new FeatureGate(features.versions, dataSource, RETRY_OPTIONS);
+    const target = { extensions, external: args.migrations, features: features.all };
+    this.migrator = new Migrator(dataSource, target, args.logger);
+    this.kinds = new Map(
+      [...this.migrator.lists].map(([owner, list]) => [owner, list.map(kindOf)]),
+    );
+    this.compatibility = {
+      requiredSchema: requiredVersion(args.migrations.map(kindOf)),
+      optionalExtensions: markedExtensions(args.apiExtensions),
+    };
   }
 
   /** The versions of this release's features. */
   get featureVersions(): FeatureVersions {
-    return this.featureGate.versions;
+    return this.features.versions;
   }
 
   /** Creates the schema of a new database, without comparing releases. */
   async create(): Promise<void> {
     await this.apply();
-    await this.featureGate.announceFirstMember();
+    await this.write((executor) => this.announce(executor, BOOTSTRAP_MEMBER_ID));
     await this.application.open();
   }
 
   /** Applies the pending migrations. */
-  async apply(precondition?: SchemaTarget['precondition']): Promise<void> {
-    const update = () => this.updateThrough(this.dataSource, precondition);
-    const applied = await this.dataSource.retrying(update, RETRY_OPTIONS);
-    if (hasApplied(applied)) {
-      this.args.logger.log({ event: 'schema-updated', ...applied });
+  async apply(options?: MigrationOptions): Promise<void> {
+    await this.migrator.apply(options);
+    MIGRATED.publish({ migrations: this.args.migrations.map(withoutMark) });
+  }
+
+  /** Applies the `contract` migrations that every member has. Call this only after {@link pass}. */
+  async applyContracts(signal: AbortSignal): Promise<void> {
+    const upTo = async (executor: SqlExecutor) =>
+      dueContracts(this, await readSchemaState(executor));
+    try {
+      await this.migrator.apply({ upTo }, signal);
+    } catch (error) {
+      this.contractFailure = errorMessage(error);
+      throw error;
     }
-    MIGRATED.publish({ migrations: this.args.migrations });
+  }
+
+  state(signal?: AbortSignal): Promise<SchemaState> {
+    return this.read(readSchemaState, signal);
+  }
+
+  async status(signal?: AbortSignal): Promise<UpgradeStatus> {
+    const state = await this.state(signal);
+    return {
+      ...upgradeStatus(this.migrator.lists, state),
+      waitingReason: this.waitingReason,
+      contractFailure: pendingVersions(this, state).size > 0 ? this.contractFailure : undefined,
+    };
   }
 
   /**
@@ -106,20 +155,39 @@ export class SchemaGate implements Release {
    * @param engine is closed afterwards
    * @throws SchemaUpdateError if a migration fails
    */
-  async applyOn(engine: SqlEngine, signal: AbortSignal): Promise<AppliedMigrations> {
-    const source = this.dataSource.onEngine(engine);
-    await source.initialize();
-    try {
-      const callOptions = { signal, deadlineMs: MIGRATION_TIMEOUT_MS };
-      return await source.withOptions(callOptions, () => this.updateThrough(source));
-    } finally {
-      await source.destroy();
-    }
+  applyOn(
+    engine: SqlEngine,
+    signal: AbortSignal,
+    options?: MigrationOptions,
+  ): Promise<AppliedMigrations> {
+    return this.migrator.withSession(engine, signal, (session) =>
+      this.migrator.applyIn(session, options),
+    );
   }
 
   /**
-   * Writes this member's release to its row, and applies the pending migrations once every member has them. Before the
-   * others have to wait for this release, the migrations get a dry run on a copy of the data.
+   * Runs the whole upgrade, with its checks, on a copy of the cluster's database.
+   *
+   * @param copy is closed afterwards
+   * @throws SchemaUpdateError if the upgrade would fail
+   */
+  tryOn(copy: SqlEngine, signal: AbortSignal): Promise<UpgradeTrial> {
+    const { args, migrator } = this;
+    return migrator.withSession(copy, signal, async (session, dataSource) => {
+      const state = await readSchemaState(session);
+      await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
+      const applied = await migrator.applyIn(session, { enforceClaims: true });
+      const { targets, waitingReason } = planUpgrade('', this, state);
+      const hasContracts = [...pendingVersions(this, state)].some(
+        ([owner, version]) => version !== targets.get(owner),
+      );
+      return { applied, waitingReason, hasContracts };
+    });
+  }
+
+  /**
+   * Writes this member's release to its row, and applies the migrations that it needs, as soon as all members
+   * support them. The migrations get a dry run on a copy of the data before the others learn of this release.
    *
    * @param name this member's name. Its row must exist.
    * @param waiting called after each check with the names of the members that are behind
@@ -129,7 +197,7 @@ export class SchemaGate implements Release {
   async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
     await this.applyPatch();
     await this.restoreSchemaVersions();
-    const before = await this.storedVersions(name);
+    const before = await this.read((executor) => storedVersions(executor, name));
     const { versions: release, notices } = this;
     const { stateDir, logger } = this.args;
     await retryFailedMigration(
@@ -138,7 +206,7 @@ export class SchemaGate implements Release {
       signal,
       (failure) => waiting([], failure),
     );
-    await this.featureGate.advanceEpochAfterRecovery(stateDir);
+    await this.advanceEpochAfterRecovery();
     await this.application.open();
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);
@@ -147,7 +215,13 @@ export class SchemaGate implements Release {
 
   /** Like {@link pass}, for a joining member. Its admission has compared everything but its features. */
   async passAsJoiner(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
-    await this.featureGate.requireJoinable(name, signal);
+    if (this.featureVersions.size > 0) {
+      const check = planUpgrade(name, this, await this.state(signal)).checks.schema;
+      if (check.kind === 'wait') {
+        const message = `The joining member has a newer version of a feature than ${check.blockedBy.join(', ')}`;
+        throw specificError('RELEASE_DIFFERS', message);
+      }
+    }
     await this.pass(name, signal, waiting);
   }
 
@@ -157,7 +231,10 @@ export class SchemaGate implements Release {
     signal: AbortSignal,
     waiting: Waiting,
   ): Promise<void> {
-    if (await this.needsDryRun(name, hasFailed)) await this.tryUpdates(signal);
+    const { args, dataSource, migrator } = this;
+    const state = await this.state(signal);
+    await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
+    await this.dryRun(name, state, hasFailed, signal);
     const steps = {
       compare: (phase: UpgradePhase) => this.compare(phase, name),
       update: () => this.applyUnlessRejected(name),
@@ -165,17 +242,12 @@ export class SchemaGate implements Release {
     await awaitUpgrade(steps, this.notices, signal, waiting);
   }
 
-  private updateThrough(
-    source: DqliteDataSource,
-    precondition?: SchemaTarget['precondition'],
-  ): Promise<AppliedMigrations> {
-    return sessionsOf(source)((session) =>
-      applyMigrations(session, {
-        extensions: this.extensions,
-        external: this.args.migrations,
-        features: this.features.all,
-        ...(precondition && { precondition }),
-      }),
+  /** Every member that took part in a recovery does this, because any of them may be the first to start. */
+  private async advanceEpochAfterRecovery(): Promise<void> {
+    const recovery = await readRecoveryDigest(this.args.stateDir);
+    if (recovery === undefined || this.featureVersions.size === 0) return;
+    await this.write((executor) =>
+      new DatabaseEpoch(executor).advanceForRecovery(recovery, currentDate()),
     );
   }
 
@@ -185,21 +257,9 @@ export class SchemaGate implements Release {
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
     const { internal } = await this.dataSource.retrying(check, RETRY_OPTIONS);
     if (internal > 0) return;
-    const refill = (manager: EntityManager) =>
-      restoreSchemaVersions(executorOf(manager), currentDate());
-    const versions = await this.dataSource.retryableTransaction(refill, RETRY_OPTIONS);
+    const versions = await this.write((executor) => restoreSchemaVersions(executor, currentDate()));
     if (versions === undefined) return;
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });
-  }
-
-  /** The versions that this member stored during its last run. */
-  private storedVersions(name: string): Promise<SchemaVersions | undefined> {
-    const read = () =>
-      this.dataSource.readTransaction((manager) => storedVersions(executorOf(manager), name));
-    return this.dataSource.retrying(read, {
-      deadlineMs: this.args.timeouts.ready,
-      idempotent: true,
-    });
   }
 
   /** Returns the members that block this release. @param members all rows of the member table */
@@ -229,58 +289,80 @@ export class SchemaGate implements Release {
    * separate transaction, which would stay committed. A migration that has failed before should not lock the database
    * again.
    */
-  private needsDryRun(name: string, hasFailed: boolean): Promise<boolean> {
-    const check = async (manager: EntityManager) => {
-      const executor = executorOf(manager);
-      const schema = await readSchemaVersions(executor);
-      if (!isNewer(this.versions, schema) && !(await this.featureGate.hasPending(executor))) {
-        return false;
-      }
-      if (hasFailed || this.versions.internal > schema.internal) return true;
-      if ((await this.featureGate.check(executor, name)).kind === 'wait') return true;
-      const members = await new MembersTable(executor).list();
-      const others = members.filter((member) => member.name !== name);
-      return checkRelease('schema', this, others).kind === 'wait';
-    };
-    return this.dataSource.retrying(() => this.dataSource.readTransaction(check), {
-      deadlineMs: this.args.timeouts.ready,
-      idempotent: true,
-    });
-  }
-
-  private async tryUpdates(signal: AbortSignal): Promise<void> {
+  private async dryRun(
+    name: string,
+    state: SchemaState,
+    hasFailed: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { targets } = planUpgrade(name, this, state);
+    const others = state.members.filter((member) => member.name !== name && !isHalfJoined(member));
+    const isNeeded = [...targets].some(
+      ([owner, version]) =>
+        version > schemaOf(state, owner).applied && (hasFailed || hasOlder(others, owner, targets)),
+    );
+    if (!isNeeded && this.versions.internal <= state.internal) return;
     const { stateDir, minimumFreeBytes, updateTrialTimeout: timeoutMs, logger } = this.args;
-    const apply = (copy: SqlEngine, timeout: AbortSignal) => this.applyOn(copy, timeout);
+    const apply = (copy: SqlEngine, timeout: AbortSignal) =>
+      this.applyOn(copy, timeout, { upTo: () => targets, enforceClaims: true });
     const deps = { stateDir, minimumFreeBytes, timeoutMs, logger, apply };
     await dryRunMigrations(deps, this.dataSource, signal);
   }
 
   private async applyUnlessRejected(name: string): Promise<boolean> {
+    const upTo = async (executor: SqlExecutor) => {
+      const { checks, targets } = planUpgrade(name, this, await readSchemaState(executor));
+      if (checks.schema.kind !== 'proceed') throw new ComparisonOutdatedError();
+      return targets;
+    };
     try {
-      await this.apply((session) => this.featureGate.requireUnblocked(session, name));
+      await this.apply({ upTo, enforceClaims: true });
       return true;
     } catch (error) {
-      if (!isRejectedByGuard(error) && !(error instanceof FeatureRolledBackError)) throw error;
+      if (!isRejectedByGuard(error) && !(error instanceof ComparisonOutdatedError)) throw error;
       return false;
     }
   }
 
   private compare(phase: UpgradePhase, name: string): Promise<readonly string[]> {
     const { versions, extensions } = this;
-    const exchange = async (manager: EntityManager) => {
-      const own = { name, versions, extensions };
-      const executor = executorOf(manager);
+    return this.write(async (executor) => {
       const before = await storedVersions(executor, name);
-      const members = await exchangeReleases(executor, own);
-      const schema = await readSchemaVersions(executor);
-      const blockedBy = [
-        ...this.blockersIn(checkRelease(phase, own, relevantMembers(own, schema, members))),
-        ...this.blockersIn(await this.featureGate.exchange(executor, name, members)),
-      ];
+      const members = await exchangeReleases(executor, { name, versions, extensions });
+      const self = members.find((member) => member.name === name);
+      if (self === undefined) throw localRowMissing(name);
+      await this.announce(executor, self.id);
+      const plan = planUpgrade(name, this, await readSchemaState(executor, members));
+      const blockedBy = this.blockersIn(plan.checks[phase]);
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
-      return [...new Set(blockedBy)];
-    };
-    return this.dataSource.retryableTransaction(exchange, RETRY_OPTIONS);
+      this.setWaitingReason(blockedBy.length > 0 ? plan.waitingReason : undefined);
+      return blockedBy;
+    });
+  }
+
+  private setWaitingReason(reason: string | undefined): void {
+    if (reason !== undefined && reason !== this.waitingReason) {
+      this.args.logger.log({ event: 'upgrade-waiting', reason });
+    }
+    this.waitingReason = reason;
+  }
+
+  private announce(executor: SqlExecutor, memberId: number): Promise<void> {
+    return announceRelease(executor, memberId, this.featureVersions, this.compatibility);
+  }
+
+  private read<T>(work: (executor: SqlExecutor) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return this.dataSource.retrying(
+      () => this.dataSource.readTransaction((manager) => work(executorOf(manager))),
+      { deadlineMs: this.args.timeouts.ready, idempotent: true, ...(signal && { signal }) },
+    );
+  }
+
+  private write<T>(work: (executor: SqlExecutor) => Promise<T>): Promise<T> {
+    return this.dataSource.retryableTransaction(
+      (manager) => work(executorOf(manager)),
+      RETRY_OPTIONS,
+    );
   }
 
   /** @throws if this member is behind. That rolls back, so that no member waits for the versions that it has stored. */

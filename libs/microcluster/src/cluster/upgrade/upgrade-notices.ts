@@ -1,5 +1,13 @@
 /** Wakes a member that waits for others to be upgraded (protocol.md, "Schema versions"). */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import type { Peers } from '../peers/peers.js';
+
+/** Sends a notice to all other members. An offline member checks again by itself, so keep the timeout short. */
+export function sendUpgradeNotice(peers: Pick<Peers, 'notify'>, timeoutMs: number): Promise<void> {
+  return peers.notify('upgrade-notice', (client) =>
+    client.patchDatabase({ notification: true, timeoutMs }),
+  );
+}
 
 /**
  * Notices come from `PATCH /core/internal/database`, and from this member when it removes one that blocked the upgrade.

@@ -6,10 +6,7 @@ import type { VersionCheck } from './check-versions.js';
 type StoredVersion = Pick<StoredFeature, 'name' | 'version'>;
 
 /** The names of the features that have migrations which the database lacks. */
-export function pendingFeatures(
-  local: FeatureVersions,
-  stored: readonly StoredVersion[],
-): string[] {
+function pendingFeatures(local: FeatureVersions, stored: readonly StoredVersion[]): string[] {
   return [...local]
     .filter(([name, version]) => version > (stored.find((row) => row.name === name)?.version ?? 0))
     .map(([name]) => name);

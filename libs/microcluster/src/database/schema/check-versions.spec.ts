@@ -5,7 +5,6 @@ import {
   checkRelease,
   checkVersions,
   isHalfJoined,
-  relevantMembers,
   type MemberRelease,
 } from './check-versions.js';
 
@@ -95,22 +94,6 @@ describe('a half-joined member', () => {
     ],
   ])('%s', (_what, differences, expected) => {
     expect(isHalfJoined(member('b', differences))).toBe(expected);
-  });
-});
-
-describe('a member that has announced a newer release', () => {
-  const local = { name: 'me', versions: LOCAL, extensions: ['a', 'b'] };
-  const older = member('old', { schemaExternal: 1 });
-  const newer = member('new', { schemaExternal: 3, extensions: ['a', 'b', 'c'] });
-
-  it.each<[string, { internal: number; external: number }, Partial<MemberRelease>, string[]]>([
-    ['is ignored while the database has the local schema', LOCAL, {}, ['me', 'old']],
-    ['counts after the migrations', { internal: 6, external: 3 }, {}, ['me', 'old', 'new']],
-    ['counts before the local migrations', { internal: 6, external: 1 }, {}, ['me', 'old', 'new']],
-    ['counts for a member that is still joining', LOCAL, HALF_JOINED, ['me', 'old', 'new']],
-  ])('%s', (_what, schema, self, expected) => {
-    const counting = relevantMembers(local, schema, [member('me', self), older, newer]);
-    expect(counting.map(({ name }) => name)).toEqual(expected);
   });
 });
 

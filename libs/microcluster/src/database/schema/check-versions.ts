@@ -27,6 +27,16 @@ export interface Release {
   readonly versions: SchemaVersions;
   /** All API extensions, including the internal ones. */
   readonly extensions: readonly string[];
+  /** Absent for Go members, and for releases that do not know the compatibility record. */
+  readonly compatibility?: Compatibility | undefined;
+}
+
+/** What a release can serve without. */
+export interface Compatibility {
+  /** The number of the application's migrations, without the `contract` migrations at the end of the list. */
+  readonly requiredSchema: number;
+  /** The API extensions that other members may lack. */
+  readonly optionalExtensions: readonly string[];
 }
 
 /** The result of comparing this member's release with those of the other members. */
@@ -61,31 +71,6 @@ export function checkRelease(
   if (phase === 'extensions') return extensions;
   const versions = checkVersions(local.versions, members);
   return versions.kind === 'proceed' && extensions.kind === 'behind' ? extensions : versions;
-}
-
-/**
- * The members whose releases matter to this member.
- *
- * If the database has exactly this member's schema, members that have announced a newer schema are ignored. They are
- * waiting or have given up, and do not use the database until all members have announced that schema. A member can
- * therefore roll back to its release, or restart it, until the migrations are applied.
- *
- * @param schema the versions of the database
- * @param members all rows. If this member is still joining, no member waits for it, so all of them matter.
- */
-export function relevantMembers(
-  local: Release & { readonly name: string },
-  schema: SchemaVersions,
-  members: readonly MemberRelease[],
-): readonly MemberRelease[] {
-  const self = members.find(({ name }) => name === local.name);
-  if (self === undefined || isHalfJoined(self)) return members;
-  const { internal, external } = local.versions;
-  if (schema.internal !== internal || schema.external !== external) return members;
-  return members.filter(
-    ({ schemaInternal, schemaExternal }) =>
-      schemaInternal <= internal && schemaExternal <= external,
-  );
 }
 
 /** Whether `release` has migrations that `other` lacks. */

@@ -1,6 +1,7 @@
 /** Restores the record of applied migrations if it was deleted from the table `schemas`. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { APPLICATION, CompatibilityTable } from '../tables/compatibility-table.js';
 import {
   createSchemas,
   readSchemasForm,
@@ -20,8 +21,8 @@ const lowest = z.object({
 
 /**
  * Refills the table from the lowest versions in the member table, because a migration is applied once all members have
- * it. Otherwise every member would rerun the first migration at its next start, and fail. Call this before this member
- * writes its release to its row.
+ * it, and from the recorded `expand` migrations. Otherwise every member would rerun the first migration at its next
+ * start, and fail. Call this before this member writes its release to its row.
  *
  * @returns the versions that were restored, or `undefined` if none were lost
  */
@@ -40,6 +41,9 @@ export async function restoreSchemaVersions(
   );
   const [ran] = rows.map((row) => lowest.parse(row));
   if (ran === undefined || ran.members === 0) return undefined;
+  for (const { owner, version } of await new CompatibilityTable(executor).list()) {
+    if (owner === APPLICATION) ran.external = Math.max(ran.external, version);
+  }
   if ((await readSchemasForm(executor)) === 'absent') await createSchemas(executor, 'schemas');
   const known = await readSchemaVersions(executor);
   for (const kind of KINDS) {

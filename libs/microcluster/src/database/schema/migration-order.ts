@@ -10,7 +10,7 @@ const TABLE = 'core_schema_updates';
 const rowSchema = z.object({ version: z.coerce.number(), name: z.string() });
 
 /** A TypeORM migration's name ends with a timestamp, which survives renaming. A migration function has none. */
-function timestampOf(name: string | undefined): string | undefined {
+export function timestampOf(name: string | undefined): string | undefined {
   return /\d{13}$/.exec(name ?? '')?.[0];
 }
 

@@ -7,29 +7,43 @@ import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MigrationInterface } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
+import { kindOf } from '../../settings/migration-marks.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
-import { withoutForeignKeys } from '../sql/foreign-keys.js';
+import { breakingChanges } from '../compatibility/breaking-changes.js';
+import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
+import { withoutForeignKeys, type UnenforcedScope } from '../sql/foreign-keys.js';
 import type { SqlSession } from '../sql/sql-session.js';
+import {
+  APPLICATION,
+  CompatibilityTable,
+  oldestCompatible,
+} from '../tables/compatibility-table.js';
 import { DatabaseEpoch } from '../tables/database-epoch.js';
 import { FeaturesTable, type StoredFeature } from '../tables/features-table.js';
-import {
-  readSchemaVersions,
-  recordSchemaVersion,
-  type SchemaKind,
-} from '../tables/schema-versions.js';
+import { readSchemaVersions, recordSchemaVersion } from '../tables/schema-versions.js';
 import { INTERNAL_MIGRATIONS } from './core-schema.js';
+import { withoutSchemaGuard } from './schema-guard.js';
+import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
 import { findMisplacedMigration, recordMigrationNames } from './migration-order.js';
 
+export interface MigrationOptions {
+  /**
+   * Returns the versions at which to stop. An owner without a version is not migrated. It runs first in the
+   * transaction of the features' and the application's migrations, and may reject it. Default: apply all migrations.
+   */
+  readonly upTo?: (session: SqlSession) => OwnerVersions | Promise<OwnerVersions>;
+  /** Whether an `expand` migration that breaks the previous release fails. By default, it is applied as unmarked. */
+  readonly enforceClaims?: boolean;
+}
+
 /** The schema that {@link applyMigrations} migrates to. */
-export interface SchemaTarget {
+export interface SchemaTarget extends MigrationOptions {
   /** The daemon's API extensions, including the internal ones. */
   readonly extensions: readonly string[];
   /** The application's migrations in order. Version n is the nth entry. */
   readonly external: readonly ExternalUpdate[];
   readonly features?: readonly Feature[];
-  /** Runs first in the transaction of the features' and the application's migrations, and may reject it. */
-  readonly precondition?: (session: SqlSession) => Promise<void>;
   /** The time to record with each applied migration. Default: now. */
   readonly now?: Date;
 }
@@ -40,16 +54,16 @@ export interface AppliedMigrations {
   readonly external: readonly number[];
   /** Absent if no feature was migrated. */
   readonly features?: readonly { readonly name: string; readonly version: number }[];
+  /** Describes each `expand` migration that was applied as unmarked. Absent if there is none. */
+  readonly falseClaims?: readonly string[];
 }
 
-/** Fails if `work` leaves orphaned rows. */
-type Guard = (work: () => Promise<void>) => Promise<void>;
-
-interface Migration {
-  readonly label: string;
-  /** The name of a TypeORM migration. */
-  readonly name?: string;
-  run(session: SqlSession): Promise<void>;
+/** The transaction of the features' and the application's migrations. */
+interface Run extends UnenforcedScope {
+  readonly session: SqlSession;
+  readonly upTo: OwnerVersions | undefined;
+  readonly enforceClaims: boolean;
+  readonly falseClaims: string[];
 }
 
 /**
@@ -59,27 +73,24 @@ interface Migration {
  *
  * @param session a connection without an open transaction
  * @returns the versions of the migrations that were applied
- * @throws SchemaUpdateError if a migration fails, or if the database is newer than this release. The whole transaction
+ * @throws SchemaUpdateError if a migration fails, or if the database is too new for this release. The whole transaction
  * is rolled back.
  */
 export async function applyMigrations(
   session: SqlSession,
   target: SchemaTarget,
 ): Promise<AppliedMigrations> {
-  const internal = INTERNAL_MIGRATIONS.map((update) => ({
-    label: 'internal',
-    run: () => update(session, target),
-  }));
-  const external = target.external.map((update) => describeMigration(update, 'external'));
-  const now = target.now ?? currentDate();
+  const { features: declared = [], enforceClaims = false, now = currentDate() } = target;
   return withoutForeignKeys(session, async ({ guarded }) => ({
-    internal: await session.transaction(() => applyMissing(session, 'internal', internal, now)),
+    internal: await session.transaction(() => applyInternal(session, target, now)),
     ...(await session.transaction(async () => {
-      await target.precondition?.(session);
-      const features = await applyFeatures(session, target.features ?? [], guarded);
+      const upTo = await target.upTo?.(session);
+      const run: Run = { session, guarded, upTo, enforceClaims, falseClaims: [] };
+      const features = await applyFeatures(run, declared);
       return {
-        external: await applyMissing(session, 'external', external, now, guarded),
+        external: await applyApplication(run, target.external, now),
         ...(features.length > 0 && { features }),
+        ...(run.falseClaims.length > 0 && { falseClaims: run.falseClaims }),
       };
     })),
   }));
@@ -90,14 +101,40 @@ export function hasApplied({ internal, external, features = [] }: AppliedMigrati
   return internal.length + external.length + features.length > 0;
 }
 
+/** The name of a migration function, or TypeORM's name of a migration class. It may be empty. */
+export function migrationName(migration: ExternalUpdate): string {
+  return (isMigrationClass(migration) ? new migration().name : undefined) ?? migration.name;
+}
+
+async function applyInternal(
+  session: SqlSession,
+  target: SchemaTarget,
+  now: Date,
+): Promise<number[]> {
+  const { internal: applied } = await readSchemaVersions(session);
+  const known = INTERNAL_MIGRATIONS.length;
+  if (applied > known) throw SchemaUpdateError.tooNew('internal', applied, known);
+  const versions = [];
+  for (const [index, migration] of INTERNAL_MIGRATIONS.slice(applied).entries()) {
+    const version = applied + index + 1;
+    try {
+      await migration(session, target);
+    } catch (cause) {
+      throw SchemaUpdateError.failed('internal', version, 'internal', cause);
+    }
+    await recordSchemaVersion(session, 'internal', version, now);
+    versions.push(version);
+  }
+  return versions;
+}
+
 /** Every start runs this while it holds the cluster's write lock, so an unchanged feature costs no statement. */
 async function applyFeatures(
-  session: SqlSession,
+  run: Run,
   features: readonly Feature[],
-  guarded: Guard,
 ): Promise<NonNullable<AppliedMigrations['features']>> {
   if (features.length === 0) return [];
-  const schemas = await new FeaturesTable(session).schemas();
+  const schemas = await new FeaturesTable(run.session).schemas();
   const applied = [];
   for (const feature of features) {
     const stored = schemas.find(({ name }) => name === feature.name);
@@ -105,38 +142,28 @@ async function applyFeatures(
       stored?.version === feature.migrations.length &&
       stored.restore === feature.restore &&
       isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup);
-    if (!isUnchanged) applied.push(...(await applyFeature(session, feature, stored, guarded)));
+    if (!isUnchanged) applied.push(...(await applyFeature(run, feature, stored)));
   }
   return applied;
 }
 
 /** Applies a feature's missing migrations, and records the tables that they create as the feature's. */
 async function applyFeature(
-  session: SqlSession,
+  run: Run,
   { name, migrations, restore, excludeFromBackup }: Feature,
   stored: StoredFeature | undefined,
-  guarded: Guard,
 ): Promise<NonNullable<AppliedMigrations['features']>> {
   const { version: applied = 0, tables: owned = [] } = stored ?? {};
-  const owner = `feature ${name}`;
-  if (applied > migrations.length) {
-    throw SchemaUpdateError.tooNew('external', applied, migrations.length, owner);
-  }
+  const { session } = run;
+  const missing = await missingMigrations(run, name, migrations, applied);
+  // Keep the policy of the newer release, which knows all of the feature's tables.
+  if (applied > migrations.length) return [];
   await new DatabaseEpoch(session).create();
   const before = await tableNames(session);
-  const missing = migrations
-    .map((update, index) => ({ version: index + 1, update: describeMigration(update, owner) }))
-    .slice(applied);
-  for (const { version, update } of missing) {
-    try {
-      await guarded(() => update.run(session));
-    } catch (cause) {
-      throw SchemaUpdateError.failed('external', version, update.label, cause);
-    }
-  }
+  for (const pending of missing) await applyOne(run, pending);
   await new FeaturesTable(session).storeSchema({
     name,
-    version: migrations.length,
+    version: applied + missing.length,
     tables: (await tableNames(session)).filter((it) => owned.includes(it) || !before.includes(it)),
     restore,
     excludeFromBackup: [...excludeFromBackup],
@@ -154,52 +181,89 @@ async function tableNames(session: SqlSession): Promise<string[]> {
   return rows.map((row) => String(row['name']));
 }
 
-async function applyMissing(
-  session: SqlSession,
-  kind: SchemaKind,
-  updates: readonly Migration[],
+async function applyApplication(
+  run: Run,
+  migrations: readonly ExternalUpdate[],
   now: Date,
-  guarded: Guard = (work) => work(),
 ): Promise<number[]> {
-  const applied = (await readSchemaVersions(session))[kind];
-  if (applied > updates.length) throw SchemaUpdateError.tooNew(kind, applied, updates.length);
-  const names = updates.map(({ name = '' }) => name);
-  const misplaced = kind === 'external' && (await findMisplacedMigration(session, names, applied));
+  const { session } = run;
+  const { external: applied } = await readSchemaVersions(session);
+  const missing = await missingMigrations(run, APPLICATION, migrations, applied);
+  const names = migrations
+    .slice(0, applied + missing.length)
+    .map((migration) => (isMigrationClass(migration) ? migrationName(migration) : ''));
+  const misplaced = await findMisplacedMigration(session, names, applied);
   if (misplaced) {
     const { version, reason } = misplaced;
-    throw SchemaUpdateError.failed(kind, version, kind, new Error(reason));
+    throw SchemaUpdateError.failed('external', version, 'external', new Error(reason));
   }
-  const missing = updates.slice(applied);
-  for (const [index, update] of missing.entries()) {
-    const version = applied + index + 1;
-    try {
-      await guarded(() => update.run(session));
-    } catch (cause) {
-      throw SchemaUpdateError.failed(kind, version, update.label, cause);
-    }
-    await recordSchemaVersion(session, kind, version, now);
+  for (const pending of missing) {
+    await applyOne(run, pending);
+    const record = () => recordSchemaVersion(session, 'external', pending.version, now);
+    await (kindOf(pending.migration) === 'expand' ? withoutSchemaGuard(session, record) : record());
   }
   // If no migration was missing, record the whole list: the database may predate the table of migration names.
-  if (kind === 'external')
-    await recordMigrationNames(session, names, missing.length === 0 ? 0 : applied);
-  return missing.map((_update, index) => applied + index + 1);
+  await recordMigrationNames(session, names, missing.length === 0 ? 0 : applied);
+  return missing.map(({ version }) => version);
 }
 
-function describeMigration(update: ExternalUpdate, owner: string): Migration {
-  const label = update.name === '' ? owner : `${owner}, ${update.name}`;
-  if (!isMigrationClass(update)) return { label, run: (session) => update(session) };
-  const migration = new update();
-  return {
-    label,
-    name: migration.name ?? update.name,
-    async run({ queryRunner }) {
-      if (queryRunner === undefined) {
-        throw new TypeError('a TypeORM migration needs a session with a query runner');
-      }
-      await createMetadataTable(queryRunner);
-      await migration.up(queryRunner);
-    },
-  };
+interface PendingMigration {
+  readonly owner: string;
+  readonly version: number;
+  readonly migration: ExternalUpdate;
+}
+
+/** @throws SchemaUpdateError if the database has a migration that this release neither has nor works with */
+async function missingMigrations(
+  { session, upTo }: Run,
+  owner: string,
+  migrations: readonly ExternalUpdate[],
+  applied: number,
+): Promise<PendingMigration[]> {
+  if (applied > migrations.length) {
+    const expansions = await new CompatibilityTable(session).list();
+    if (oldestCompatible(expansions, owner, applied) > migrations.length) {
+      throw SchemaUpdateError.tooNew('external', applied, migrations.length, ownerLabel(owner));
+    }
+  }
+  return migrations
+    .map((migration, index) => ({ owner, version: index + 1, migration }))
+    .slice(applied, upTo === undefined ? undefined : (upTo.get(owner) ?? 0));
+}
+
+async function applyOne(run: Run, { owner, version, migration }: PendingMigration): Promise<void> {
+  const { session } = run;
+  const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
+  try {
+    const before = kindOf(migration) === 'expand' ? await readSchemaSnapshot(session) : undefined;
+    await run.guarded(() => execute(migration, session));
+    if (before === undefined) return;
+    const changes = breakingChanges(before, await readSchemaSnapshot(session));
+    if (changes.length === 0) {
+      await new CompatibilityTable(session).add({ owner, version, name: migrationName(migration) });
+      return;
+    }
+    const reason = `it is marked with expand(), but it ${changes.join(', and ')}, which can break the previous release. Move that change to a contract() migration, or remove the mark`;
+    if (run.enforceClaims) throw new Error(reason);
+    run.falseClaims.push(`Migration ${version} (${label}): ${reason}`);
+  } catch (cause) {
+    throw SchemaUpdateError.failed('external', version, label, cause);
+  }
+}
+
+/** How a {@link SchemaUpdateError} refers to the owner of a migration. */
+export function ownerLabel(owner: string): string {
+  return owner === APPLICATION ? 'external' : `feature ${owner}`;
+}
+
+async function execute(migration: ExternalUpdate, session: SqlSession): Promise<void> {
+  if (!isMigrationClass(migration)) return migration(session);
+  const { queryRunner } = session;
+  if (queryRunner === undefined) {
+    throw new TypeError('a TypeORM migration needs a session with a query runner');
+  }
+  await createMetadataTable(queryRunner);
+  await new migration().up(queryRunner);
 }
 
 function isMigrationClass(update: ExternalUpdate): update is new () => MigrationInterface {

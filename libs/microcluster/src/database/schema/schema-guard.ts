@@ -26,6 +26,18 @@ export async function guardSchema(executor: SqlExecutor): Promise<void> {
   );
 }
 
+/** Runs `work` without the trigger, in the caller's transaction, for a migration that older members can work with. */
+export async function withoutSchemaGuard(
+  executor: SqlExecutor,
+  work: () => Promise<void>,
+): Promise<void> {
+  const found = await executor.query(`SELECT 1 FROM sqlite_master WHERE name = '${NAME}'`);
+  if (found.length === 0) return work();
+  await executor.execute(`DROP TRIGGER ${NAME}`);
+  await work();
+  await guardSchema(executor);
+}
+
 /** Removes the trigger from a copy of the database, which no member uses. */
 export async function removeSchemaGuard(
   connection: AnyConnection,

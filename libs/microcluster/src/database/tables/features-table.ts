@@ -1,6 +1,6 @@
 /**
  * The tables `core_feature_schemas` and `core_feature_releases` (protocol.md, "Features"). Go members do not use them.
- * They exist only after a member with a feature has started.
+ * Each is created with its first row.
  */
 import { z } from 'zod';
 import type { FeatureVersions } from '../../settings/features.js';
@@ -85,7 +85,6 @@ export class FeaturesTable {
    * @param memberId the id of its row, which a later member of the same name does not inherit
    */
   async announce(memberId: number, versions: FeatureVersions): Promise<void> {
-    if (versions.size === 0 && !(await this.exists('core_feature_releases'))) return;
     await this.executor.execute(
       `CREATE TABLE IF NOT EXISTS core_feature_releases (
   member_id INTEGER NOT NULL,

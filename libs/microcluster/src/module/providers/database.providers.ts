@@ -15,6 +15,7 @@ import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { buildExtensions } from '../../protocol/extensions.js';
 import { Features } from '../../settings/features.js';
+import { extensionName } from '../../settings/migration-marks.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { createApplicationDataSource, createInternalDataSource } from '../data-sources.js';
 import { declaredFeatures } from '../feature.module.js';
@@ -90,7 +91,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
         args,
         dataSource,
         { internal: INTERNAL_VERSION, external: args.migrations.length },
-        buildExtensions(args.apiExtensions),
+        buildExtensions(args.apiExtensions.map(extensionName)),
         notices,
         application,
         (member, from, to) => {

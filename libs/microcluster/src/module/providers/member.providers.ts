@@ -16,7 +16,9 @@ import { MemberList } from '../../cluster/records/member-list.js';
 import { isInitialized } from '../../cluster/start/holds-member.js';
 import { restartMember } from '../../cluster/start/restart.js';
 import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
+import { ContractRunner } from '../../cluster/upgrade/contract-runner.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
@@ -207,6 +209,18 @@ export const MEMBER_PROVIDERS: Provider[] = [
         peers,
         failpoints,
       }),
+  },
+  {
+    provide: ContractRunner,
+    inject: [DAEMON_ARGS, Daemon, ClusterState, SchemaGate, UpgradeNotices, Peers],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      daemon: Daemon,
+      cluster: ClusterState,
+      schema: SchemaGate,
+      notices: UpgradeNotices,
+      peers: Peers,
+    ) => new ContractRunner({ args, daemon, cluster, schema, notices, peers }),
   },
   {
     provide: MemberList,

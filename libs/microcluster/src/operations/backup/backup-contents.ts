@@ -5,6 +5,7 @@ import type { ContentsRecord, SchemaObject } from '../../database/schema/content
 import { migrationHistory, type MigrationHistory } from '../../database/schema/migration-order.js';
 import { readContents, schemaObjects } from '../../database/schema/read-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
+import { CompatibilityTable, type Expansion } from '../../database/tables/compatibility-table.js';
 import { invalidBackupError } from './backup-format.js';
 import { openFileDatabase, type FileDatabase } from './file-database.js';
 import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
@@ -50,6 +51,7 @@ export interface BackupSchema {
   readonly objects: readonly SchemaObject[];
   /** Empty in the backups of earlier releases. */
   readonly history: MigrationHistory;
+  readonly expansions: readonly Expansion[];
 }
 
 /** Like {@link backupContents}, without the application's rows. */
@@ -65,15 +67,17 @@ export async function backupSchema(
       signal.throwIfAborted();
       if (record.kind === 'object') objects.push(record);
     }
-    return { objects, history: new Map() };
+    return { objects, history: new Map(), expansions: [] };
   }
   const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
   let database: FileDatabase | undefined;
   try {
     database = await openFileDatabase(engine, file, 'read');
+    const executor = executorOn(database.connection, options);
     return {
       objects: await schemaObjects(database.connection, options),
-      history: await migrationHistory(executorOn(database.connection, options)),
+      history: await migrationHistory(executor),
+      expansions: await new CompatibilityTable(executor).list(),
     };
   } catch (cause) {
     throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;

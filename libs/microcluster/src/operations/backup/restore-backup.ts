@@ -4,6 +4,8 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
+import { withoutSchemaGuard } from '../../database/schema/schema-guard.js';
+import type { OwnerVersions } from '../../database/schema/schema-state.js';
 import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import {
@@ -18,9 +20,12 @@ import {
 } from '../../database/sql/any-connection.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { engineInTransaction } from '../../database/sql/engine-in-transaction.js';
+import { CompatibilityTable } from '../../database/tables/compatibility-table.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
+import { readSchemaVersions, recordSchemaVersion } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
 import {
@@ -43,7 +48,7 @@ export interface RestoreOutcome extends WrittenContents {
 
 /**
  * Restores a backup. The tables of the framework, and of features with `restore: 'keep'`, are left unchanged. All other
- * tables are dropped, recreated from the backup, and migrated to this release's schema. The restore is atomic, so no
+ * tables are dropped, recreated from the backup, and migrated to the cluster's schema. The restore is atomic, so no
  * query ever sees the older schema.
  *
  * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
@@ -55,7 +60,7 @@ export async function restoreBackup(
   file: string,
   source: string,
   versions: ReleaseVersions,
-  update: (engine: SqlEngine) => Promise<unknown>,
+  update: (engine: SqlEngine, targets: OwnerVersions) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
@@ -63,15 +68,13 @@ export async function restoreBackup(
   const { header } = backup;
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const executor = executorOn(connection, options);
-    const migrateFrom = async (version: number): Promise<void> => {
-      await connection.run(
-        `DELETE FROM schemas WHERE type = 1 AND version > ${version}`,
-        [],
-        options,
-      );
-      await update(engineInTransaction(sql, connection));
-    };
     const plan = await planRestore(connection, backup, versions, options);
+    const migrateFrom = async (version: number): Promise<void> => {
+      await setApplicationVersion(executor, version);
+      await update(engineInTransaction(sql, connection), plan.targets);
+    };
+    const compatibility = new CompatibilityTable(executor);
+    for (const owner of plan.owners) await compatibility.replace(owner, backup.expansions);
     const features = new FeaturesTable(executor);
     for (const { name } of plan.features.dropped) await features.removeSchema(name);
     for (const feature of plan.features.restored) await features.storeSchema(feature);
@@ -85,6 +88,16 @@ export async function restoreBackup(
     await requireIntegrity(connection, options);
     return { ...written, header, droppedTables: plan.droppedTables };
   });
+}
+
+async function setApplicationVersion(executor: SqlExecutor, version: number): Promise<void> {
+  await executor.execute('DELETE FROM schemas WHERE type = 1 AND version > ?', [version]);
+  const { external } = await readSchemaVersions(executor);
+  for (let next = external + 1; next <= version; next += 1) {
+    await withoutSchemaGuard(executor, () =>
+      recordSchemaVersion(executor, 'external', next, currentDate()),
+    );
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   type MigrationHistory,
 } from '../../database/schema/migration-order.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
+import { readSchemaState, type OwnerVersions } from '../../database/schema/schema-state.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { shadowTablesOf } from '../../database/schema/virtual-tables.js';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { foldName } from '../../database/sql/sql-literals.js';
+import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -23,6 +25,7 @@ import type { FeatureVersions } from '../../settings/features.js';
 import { backupSchema, type BackupSchema } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
 import { planFeatures, type FeaturePlan } from './restore-features.js';
+import { requireUsableSchema } from './restore-versions.js';
 import { verifyBackup } from './verify-backup.js';
 
 /** This release's schema versions, and those of its features. */
@@ -36,6 +39,10 @@ export interface InspectedBackup extends BackupSchema {
 
 export interface RestorePlan {
   readonly features: FeaturePlan;
+  /** The owners whose tables are replaced. */
+  readonly owners: readonly string[];
+  /** The versions to migrate the backup to. They leave out a pending `contract`, which a member may still lack. */
+  readonly targets: OwnerVersions;
   /** The cluster's objects before the restore. */
   readonly current: readonly SchemaObject[];
   readonly isReplaced: (table: string) => boolean;
@@ -63,20 +70,29 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const executor = executorOn(connection, options);
   rejectOtherHistory(backup, await migrationHistory(executor));
-  rejectNewerSchema(backup, versions);
-  const table = new FeaturesTable(executor);
-  const facts = {
-    local: versions.features ?? new Map(),
-    inBackup: backup.header.features ?? [],
-    inCluster: await table.schemas(),
-    releases: await table.releases(),
-  };
-  const features = planFeatures(facts, backup.source);
+  rejectNewerFramework(backup, versions);
+  const features = planFeatures(
+    await new FeaturesTable(executor).schemas(),
+    backup.header.features ?? [],
+  );
+  const inBackup = new Map([[APPLICATION, backup.header.schema.external]]);
+  for (const { name } of features.dropped) inBackup.set(name, 0);
+  for (const { name, version } of features.restored) inBackup.set(name, version);
+  const local = new Map(versions.features).set(APPLICATION, versions.external);
+  const state = await readSchemaState(executor);
+  requireUsableSchema({ ...backup, versions: inBackup }, local, state);
   const kept = new Set(features.keptTables.map(foldName));
   const isReplaced = (name: string): boolean => !isReserved(name) && !kept.has(foldName(name));
   const current = await schemaObjects(connection, options);
   const droppedTables = missingTables(current, backup.objects).filter(isReplaced);
-  return { features, current, isReplaced, droppedTables };
+  return {
+    features,
+    owners: [...inBackup.keys()],
+    targets: state.applied,
+    current,
+    isReplaced,
+    droppedTables,
+  };
 }
 
 /** Plans a restore without blocking writers. */
@@ -133,13 +149,11 @@ function rejectOtherHistory(
   }
 }
 
-function rejectNewerSchema(
+function rejectNewerFramework(
   { header: { schema }, source }: InspectedBackup,
   versions: SchemaVersions,
 ): void {
-  const kind = (['external', 'internal'] as const).find((each) => schema[each] > versions[each]);
-  if (kind === undefined) return;
-  const owner = kind === 'external' ? 'application' : 'framework';
-  const reason = `${source} has version ${schema[kind]} of the ${owner}'s schema, but this release knows only version ${versions[kind]}; upgrade all members before restoring it`;
+  if (schema.internal <= versions.internal) return;
+  const reason = `${source} has version ${schema.internal} of the framework's schema, but this release knows only version ${versions.internal}; upgrade all members before restoring it`;
   throw new MicroclusterError('CONFLICT', { reason });
 }

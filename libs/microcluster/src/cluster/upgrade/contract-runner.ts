@@ -1,0 +1,102 @@
+/** Applies pending `contract` migrations on the leader, once every member serves with a release that has them. */
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import type { OwnerVersions, SchemaState } from '../../database/schema/schema-state.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { Peers } from '../peers/peers.js';
+import { RECHECK_MS } from './await-upgrade.js';
+import { dueContracts, pendingVersions } from './plan-upgrade.js';
+import { nextRetryDelay } from './retry-failed-migration.js';
+import type { SchemaGate } from './schema-gate.js';
+import { sendUpgradeNotice, type UpgradeNotices } from './upgrade-notices.js';
+
+/** Milliseconds between checks while a member lacks the migrations. Its next start sends a notice. */
+const BLOCKED_MS = 5_000;
+/** Milliseconds between checks while all members have the migrations. */
+const DUE_MS = 1_000;
+
+export interface ContractRunnerDeps {
+  readonly args: Pick<ParsedDaemonArgs, 'logger' | 'timeouts'>;
+  readonly daemon: {
+    readonly isReady: boolean;
+    onTransition(listener: (state: { readonly name: string }) => void): void;
+  };
+  readonly cluster: { isLeader(): Promise<boolean> };
+  readonly schema: SchemaGate;
+  readonly notices: UpgradeNotices;
+  readonly peers: Peers;
+}
+
+export class ContractRunner {
+  private serving: AbortController | undefined;
+  private retryDelayMs = RECHECK_MS;
+
+  constructor(private readonly deps: ContractRunnerDeps) {
+    if (![...deps.schema.kinds.values()].some((kinds) => kinds.at(-1) === 'contract')) return;
+    deps.daemon.onTransition(({ name }) => {
+      this.serving?.abort();
+      if (name !== 'ready') return;
+      this.serving = new AbortController();
+      const { signal } = this.serving;
+      // It rejects only when the member stops serving.
+      inRootContext(() => this.run(signal)).catch(() => undefined);
+    });
+  }
+
+  private async run(signal: AbortSignal): Promise<void> {
+    const { notices } = this.deps;
+    for (;;) {
+      const { count } = notices;
+      const delayMs = await this.round(signal).catch((error: unknown) => {
+        signal.throwIfAborted();
+        // An unavailable database is reported elsewhere.
+        this.deps.args.logger.debug?.({ event: 'schema-contract-postponed', error });
+        return BLOCKED_MS;
+      });
+      if (delayMs === undefined) return;
+      await notices.wait(count, delayMs, signal);
+    }
+  }
+
+  /** @returns the milliseconds until the next round, or `undefined` if no migration is pending */
+  private async round(signal: AbortSignal): Promise<number | undefined> {
+    const { args, cluster, daemon, peers, schema } = this.deps;
+    const state = await schema.state(signal);
+    if (pendingVersions(schema, state).size === 0) return undefined;
+    const due = dueContracts(schema, state);
+    if (due.size === 0) return BLOCKED_MS;
+    if (!daemon.isReady || !(await cluster.isLeader())) return DUE_MS;
+    if (!(await this.areOthersServing(state, due, signal))) return DUE_MS;
+    try {
+      await schema.applyContracts(signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      // Each attempt holds the write lock.
+      const pauseMs = this.retryDelayMs;
+      this.retryDelayMs = nextRetryDelay(pauseMs);
+      args.logger.error({ event: 'schema-contract-failed', error, pauseMs });
+      return pauseMs;
+    }
+    await sendUpgradeNotice(peers, args.timeouts.probe);
+    return DUE_MS;
+  }
+
+  /**
+   * A member that is down may have failed on the new release, and must still be able to roll back. A member with an
+   * even newer release is exempt, because it may be waiting for these migrations.
+   */
+  private async areOthersServing(
+    state: SchemaState,
+    due: OwnerVersions,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { args, peers } = this.deps;
+    const ahead = state.members.filter(({ versions }) =>
+      [...due].some(([owner, version]) => (versions.get(owner) ?? 0) > version),
+    );
+    const answers = await peers.callEach(
+      peers.others().filter(({ name }) => !ahead.some((member) => member.name === name)),
+      (client) => client.ready({ timeoutMs: args.timeouts.probe, signal }),
+    );
+    return answers.every((answer) => !('error' in answer));
+  }
+}
