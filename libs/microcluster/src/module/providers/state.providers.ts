@@ -1,5 +1,6 @@
 /** Providers for the state that this member keeps on disk. */
 import type { Provider } from '@nestjs/common';
+import { ModulesContainer } from '@nestjs/core';
 import {
   FAILPOINT_ACTION,
   type FailpointAction,
@@ -19,8 +20,14 @@ export const STATE_PROVIDERS: Provider[] = [
   },
   {
     provide: StateDirectory,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => openState(args),
+    inject: [DAEMON_ARGS, ModulesContainer],
+    useFactory: async (args: ParsedDaemonArgs, modules: ModulesContainer) => {
+      // `microcluster migration` stops the application here, where it has its options but has not touched the disk.
+      const planDirectory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
+      if (!planDirectory) return openState(args);
+      const { writeMigrationPlan } = await import('../write-migration-plan.js');
+      return writeMigrationPlan(planDirectory, args, modules);
+    },
   },
   {
     provide: MemberIdentity,

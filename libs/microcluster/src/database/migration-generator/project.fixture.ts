@@ -1,0 +1,107 @@
+/** An application whose entities change from release to release, and a database with its data. */
+import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { EntitySchema, type EntitySchemaOptions } from 'typeorm';
+import type { Feature } from '../../settings/features.js';
+import { contract, expand, withoutMark } from '../../settings/migration-marks.js';
+import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
+import { applyMigrations, type SchemaTarget } from '../schema/migrations.js';
+import { sessionsOf } from '../sql/typeorm-session.js';
+import { planMigrations, type MigrationPlan, type PlanRequest } from './plan-migrations.js';
+
+export type Entity = EntitySchemaOptions<Record<string, unknown>>;
+
+export function table(
+  name: string,
+  columns: Entity['columns'] = {},
+  rest: Partial<Entity> = {},
+): Entity {
+  const id = { type: 'integer', primary: true, generated: 'increment' } as const;
+  return { name, tableName: name, columns: { id, ...columns }, ...rest };
+}
+
+export function view(name: string, expression: string): Entity {
+  return { name, tableName: name, type: 'view', expression, columns: {} };
+}
+
+export function sql(...statements: string[]): SchemaUpdate {
+  return async (db) => {
+    for (const statement of statements) await db.execute(statement);
+  };
+}
+
+export class Project implements Disposable {
+  readonly migrations: ExternalUpdate[];
+  features: Feature[] = [];
+  private readonly folder = mkdtempSync(join(tmpdir(), 'generator-'));
+  private databases = 0;
+
+  constructor(...handwritten: string[]) {
+    this.migrations = [sql(...handwritten)];
+  }
+
+  plan(entities: Entity[], request?: PlanRequest): Promise<MigrationPlan> {
+    return this.open(`scratch-${this.databases++}`, entities, (source) =>
+      planMigrations(source, this.release(this.migrations), request),
+    );
+  }
+
+  /** Appends the planned migrations. */
+  async generate(entities: Entity[], request?: PlanRequest): Promise<MigrationPlan> {
+    const plan = await this.plan(entities, request);
+    if (plan.blockers.length > 0) throw new Error(plan.blockers.join('\n'));
+    for (const { kind, statements } of plan.migrations) {
+      const migration = sql(...statements);
+      this.migrations.push(kind === 'unmarked' ? migration : { expand, contract }[kind](migration));
+    }
+    return plan;
+  }
+
+  /** Applies the first `count` migrations to the data, and runs `work` on it. */
+  run<T>(
+    entities: Entity[],
+    work: (source: DqliteDataSource) => Promise<T>,
+    count?: number,
+  ): Promise<T> {
+    return this.open('data', entities, async (source) => {
+      const release = this.release(this.migrations.slice(0, count).map(withoutMark));
+      await sessionsOf(source)((session) => applyMigrations(session, release));
+      return work(source);
+    });
+  }
+
+  query(statement: string): Promise<unknown> {
+    return this.run([], (source) => source.query(statement));
+  }
+
+  /** What TypeORM's schema builder would still change. */
+  async typeormDifference(entities: Entity[]): Promise<string[]> {
+    const log = await this.run(entities, (source) => source.driver.createSchemaBuilder().log());
+    return log.upQueries.map(({ query }) => query);
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  private release(external: ExternalUpdate[]): SchemaTarget {
+    return { extensions: [], external, features: this.features };
+  }
+
+  private async open<T>(
+    name: string,
+    entities: Entity[],
+    work: (source: DqliteDataSource) => Promise<T>,
+  ): Promise<T> {
+    const source = await new DqliteDataSource({
+      engine: new SqliteEngine({ file: join(this.folder, name) }),
+      entities: [
+        ...entities.map((it) => new EntitySchema(it)),
+        ...this.features.flatMap((it) => it.entities),
+      ],
+    }).initialize();
+    return work(source).finally(() => source.destroy());
+  }
+}

@@ -1,0 +1,139 @@
+/** Decides which schemas the new migrations lead to. */
+import type { DeclaredSchema } from './read-schemas.js';
+import {
+  clauseOf,
+  columnsOnlyIn,
+  isRequired,
+  isSameName,
+  named,
+  normalized,
+  rowidColumn,
+  usesColumn,
+  without,
+  type Clause,
+  type DependentObject,
+  type SchemaModel,
+  type TableModel,
+} from './schema-model.js';
+
+/**
+ * The declared schema, together with everything that only a migration created.
+ *
+ * @param obsolete the indexes and triggers that use a dropped column
+ */
+export function targetSchema(
+  stored: SchemaModel,
+  declared: DeclaredSchema,
+  obsolete: readonly DependentObject[],
+): SchemaModel {
+  const kept = without(stored.objects, obsolete).filter((object) => {
+    const wanted = counterpart(declared.objects, object);
+    if (wanted !== undefined) return normalized(wanted.sql) === normalized(object.sql);
+    if (!object.isFromEntity || named(declared.unmanaged, object.name)) return true;
+    return object.type !== 'view' && named(declared.tables, object.table) === undefined;
+  });
+  return {
+    tables: [
+      ...stored.tables.map((table) => {
+        const wanted = named(declared.tables, table.name);
+        return wanted === undefined ? table : targetTable(table, wanted);
+      }),
+      ...declared.tables.filter(({ name }) => named(stored.tables, name) === undefined),
+    ],
+    objects: [...kept, ...declared.objects.filter((it) => counterpart(kept, it) === undefined)],
+  };
+}
+
+/** The schema between `expand` and `contract`: the target, with what only the previous release needs. */
+export function transitionSchema(
+  stored: SchemaModel,
+  target: SchemaModel,
+  obsolete: readonly DependentObject[],
+): SchemaModel {
+  // A unique index would reject writes of the new release.
+  const isPostponed = (object: DependentObject): boolean =>
+    (!object.sql.startsWith('CREATE UNIQUE') || obsolete.includes(object)) &&
+    named([...target.objects, ...target.tables], object.name) === undefined;
+  return {
+    tables: target.tables.map((it) => transitionTable(named(stored.tables, it.name) ?? it, it)),
+    objects: [
+      ...stored.objects.filter((it) => target.objects.includes(it) || isPostponed(it)),
+      ...without(target.objects, stored.objects),
+    ],
+  };
+}
+
+export function counterpart(
+  objects: readonly DependentObject[],
+  { type, name }: DependentObject,
+): DependentObject | undefined {
+  return objects.find((it) => it.type === type && isSameName(it.name, name));
+}
+
+/** Whether both clauses are versions of one constraint. */
+export function isSameConstraint(one: Clause, other: Clause): boolean {
+  if (one.kind !== other.kind) return false;
+  if (isSameName(one.name, other.name)) return true;
+  return one.kind !== 'check' && isSameName(one.columns.join(), other.columns.join());
+}
+
+function targetTable(stored: TableModel, declared: TableModel): TableModel {
+  const dropped = columnsOnlyIn(stored, declared);
+  const kept = stored.clauses.filter((clause) => {
+    if (declared.clauses.some((it) => satisfies(clause, it))) return true;
+    if (clause.isFromEntity || usesColumn(clause, dropped)) return false;
+    return !declared.clauses.some((it) => isSameConstraint(clause, it));
+  });
+  const isImplied = ({ kind, owner }: Clause): boolean =>
+    kind === 'NOT NULL constraint' &&
+    [stored, declared].every((table) => isSameName(owner, rowidColumn(table)?.name));
+  const added = declared.clauses.filter(
+    (clause) => !isImplied(clause) && !kept.some((it) => satisfies(it, clause)),
+  );
+  const columns = without(stored.columns, dropped).map((column) => {
+    const { type } = named(declared.columns, column.name) ?? column;
+    return normalized(type) === normalized(column.type) ? column : { ...column, type };
+  });
+  return {
+    ...stored,
+    columns: [...columns, ...columnsOnlyIn(declared, stored)],
+    clauses: [...kept, ...added],
+  };
+}
+
+/** A handwritten constraint needs neither TypeORM's name nor the parent's columns. */
+function satisfies(stored: Clause, declared: Clause): boolean {
+  const { name = declared.name, parentColumns } = stored;
+  const needsName = stored.isFromEntity && declared.name !== undefined;
+  return (
+    stored.meaning === declared.meaning &&
+    (!needsName || name === declared.name) &&
+    parentColumns.every((column, at) => isSameName(column, declared.parentColumns[at]))
+  );
+}
+
+function transitionTable(stored: TableModel, target: TableModel): TableModel {
+  const dropped = columnsOnlyIn(stored, target);
+  const withoutValue = target.columns.filter(
+    ({ name }) => !clauseOf(target, name, 'default') && !clauseOf(target, name, 'expression'),
+  );
+  // The new release does not supply the columns that it has dropped.
+  const relaxed = dropped.filter((column) => isRequired(stored, column));
+  const isPostponed = (clause: Clause): boolean => {
+    if (clause.kind === 'primary key') return false;
+    if (clause.kind === 'NOT NULL constraint' && usesColumn(clause, relaxed)) return false;
+    if (clause.kind === 'default' && usesColumn(clause, withoutValue)) return true;
+    return usesColumn(clause, dropped);
+  };
+  return {
+    ...target,
+    columns: [
+      ...stored.columns.map((column) => named(target.columns, column.name) ?? column),
+      ...columnsOnlyIn(target, stored),
+    ],
+    clauses: [
+      ...stored.clauses.filter((it) => target.clauses.includes(it) || isPostponed(it)),
+      ...without(target.clauses, stored.clauses),
+    ],
+  };
+}

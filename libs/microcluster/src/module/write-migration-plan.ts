@@ -1,0 +1,61 @@
+/** Answers `microcluster migration`, which runs the application's own main file to get its entities and migrations. */
+import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import type { ModulesContainer } from '@nestjs/core';
+import { z } from 'zod';
+import { EngineSlot } from '../database/engine/engine-slot.js';
+import { withCopy } from '../database/migration-dry-run/database-copy.js';
+import {
+  planMigrations,
+  type MigrationPlan,
+} from '../database/migration-generator/plan-migrations.js';
+import { errorMessage } from '../errors/causes.js';
+import { buildExtensions } from '../protocol/extensions.js';
+import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
+import { createInternalDataSource } from './data-sources.js';
+import { declaredFeatures } from './feature.module.js';
+
+const requestSchema = z.object({
+  rename: z.array(z.string()).default([]),
+  drop: z.array(z.string()).default([]),
+});
+
+/** Reads `request.json` in `directory`, writes `response.json` there, and exits. The tool deletes the directory. */
+export async function writeMigrationPlan(
+  directory: string,
+  args: ParsedDaemonArgs,
+  modules: ModulesContainer,
+): Promise<never> {
+  const response = await plan(directory, args, modules).catch((error: unknown) => ({
+    error: errorMessage(error),
+  }));
+  await writeFile(path.join(directory, 'response.json'), JSON.stringify(response));
+  process.exit(0);
+}
+
+async function plan(
+  directory: string,
+  args: ParsedDaemonArgs,
+  modules: ModulesContainer,
+): Promise<MigrationPlan> {
+  const text = await readFile(path.join(directory, 'request.json'), 'utf8');
+  const request = requestSchema.parse(JSON.parse(text));
+  const template = await createInternalDataSource({ args, modules, slot: new EngineSlot() });
+  const release = {
+    extensions: buildExtensions(args.apiExtensions),
+    external: args.migrations,
+    features: declaredFeatures(modules).all,
+  };
+  const database = await mkdtemp(path.join(directory, 'database-'));
+  // The tool kills this process at its deadline.
+  const { signal } = new AbortController();
+  return withCopy(database, args.engine ?? 'dqlite', Readable.from([]), signal, async (engine) => {
+    const dataSource = await template.onEngine(engine).initialize();
+    try {
+      return await planMigrations(dataSource, release, request);
+    } finally {
+      await dataSource.destroy();
+    }
+  });
+}
