@@ -26,6 +26,28 @@ export function createProgram(): Command {
     .option('--reset', "delete the cluster's data first")
     .action(async (flags) => (await import('./commands/dev.js')).run(flags));
 
+  const migration = program
+    .command('migration')
+    .description('Compare the entities with the migrations');
+
+  migration
+    .command('generate')
+    .description('Write the migration that the entities need, and append it to the list')
+    .argument('<name>', 'what the migration does, such as add-due-date')
+    .option(
+      '--rename <table.old=new>',
+      'rename a column, or a table with old=new (repeatable)',
+      collect,
+    )
+    .option('--drop <table.column>', 'drop a column that looks renamed (repeatable)', collect)
+    .action(async (name, flags) => (await import('./commands/migration.js')).generate(name, flags));
+
+  migration
+    .command('check')
+    .description('Fail if a migration is missing, or is wrongly marked with expand()')
+    .option('--no-build', 'do not run "npm run build" first')
+    .action(async (flags) => (await import('./commands/migration.js')).check(flags));
+
   program
     .command('bundle')
     .description('Build a folder with the daemon, its command line and the engine')
@@ -47,6 +69,10 @@ export function createProgram(): Command {
     .action(async (flags) => (await import('./commands/deb.js')).run(flags));
 
   return program;
+}
+
+function collect(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
 }
 
 function integer(min: number, max: number): (text: string) => number {

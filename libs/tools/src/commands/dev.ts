@@ -2,15 +2,19 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child } from '../dev/child.js';
-import { DAEMON, DevCluster } from '../dev/dev-cluster.js';
+import { consoleLink } from '../dev/console-link.js';
+import { DevCluster } from '../dev/dev-cluster.js';
 import { DevState, RESET_COMMAND, STATE_FOLDER } from '../dev/dev-state.js';
+import { DAEMON } from '../dev/environment.js';
 import { printProblem, printStatus } from '../dev/output.js';
 import { planMembers, type PlanOptions } from '../dev/plan-members.js';
-import { lockProject } from '../dev/project-lock.js';
+import { lockProject, withBuildLock } from '../dev/project-lock.js';
+import { runBuild } from '../dev/run-build.js';
 import { SourceWatcher } from '../dev/source-watcher.js';
 import { stopSignal } from '../dev/stop-signal.js';
-import { readProject } from '../project.js';
+import { describeProblems } from '../migration/describe-plan.js';
+import { requestPlan } from '../migration/request-plan.js';
+import { readProject, type Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
 
 const COMMAND_LINE = 'dist/cli.js';
@@ -21,7 +25,8 @@ export interface DevOptions extends PlanOptions {
 }
 
 export async function run({ reset = false, ...options }: DevOptions): Promise<void> {
-  const { directory, manifest } = await readProject();
+  const project = await readProject();
+  const { directory, manifest } = project;
   if (manifest.scripts['build'] === undefined) {
     throw new ToolError(`package.json has no "build" script. Add one that writes ${DAEMON}.`);
   }
@@ -32,21 +37,30 @@ export async function run({ reset = false, ...options }: DevOptions): Promise<vo
     state = await DevState.open(directory, { reset });
     if (reset) printStatus('Deleted the development data.');
     const cluster = new DevCluster(directory, state, await planMembers(state, options));
-    await develop(directory, cluster, stop);
+    await develop(project, cluster, stop);
   } finally {
     await state?.close();
     unlock();
   }
 }
 
-async function develop(project: string, cluster: DevCluster, stop: AbortSignal): Promise<void> {
-  const sources = await SourceWatcher.start(project);
+async function develop(project: Project, cluster: DevCluster, stop: AbortSignal): Promise<void> {
+  const { directory } = project;
+  const sources = await SourceWatcher.start(directory);
   try {
     while (!stop.aborted) {
       const superseded = AbortSignal.any([sources.nextChange(), stop]);
-      if (await build(project, cluster, superseded)) {
-        await restart(project, cluster, superseded, stop);
-      }
+      await withBuildLock(directory, superseded, printStatus, async () => {
+        if (!(await build(directory, cluster, superseded))) return;
+        const [problems] = await Promise.all([
+          checkMigrations(project, superseded),
+          restart(directory, cluster, superseded, stop),
+        ]);
+        // Printed last, because the members' logs would bury it.
+        if (!superseded.aborted) problems.forEach(printProblem);
+      }).catch((error: unknown) => {
+        if (!superseded.aborted) throw error;
+      });
       if (!superseded.aborted) await once(superseded, 'abort');
     }
   } finally {
@@ -58,11 +72,7 @@ async function develop(project: string, cluster: DevCluster, stop: AbortSignal):
 /** @returns whether there is new code to run */
 async function build(project: string, cluster: DevCluster, signal: AbortSignal): Promise<boolean> {
   printStatus('Building');
-  const npm = new Child('npm', ['run', '--silent', 'build'], { cwd: project, onLine: printStatus });
-  const kill = (): void => npm.kill();
-  signal.addEventListener('abort', kill);
-  const { isSuccess, description } = await npm.exited;
-  signal.removeEventListener('abort', kill);
+  const { isSuccess, description } = await runBuild(project, signal, printStatus);
   if (signal.aborted) return false;
   if (isSuccess && existsSync(join(project, DAEMON))) return true;
   printProblem(
@@ -70,6 +80,16 @@ async function build(project: string, cluster: DevCluster, signal: AbortSignal):
       `${cluster.isRunning ? 'The members still run the previous code. ' : ''}Waiting for a change.`,
   );
   return false;
+}
+
+/** @returns the lines to print */
+async function checkMigrations(project: Project, signal: AbortSignal): Promise<string[]> {
+  try {
+    return describeProblems(await requestPlan(project.directory, DAEMON, {}, signal), project);
+  } catch (error) {
+    // Further lines repeat what the members have printed.
+    return [`Cannot check the migrations: ${(error as Error).message.split('\n', 1).join()}`];
+  }
 }
 
 async function restart(
@@ -83,7 +103,7 @@ async function restart(
   if (superseded.aborted) return;
   try {
     await cluster.start(superseded, stop);
-    printStatus(describeCluster(project, cluster));
+    printStatus(await describeCluster(project, cluster, stop));
   } catch (error) {
     if (superseded.aborted) return;
     printProblem(
@@ -101,18 +121,24 @@ async function restart(
   }
 }
 
-function describeCluster(project: string, cluster: DevCluster): string {
+async function describeCluster(
+  project: string,
+  cluster: DevCluster,
+  signal: AbortSignal,
+): Promise<string> {
   const rows = cluster.members.map(
     (member) =>
       `  ${member.name}  http://${member.httpAddress}  ` +
       `(member address ${member.address}, pid ${cluster.pidOf(member)})`,
   );
-  const stateDir = cluster.members[0]?.stateDir ?? '';
+  const [first] = cluster.members;
+  const stateDir = first?.stateDir ?? '';
   const shown = stateDir === join(project, STATE_FOLDER, 'n1') ? `${STATE_FOLDER}/n1` : stateDir;
   const program = existsSync(join(project, COMMAND_LINE)) ? `node ${COMMAND_LINE}` : 'microctl';
   return [
     'The cluster is ready:',
     ...rows,
+    ...(first ? [`Console: ${await consoleLink(first, signal)}`] : []),
     `Command line: ${program} --state-dir ${shown} cluster list`,
     'Watching for changes. Press Ctrl-C to stop.',
   ].join('\n');

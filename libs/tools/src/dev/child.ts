@@ -57,6 +57,14 @@ export class Child {
     return this.process.pid;
   }
 
+  /** Waits for the exit, and kills the process if `signal` aborts first. */
+  async wait(signal: AbortSignal): Promise<Exit> {
+    const kill = (): void => this.kill();
+    if (signal.aborted) kill();
+    signal.addEventListener('abort', kill);
+    return this.exited.finally(() => signal.removeEventListener('abort', kill));
+  }
+
   /** Sends SIGTERM, and kills the process if it is still running after `graceMs`. */
   async stop(graceMs: number): Promise<Exit> {
     this.process.kill('SIGTERM');

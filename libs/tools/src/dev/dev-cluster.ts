@@ -8,25 +8,13 @@ import {
 } from './applied-migrations.js';
 import { Child } from './child.js';
 import type { DevState } from './dev-state.js';
+import { DAEMON, inheritedEnvironment } from './environment.js';
 import { formCluster } from './form-cluster.js';
 import { printMemberLine, printProblem } from './output.js';
 import type { MemberPlan } from './plan-members.js';
 
-export const DAEMON = 'dist/main.js';
 const PRELOAD = new URL('report-migrations.js', import.meta.url).href;
 const STOP_GRACE_MS = 10_000;
-
-/** Settings of a single deployed member, which several members on one machine cannot share. */
-const IGNORED_VARIABLES = [
-  'MICROCLUSTER_ADDRESS',
-  'MICROCLUSTER_FOUNDERS',
-  'MICROCLUSTER_JOIN_ONLY',
-  'MICROCLUSTER_LISTEN_ADDRESS',
-  'MICROCLUSTER_METRICS',
-  'MICROCLUSTER_NAME',
-  'MICROCLUSTER_SECRET_FILE',
-  'NOTIFY_SOCKET',
-];
 
 const reportSchema = z.object({ migrations: migrationsSchema });
 
@@ -105,13 +93,10 @@ export class DevCluster {
   }
 
   private spawn(member: MemberPlan): Child {
-    const inherited = Object.entries(process.env).filter(
-      ([name]) => !IGNORED_VARIABLES.includes(name),
-    );
     return new Child(process.execPath, ['--enable-source-maps', '--import', PRELOAD, DAEMON], {
       cwd: this.project,
       env: {
-        ...Object.fromEntries(inherited),
+        ...inheritedEnvironment(),
         STATE_DIR: member.stateDir,
         HTTP_ADDRESS: member.httpAddress,
         MICROCLUSTER_MANAGEMENT_ADDRESS: member.managementAddress,

@@ -1,4 +1,4 @@
-/** Detects that the user wants the development cluster to stop. */
+/** Detects that the user wants the command to stop. */
 import { readFileSync } from 'node:fs';
 
 const POLL_MS = 500;

@@ -1,0 +1,83 @@
+/** `microcluster migration generate` and `microcluster migration check`. */
+import { z } from 'zod';
+import { DAEMON } from '../dev/environment.js';
+import { withBuildLock } from '../dev/project-lock.js';
+import { isPartOfBuild, runBuild } from '../dev/run-build.js';
+import { stopSignal } from '../dev/stop-signal.js';
+import {
+  describeFile,
+  describeProblems,
+  describeUndeclared,
+  describeWarnings,
+} from '../migration/describe-plan.js';
+import { appendToList, describeAdditions } from '../migration/edit-list.js';
+import { findList, migrationFolder } from '../migration/find-list.js';
+import { migrationFiles, parseName } from '../migration/migration-file.js';
+import { requestPlan, type MigrationPlan, type PlanRequest } from '../migration/request-plan.js';
+import { writeSources } from '../migration/write-sources.js';
+import { readProject, type Project } from '../project.js';
+import { ToolError } from '../tool-error.js';
+
+const settingsSchema = z.object({ main: z.string() }).catch({ main: DAEMON });
+
+export async function generate(name: string, request: PlanRequest): Promise<void> {
+  const words = parseName(name);
+  const project = await readProject();
+  await withPlan(project, { ...request, build: true }, (plan) => {
+    if (plan.blockers.length > 0) {
+      throw new ToolError(['No migration was written.', ...plan.blockers].join('\n'));
+    }
+    for (const warning of describeWarnings(plan)) console.warn(warning);
+    const report =
+      plan.migrations.length === 0
+        ? ['The entities and the migrations match. No migration was written.']
+        : write(project.directory, plan, words);
+    console.log([...report, ...describeUndeclared(plan)].join('\n'));
+  });
+}
+
+export async function check(flags: { readonly build: boolean }): Promise<void> {
+  const project = await readProject();
+  await withPlan(project, flags, (plan) => {
+    const problems = describeProblems(plan, project);
+    if (problems.length > 0) throw new ToolError(problems.join('\n'));
+    console.log('The entities and the migrations match.');
+  });
+}
+
+/** @returns the lines to print */
+function write(project: string, plan: MigrationPlan, words: readonly string[]): string[] {
+  const names = plan.existing.map(({ name }) => name);
+  const list = findList(project, names);
+  const files = migrationFiles(plan, words, migrationFolder(list), Date.now());
+  const source = list && appendToList(list, files);
+  const edited = list && source !== undefined ? { path: list.path, source } : undefined;
+  // The list comes last, so that it never names a missing file.
+  writeSources(project, edited ? [...files, edited] : files);
+  return [
+    ...files.flatMap(describeFile),
+    ...(edited ? [`Updated the list in ${edited.path}`] : describeAdditions(files)),
+  ];
+}
+
+/** Builds the project, and calls `use` before another command can build it again. */
+async function withPlan(
+  { directory, manifest }: Project,
+  { build, ...request }: PlanRequest & { readonly build: boolean },
+  use: (plan: MigrationPlan) => void,
+): Promise<void> {
+  const signal = stopSignal();
+  const { main } = settingsSchema.parse(manifest['microcluster']);
+  const compare = async (): Promise<void> =>
+    use(await requestPlan(directory, main, request, signal));
+  try {
+    if (!build || isPartOfBuild(directory)) return await compare();
+    await withBuildLock(directory, signal, console.warn, async () => {
+      const { isSuccess, description } = await runBuild(directory, signal, console.warn);
+      if (!isSuccess) throw new ToolError(`"npm run build" ${description}. Fix the build first.`);
+      await compare();
+    });
+  } catch (cause) {
+    throw signal.aborted ? new ToolError('Interrupted. Nothing was written.', { cause }) : cause;
+  }
+}

@@ -1,0 +1,21 @@
+/** How the tools run the project's daemon. */
+
+export const DAEMON = 'dist/main.js';
+
+/** Settings of a single deployed member, which several members on one machine cannot share. */
+const IGNORED_VARIABLES = [
+  'MICROCLUSTER_ADDRESS',
+  'MICROCLUSTER_FOUNDERS',
+  'MICROCLUSTER_JOIN_ONLY',
+  'MICROCLUSTER_LISTEN_ADDRESS',
+  'MICROCLUSTER_METRICS',
+  'MICROCLUSTER_NAME',
+  'MICROCLUSTER_SECRET_FILE',
+  'NOTIFY_SOCKET',
+];
+
+export function inheritedEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.includes(name)),
+  );
+}

@@ -1,0 +1,53 @@
+/** The output of the migration commands. */
+import type { Project } from '../project.js';
+import type { MigrationFile } from './migration-file.js';
+import type { MigrationPlan } from './request-plan.js';
+
+const EFFECTS = {
+  expand: 'Marked with expand(): the first upgraded member applies it while the others serve.',
+  contract:
+    'Marked with contract(): it is applied once all members run this release, which ends rollbacks.',
+  unmarked: 'Not marked, so the upgrade needs a pause:',
+} as const;
+
+/** What makes `microcluster migration check` fail. */
+export function describeProblems(plan: MigrationPlan, { manifest }: Project): string[] {
+  if (plan.differences.length === 0) return plan.falseClaims;
+  const command = manifest.scripts['migration:generate']?.includes('microcluster')
+    ? 'npm run migration:generate -- NAME'
+    : 'npx microcluster migration generate NAME';
+  return [
+    ...plan.falseClaims,
+    'The entities and the migrations differ. A migration has to:',
+    ...bullets(plan.differences),
+    `To generate it, run "${command}".`,
+  ];
+}
+
+export function describeFile({ path, changes, kind, reasons }: MigrationFile): string[] {
+  return [`Wrote ${path}`, ...bullets(changes), `  ${EFFECTS[kind]}`, ...bullets(reasons)];
+}
+
+export function describeWarnings(plan: MigrationPlan): string[] {
+  const warnings = [...plan.falseClaims, ...plan.warnings];
+  const last = plan.existing.at(-1);
+  if (last?.kind === 'contract' && plan.migrations[0]?.kind === 'expand') {
+    warnings.push(
+      `The new expand() follows contract(${last.name}), and an upgrade that applies both needs a pause. If you ` +
+        'have not released that migration, release it first, or delete the unreleased migrations and generate them together.',
+    );
+  }
+  return warnings.map((text) => `Warning: ${text}`);
+}
+
+export function describeUndeclared({ undeclared }: MigrationPlan): string[] {
+  if (undeclared.length === 0) return [];
+  return [
+    'No entity declares the following. It stays until you drop it in a migration of your own:',
+    ...bullets(undeclared),
+  ];
+}
+
+function bullets(items: readonly string[]): string[] {
+  return items.map((item) => `  - ${item}`);
+}
