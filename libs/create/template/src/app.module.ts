@@ -1,3 +1,4 @@
+import { ConsoleModule } from '@microcluster/console';
 import { MicroclusterModule } from '@microcluster/nest';
 import { ClusterScheduleModule } from '@microcluster/services/schedule';
 import { Module, StandardSchemaValidationPipe } from '@nestjs/common';
@@ -23,6 +24,8 @@ import { version } from './version.js';
         },
       },
     }),
+    // The web console. Outside `npm run dev`, it is off until you set MICROCLUSTER_MANAGEMENT_ADDRESS.
+    ConsoleModule.forRoot({ title: '__name__', command: '__name__ctl' }),
     ClusterScheduleModule.forRoot(),
     NotesModule,
   ],
