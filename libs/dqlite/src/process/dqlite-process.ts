@@ -191,6 +191,14 @@ export class DqliteProcess implements NodeHost {
       : run.child.dial(signal);
   }
 
+  /**
+   * Waits until this follower has stored the entries that it missed before it started. Gives up after two seconds if it
+   * sees no Raft messages, as on a spare, under a Go leader or with the plain TCP transport.
+   */
+  async waitForCatchUp(signal: AbortSignal): Promise<void> {
+    await this.#run?.child?.request({ type: 'catch-up' }, signal);
+  }
+
   acceptRaw(socket: Socket, head: Buffer): void {
     const child = this.status === 'running' ? this.#run?.child : undefined;
     if (child === undefined) {

@@ -74,6 +74,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'trust':
       await respond(message.request, () => runner.updateTrust(message.trust));
       break;
+    case 'catch-up':
+      await respond(message.request, () => runner.waitForCatchUp());
+      break;
     case 'dial':
       try {
         send({ type: 'dialed', request: message.request }, runner.openEngine());

@@ -38,6 +38,7 @@ export type ToChild =
       readonly members: readonly NodeInfo[];
     }
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
+  | { readonly type: 'catch-up'; readonly request: number }
   /** The response is `dialed`, with a socket. */
   | { readonly type: 'dial'; readonly request: number }
   /** The response has the same type. */
@@ -81,6 +82,7 @@ export function parseToChild(value: unknown): ToChild {
         watch: parseWatch(fields['watch']),
       };
     case 'stop':
+    case 'catch-up':
     case 'dial':
     case 'waiting-index':
       return { type, request: numberIn(fields, 'request') };

@@ -86,6 +86,11 @@ export class NodeRunner {
     }
   }
 
+  /** See `DqliteProcess.waitForCatchUp`. @throws DqliteError `NOT_OPEN` */
+  waitForCatchUp(): Promise<void> {
+    return this.#require().workarounds.catchUp.wait();
+  }
+
   /** Opens a socket to the engine that can be passed to another process. @throws DqliteError `NOT_OPEN` */
   openEngine(): Socket {
     const { node } = this.#require();

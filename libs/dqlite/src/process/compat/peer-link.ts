@@ -33,6 +33,8 @@ export interface PeerLinkDeps {
   readonly dial: () => Promise<PeerConnection>;
   /** Whether the peer has been offline for a long time. If so, a failed dial is reported to libdqlite immediately. */
   readonly isLost: boolean;
+  /** Receives the header of each AppendEntries request and response that libdqlite sends. */
+  readonly onAppend?: (header: Buffer) => void;
 }
 
 export class PeerLink {
@@ -40,7 +42,10 @@ export class PeerLink {
   readonly ended: Promise<boolean>;
   readonly #deps: PeerLinkDeps;
   readonly #heartbeats: SyntheticHeartbeats;
-  readonly #messages = new RaftStream((header) => this.#heartbeats.record(header));
+  readonly #messages = new RaftStream((header) => {
+    this.#heartbeats.record(header);
+    this.#deps.onAppend?.(header);
+  });
   #peer: PeerConnection | undefined;
   #isLost: boolean;
   #lostBytes = 0;

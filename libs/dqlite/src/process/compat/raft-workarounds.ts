@@ -8,6 +8,7 @@ import { PeerFailureDetector } from './peer-failure-detector.js';
 import type { GatedNode } from '../peers/inbound-gate.js';
 import type { PeerDialer } from '../peers/peer-dialer.js';
 import { BusyEngineMonitor } from './busy-engine.js';
+import { CatchUpMonitor } from './catch-up.js';
 import { LeaderMonitor } from './lost-leader.js';
 import { readView, type LocalNode } from './local-node.js';
 import { PromotionDeadlockResolver } from './promotion-deadlock.js';
@@ -18,6 +19,7 @@ const ENGINE_MS = 8_000;
 export class RaftWorkarounds {
   /** The callbacks for the node's listener. */
   readonly inbound: Required<Pick<GatedNode, 'activeLeader' | 'raftWatch'>>;
+  readonly catchUp: CatchUpMonitor;
   readonly #library: LibraryProfile;
   readonly #node: LocalNode;
   readonly #dialer: PeerDialer;
@@ -40,9 +42,18 @@ export class RaftWorkarounds {
     this.#busyEngine = library.isPinned
       ? new BusyEngineMonitor(node, () => dialer.links, detector, latencyMs)
       : undefined;
+    this.catchUp = new CatchUpMonitor(detector);
+    if (!library.hasKnownFormats) this.catchUp.close();
+    dialer.onAppend = (header) => this.catchUp.recordSent(header);
     this.inbound = {
       activeLeader: () => this.#leaderMonitor.activeLeader(),
-      raftWatch: { began: (stream, peer) => detector.listen(stream, peer), ended: checkLeader },
+      raftWatch: {
+        began: (stream, peer, received) => {
+          detector.listen(stream, peer);
+          this.catchUp.listen(stream, peer, received);
+        },
+        ended: checkLeader,
+      },
     };
   }
 
@@ -56,6 +67,7 @@ export class RaftWorkarounds {
 
   /** Idempotent. */
   close(): void {
+    this.catchUp.close();
     this.#busyEngine?.close();
     this.#detector.close();
     this.#leaderMonitor.close();

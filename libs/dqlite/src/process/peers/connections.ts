@@ -23,7 +23,7 @@ interface ProxiedConnection<Owner> {
 /** Callbacks for inbound connections that carry Raft messages. */
 export interface RaftWatch {
   /** @param peer - the address of the sending node */
-  readonly began: (stream: Duplex, peer: string) => void;
+  readonly began: (stream: Duplex, peer: string, received: Buffer) => void;
   readonly ended: () => void;
 }
 
@@ -51,9 +51,9 @@ export class Connections<Owner> {
     engine.on('data', () => {
       connection.isWaiting = false;
     });
-    watchKind(peer, (kind, node) => {
+    watchKind(peer, (kind, raft) => {
       connection.kind = kind;
-      if (node !== undefined) this.#raftWatch?.began(peer, node);
+      if (raft !== undefined) this.#raftWatch?.began(peer, raft.peer, raft.received);
     });
     disconnectWhenIdle(peer, engine);
     void splice(peer, engine).then(() => this.#forget(connection));

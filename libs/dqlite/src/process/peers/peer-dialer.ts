@@ -14,6 +14,8 @@ import type { RaftPeer } from '../compat/raft-messages.js';
 const DIAL_MS = 5_000;
 
 export class PeerDialer {
+  /** Receives the header of each AppendEntries request and response that libdqlite sends. */
+  onAppend: ((header: Buffer) => void) | undefined;
   readonly #dial: PeerDial;
   readonly #links = new Set<PeerLink>();
   /** The addresses of peers that have been offline for a long time. */
@@ -39,6 +41,7 @@ export class PeerDialer {
       engine: socketFromDescriptor(ours),
       dial: () => this.#dial(address, AbortSignal.any([this.#closing.signal, timeLimit(DIAL_MS)])),
       isLost: this.#lost.has(address),
+      onAppend: (header) => this.onAppend?.(header),
     });
     void this.#follow(link, address);
     return theirs;

@@ -23,6 +23,8 @@ export const DATABASE_NAME = 'db.bin';
 /** Called after each round of the node's background loop, which drives heartbeats and role checks. */
 export type OnRound = (round: EngineRound) => Promise<void>;
 
+const CATCH_UP_TIMEOUT_MS = 60_000;
+
 /**
  * Starts this member's node. It must become ready within `timeouts.ready` of this call.
  *
@@ -100,15 +102,19 @@ export async function openDqlite(
       return host.stalls;
     },
     sql: guardedEngine(sql, guard, memory),
-    ready: (signal) =>
-      app.ready(AbortSignal.any([signal, timeout])).catch(async (error: unknown) => {
+    async ready(signal) {
+      await app.ready(AbortSignal.any([signal, timeout])).catch(async (error: unknown) => {
         const { plan } = options;
         if (!timeout.aborted || plan.kind !== 'restart' || plan.onReadyTimeout === undefined) {
           return explainTimeout(timeout, args)(error);
         }
         await plan.onReadyTimeout();
         return app.ready(signal);
-      }),
+      });
+      if (options.plan.kind !== 'restart') return;
+      await catchUp(app, host, AbortSignal.any([signal, timeout, timeLimit(CATCH_UP_TIMEOUT_MS)]));
+      signal.throwIfAborted();
+    },
     async leader(signal) {
       return (await app.leader(signal))?.address;
     },
@@ -141,6 +147,18 @@ export async function openDqlite(
       await app.close();
     },
   };
+}
+
+/**
+ * A rolling restart stops the next voter as soon as this member is ready, and every commit then needs this member's log.
+ */
+async function catchUp(app: DqliteApp, host: DqliteProcess, signal: AbortSignal): Promise<void> {
+  const isVoter = app.knownMembers.some(({ id, role }) => id === app.id && role === 'voter');
+  try {
+    if (isVoter && !(await app.isLeader(signal))) await host.waitForCatchUp(signal);
+  } catch {
+    // A member that lags can still serve.
+  }
 }
 
 /** A handler for `promise.catch()` that tells the operator which timeout expired and that it can be raised. */
