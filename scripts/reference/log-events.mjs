@@ -379,6 +379,10 @@ export const WARNING_EVENTS = {
       "The dry run of the new release's migrations was skipped, for the reason in the line.",
     hint: 'No action needed. To test the migrations yourself, see [Upgrade a cluster](how-to/upgrade.md).',
   },
+  'schema-update-deferred': {
+    description: 'This member does not run the program in `SCHEMA_UPDATE` yet. `reason` says why.',
+    hint: 'Start any offline member, or [upgrade](how-to/upgrade.md) this member manually.',
+  },
   'schema-update-failed': {
     description: 'The program in `SCHEMA_UPDATE` failed.',
     hint: 'Run it manually.',

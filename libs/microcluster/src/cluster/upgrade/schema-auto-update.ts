@@ -1,8 +1,10 @@
 /** Runs the operator's update program when the cluster has moved to a newer schema (protocol.md, "Heartbeats"). */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep as delay } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
+import type { UpdateTurns } from './schema-auto-update-turns.js';
 
 /** The longest delay before an update, in milliseconds. */
 const LONGEST_DELAY = 30_000;
@@ -18,8 +20,9 @@ export interface SchemaAutoUpdateOptions {
   /** The program's path, from the environment variable `SCHEMA_UPDATE`. If `undefined`, only a warning is logged. */
   readonly program: string | undefined;
   readonly logger: { log(event: object): void; warn(event: object): void };
-  /** Milliseconds to wait first, so that members do not update all at once. */
+  /** Milliseconds to wait before each attempt, so that members do not update all at once. */
   readonly delayMs: () => number;
+  readonly turns: Pick<UpdateTurns, 'recordStart' | 'acquire' | 'release'>;
 }
 
 /**
@@ -33,6 +36,13 @@ export class SchemaAutoUpdate {
 
   constructor(private readonly options: SchemaAutoUpdateOptions) {}
 
+  /** Call this when the member begins to serve. @param version the number of the application's migrations */
+  recordStart(version: number): void {
+    const { program, turns } = this.options;
+    if (program !== undefined)
+      this.inBackground(() => turns.recordStart(version, this.closing.signal));
+  }
+
   /** Call this for each heartbeat that reports newer versions. Returns immediately. */
   notice(newest: SchemaVersions): void {
     const { program, logger } = this.options;
@@ -43,15 +53,7 @@ export class SchemaAutoUpdate {
       this.warnedOf = versions;
       return;
     }
-    if (this.running !== undefined || this.closing.signal.aborted) return;
-    this.running = inRootContext(() => this.update(program, newest))
-      .catch((error: unknown) => {
-        if (!this.closing.signal.aborted)
-          logger.warn({ event: 'schema-update-failed', program, error });
-      })
-      .finally(() => {
-        this.running = undefined;
-      });
+    this.inBackground(() => this.update(program, newest));
   }
 
   /**
@@ -63,30 +65,40 @@ export class SchemaAutoUpdate {
     await this.running;
   }
 
-  private async update(program: string, newest: SchemaVersions): Promise<void> {
-    const { logger, delayMs } = this.options;
+  private inBackground(work: () => Promise<void>): void {
+    const { program, logger } = this.options;
     const { signal } = this.closing;
-    await delay(delayMs(), undefined, { signal });
-    logger.log({ event: 'schema-update-started', program, newest });
-    await new Promise<void>((resolve, reject) => {
-      const child = spawn(program, [], { stdio: 'ignore', detached: true });
-      signal.addEventListener(
-        'abort',
-        () => {
-          child.unref();
-          reject(signal.reason);
-        },
-        { once: true },
-      );
-      child.once('error', reject);
-      child.once('exit', (code, killedBy) => {
-        if (code === 0) resolve();
-        else
-          reject(
-            new Error(`${program} exited with ${code === null ? killedBy : `status ${code}`}`),
-          );
+    if (this.running !== undefined || signal.aborted) return;
+    this.running = inRootContext(work)
+      .catch((error: unknown) => {
+        if (!signal.aborted) logger.warn({ event: 'schema-update-failed', program, error });
+      })
+      .finally(() => {
+        this.running = undefined;
       });
-    });
+  }
+
+  private async update(program: string, newest: SchemaVersions): Promise<void> {
+    const { logger, delayMs, turns } = this.options;
+    const { signal } = this.closing;
+    if (!(await turns.acquire(() => delay(delayMs(), undefined, { signal }), signal))) return;
+    signal.throwIfAborted();
+    logger.log({ event: 'schema-update-started', program, newest });
+    try {
+      await runProgram(program, signal);
+    } catch (error) {
+      // A member that is stopping keeps its turn. A turn that cannot be released times out.
+      if (!signal.aborted) await turns.release(signal).catch(() => undefined);
+      throw error;
+    }
     logger.log({ event: 'schema-update-finished', program });
   }
+}
+
+/** The program keeps running if `signal` aborts. */
+async function runProgram(program: string, signal: AbortSignal): Promise<void> {
+  const child = spawn(program, [], { stdio: 'ignore', detached: true });
+  await once(child, 'exit', { signal }).finally(() => child.unref());
+  if (child.exitCode === 0) return;
+  throw new Error(`${program} exited with ${child.signalCode ?? `status ${child.exitCode}`}`);
 }

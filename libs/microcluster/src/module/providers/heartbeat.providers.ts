@@ -1,32 +1,63 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
+import type { DqliteDataSource } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
 import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
+import { peerState, UpdateTurns } from '../../cluster/upgrade/schema-auto-update-turns.js';
+import { executorOf } from '../../database/sql/typeorm-session.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { INTERNAL_DATA_SOURCE } from './database.providers.js';
 
 export const HEARTBEAT_PROVIDERS: Provider[] = [
   {
     provide: SchemaAutoUpdate,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) =>
-      new SchemaAutoUpdate({
+    inject: [DAEMON_ARGS, MemberIdentity, StateDirectory, DaemonState, Peers, INTERNAL_DATA_SOURCE],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      identity: MemberIdentity,
+      state: StateDirectory,
+      life: DaemonState,
+      peers: Peers,
+      dataSource: DqliteDataSource,
+    ) => {
+      const updates = new SchemaAutoUpdate({
         program: process.env['SCHEMA_UPDATE'] || undefined,
         logger: args.logger,
         delayMs: () => randomDelay(args.heartbeatIntervalMs),
-      }),
+        turns: new UpdateTurns({
+          identity,
+          databasePath: state.databasePath,
+          logger: args.logger,
+          stateOf: (member, signal) => peerState(peers, member, signal),
+          transaction: (work, signal) =>
+            dataSource.withOptions({ internal: true, signal }, () =>
+              dataSource.retryableTransaction((manager) => work(executorOf(manager)), {
+                idempotent: true,
+                signal,
+              }),
+            ),
+        }),
+      });
+      life.onTransition(
+        ({ name }) => name === 'ready' && updates.recordStart(args.migrations.length),
+      );
+      return updates;
+    },
   },
   {
     provide: HeartbeatService,
