@@ -15,7 +15,12 @@ import type {
 } from './engine.js';
 import { BoundStatement } from './rewrites/bound-statement.js';
 import { rewrite, type RewriteContext } from './rewrites/rewrites.js';
-import { hasConvertedValues, type StoredColumns, StoredValues } from './rewrites/stored-values.js';
+import {
+  hasConvertedValues,
+  isColumnMismatch,
+  type StoredColumns,
+  StoredValues,
+} from './rewrites/stored-values.js';
 
 export interface DqliteEngineOptions {
   /** The client for the database. It determines the pool size and the default timeout. Closing the engine closes it. */
@@ -24,6 +29,9 @@ export interface DqliteEngineOptions {
 
 /** Runs statements: the client itself, or a lease. */
 type Runner = Pick<DqliteClient | ClientLease, 'exec' | 'query' | 'sequence' | 'streamParts'>;
+
+/** How often a statement is sent if the schema keeps changing between its lookup and its execution. */
+const MAX_ATTEMPTS = 4;
 
 export class DqliteEngine implements SqlEngine {
   readonly name = 'dqlite';
@@ -148,32 +156,54 @@ async function runOn(
   const { kind, returning } = statement.parsed;
   const isSequence = options?.followedBy !== undefined;
   const returnsRows = returning || (kind === 'read' && !isSequence);
-  const wantsStored = returnsRows && options?.asStored === true;
   // A plain write must reach the client without an await, to keep its place before a COMMIT that follows at once.
-  const context = wantsStored
-    ? { storedColumns: await lookUpColumns(runner, stored, statement, options) }
-    : undefined;
-  if (options?.followedBy !== undefined) {
-    const following = options.followedBy.map(({ sql, parameters }) =>
-      rewrite(new BoundStatement(sql, parameters), 'dqlite-sequence'),
-    );
-    return runner.sequence(rewrite(statement, 'dqlite-sequence', context), following, options);
+  if (returnsRows && options?.asStored === true) {
+    return runAsStored(runner, stored, statement, options);
   }
-  if (kind === 'ddl') {
+  if (kind !== 'ddl') return sendAll(runner, statement, options);
+  try {
+    return await sendAll(runner, statement, options);
+  } finally {
+    stored.invalidate();
+  }
+}
+
+/** Starts again if the result shows that another client has changed the schema since the lookup. */
+async function runAsStored(
+  runner: Runner,
+  stored: StoredValues,
+  statement: BoundStatement,
+  options: SqlRunOptions,
+): Promise<SqlResult> {
+  for (let attempt = 1; ; attempt += 1) {
+    const storedColumns = await lookUpColumns(runner, stored, statement, options);
+    const lookup = { statement, storedColumns, attempt };
     try {
-      return await send(runner, statement, options);
-    } finally {
-      stored.invalidate();
+      const result = await sendAll(runner, statement, options, lookup);
+      if (!isStaleResult(lookup, result)) return result;
+    } catch (error) {
+      if (!isStaleError(lookup, error)) throw error;
     }
+    stored.invalidate();
   }
-  const mayBeConverted = wantsStored && kind === 'read' && context?.storedColumns === undefined;
-  if (!mayBeConverted) return send(runner, statement, options, context);
-  const result = await send(runner, statement, options);
-  if (!hasConvertedValues(result)) return result;
-  // The cached lookup was stale: another client has changed the schema.
-  stored.invalidate();
-  const storedColumns = await lookUpColumns(runner, stored, statement, options);
-  return storedColumns === undefined ? result : send(runner, statement, options, { storedColumns });
+}
+
+interface Lookup extends RewriteContext {
+  readonly statement: BoundStatement;
+  readonly attempt: number;
+}
+
+function isStaleResult(
+  { statement, storedColumns, attempt }: Lookup,
+  result: Pick<SqlResult, 'rows'>,
+): boolean {
+  const canRepeat = statement.parsed.kind === 'read' && attempt < MAX_ATTEMPTS;
+  return canRepeat && storedColumns === undefined && hasConvertedValues(result);
+}
+
+function isStaleError({ statement, storedColumns, attempt }: Lookup, error: unknown): boolean {
+  const isExpanded = statement.parsed.followsSchema && storedColumns !== undefined;
+  return isExpanded && attempt < MAX_ATTEMPTS && isColumnMismatch(error);
 }
 
 /** Finds the columns whose values the protocol would convert. May query the schema. */
@@ -187,6 +217,20 @@ function lookUpColumns(
   return stored.lookUp(statement, (query) =>
     send(runner, query, { ...options, consistency: 'leader' }),
   );
+}
+
+/** Sends a statement together with the statements that follow it. */
+function sendAll(
+  runner: Runner,
+  statement: BoundStatement,
+  options: SqlRunOptions | undefined,
+  context?: RewriteContext,
+): Promise<SqlResult> {
+  if (options?.followedBy === undefined) return send(runner, statement, options, context);
+  const following = options.followedBy.map(({ sql, parameters }) =>
+    rewrite(new BoundStatement(sql, parameters), 'dqlite-sequence'),
+  );
+  return runner.sequence(rewrite(statement, 'dqlite-sequence', context), following, options);
 }
 
 /** Rewrites a statement and passes it to the client. */
@@ -219,13 +263,28 @@ async function* streamOn(
       reason: 'only statements that read can be streamed',
     });
   }
-  const storedColumns =
-    options?.asStored === true
+  const asStored = options?.asStored === true;
+  for (let attempt = 1; ; attempt += 1) {
+    const storedColumns = asStored
       ? await lookUpColumns(runner, stored, statement, options)
       : undefined;
-  const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', { storedColumns });
-  for await (const { columns, rows } of runner.streamParts(sql, parameters, options)) {
-    for (const row of rows) yield toRow(columnNames ?? columns, row);
+    const lookup = { statement, storedColumns, attempt };
+    const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', lookup);
+    // As in runAsStored(), but only until the consumer has received a row.
+    let canRestart = asStored;
+    let isStale = false;
+    try {
+      for await (const part of runner.streamParts(sql, parameters, options)) {
+        isStale = canRestart && isStaleResult(lookup, part);
+        if (isStale) break;
+        canRestart = false;
+        for (const row of part.rows) yield toRow(columnNames ?? part.columns, row);
+      }
+      if (!isStale) return;
+    } catch (error) {
+      if (!canRestart || !isStaleError(lookup, error)) throw error;
+    }
+    stored.invalidate();
   }
 }
 

@@ -2,7 +2,7 @@
 import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
 import type { SqlStatement } from '../client/connection/sequence.js';
 import type { Statement } from '../client/sql/statement.js';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
@@ -173,13 +173,19 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const executor = this.isPinned
       ? await this.dedicatedConnection(false)
       : (this.dedicated ?? this.driver.engine);
-    const options = this.readOptions();
-    if (followedBy) return executor.run(sql, parameters, { ...options, followedBy });
-    if (!usesCachedSchema(statement)) return executor.run(sql, parameters, options);
-    const connection = this.dedicated ?? (await this.driver.engine.acquire(options));
+    const readOptions = this.readOptions();
+    const options = followedBy ? { ...readOptions, followedBy } : readOptions;
+    if (!usesCachedSchema(statement)) {
+      try {
+        return await executor.run(sql, parameters, options);
+      } catch (error) {
+        if (!isDqliteError(error, 'SQL') || !STALE_SCHEMA.test(error.message)) throw error;
+      }
+    }
+    const connection = this.dedicated ?? (await this.driver.engine.acquire(readOptions));
     try {
       // SQLite runs such a statement against the connection's cached schema. An ordinary read refreshes that cache.
-      await connection.run(REFRESH_SCHEMA, [], options);
+      await connection.run(REFRESH_SCHEMA, [], readOptions);
       return await connection.run(sql, parameters, options);
     } finally {
       if (connection !== this.dedicated) await connection.release();
@@ -230,6 +236,8 @@ function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatem
 }
 
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';
+/** SQLite reports these compile errors without checking whether the connection's cached schema is current. */
+const STALE_SCHEMA = /ON CONFLICT clause does not match|has \d+ columns but \d+ values/;
 
 /** Whether the statement changes the schema, or is a pragma that may read it. */
 function usesCachedSchema({ kind, useQuery }: Statement): boolean {

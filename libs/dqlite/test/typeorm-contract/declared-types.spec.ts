@@ -92,6 +92,12 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     ).toEqual([{ 'max(done)': 1, n: 2 }]);
   });
 
+  it.each([2, 8])('allow SELECT * from %i tables with the same column names', async (count) => {
+    const tables = Array.from({ length: count }, (_, at) => `item t${at}`);
+    const rows = await dataSource.query(`SELECT * FROM ${tables.join()} LIMIT 1`);
+    expect(rows).toMatchObject(STORED.slice(0, 1));
+  });
+
   it('do not change the results of a stream or of a read in a transaction', async () => {
     const runner = dataSource.createQueryRunner();
     try {

@@ -88,6 +88,21 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     expect((await migrated.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
   });
 
+  it.each([
+    ['CREATE UNIQUE INDEX i ON t (x)', 'INSERT INTO t (x) VALUES (1) ON CONFLICT (x) DO NOTHING'],
+    ['ALTER TABLE t ADD COLUMN y', 'INSERT INTO t VALUES (1, 2)'],
+  ])('accepts a write that relies on %s by another client', async (change, write) => {
+    const other = await databases.open({ database, entities: [], synchronize: false });
+    await other.query('CREATE TABLE t (x)');
+    await expect(dataSource.query(write)).rejects.toThrow(/does not match|2 values/);
+    await warmUp();
+    await other.query(change);
+
+    await dataSource.query(write);
+
+    expect(await other.query('SELECT x FROM t')).toEqual([{ x: 1 }]);
+  });
+
   it('allows reusing names that another connection or client has dropped', async () => {
     const other = await databases.open({ database, entities: [], synchronize: false });
     await dataSource.query('CREATE TABLE t (x)');

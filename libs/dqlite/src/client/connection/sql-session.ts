@@ -22,6 +22,7 @@ import {
   type StepResult,
 } from './sequence.js';
 import { SessionLock } from './session-lock.js';
+import { holdSchema } from './stable-schema.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import { CLEAN_UP_MS, NO_RESULT, StatementRunner, type ExecResult } from './statement-runner.js';
@@ -290,7 +291,9 @@ export class SqlSession {
     }
     await this.#lock.acquire(deadline);
     let holdsLock = true;
-    const release = (): void => {
+    const releaseSchema = holdSchema(this.#channel, this.#transaction, statement);
+    const release = async (): Promise<void> => {
+      if (releaseSchema) await releaseSchema();
       if (holdsLock) this.#lock.release();
       holdsLock = false;
     };
@@ -305,14 +308,14 @@ export class SqlSession {
         deadline,
         hasWaiters: () => this.#lock.hasWaiters,
         // The consumer's loop may need the connection for other statements.
-        onArrived: release,
+        onArrived: () => void release(),
         keepConnection: () => this.#transaction.status === 'open',
       });
     } catch (error) {
       await this.#runner.failed(statement, error);
       throw error;
     } finally {
-      release();
+      await release();
     }
   }
 
@@ -346,6 +349,9 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
+    const releaseSchema = holdSchema(this.#channel, this.#transaction, statement);
+    if (releaseSchema)
+      return this.#runner.rows(statement, parameters, deadline).finally(releaseSchema);
     if (!statement.needsTransaction) return this.#runner.rows(statement, parameters, deadline);
     return this.#inTransactionIfNeeded(statement, deadline, () =>
       this.#runner.rows(statement, parameters, deadline),

@@ -8,6 +8,7 @@
  */
 import { splitAtCommas } from '../../client/sql/sql-lists.js';
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
+import { isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
 import { BoundStatement } from './bound-statement.js';
@@ -25,6 +26,7 @@ const CONVERTED_TABLES = new BoundStatement(`
   WHERE t.type = 'table' AND t.sql NOT LIKE 'CREATE VIRTUAL%'
     AND upper(c.type) IN ('BOOLEAN', 'DATE', 'DATETIME', 'TIMESTAMP')
   UNION ALL SELECT name FROM sqlite_master WHERE type = 'view'`);
+const SCHEMA_VERSION = new BoundStatement('PRAGMA schema_version');
 /** The name of the wrapping CTE, chosen so that it does not shadow an application table. */
 const RESULT = '"stored values"';
 /** Cache limits. Statements that recur are short, and there are few of them. */
@@ -41,6 +43,8 @@ export interface StoredColumns {
 
 /** The cached lookups for one version of the schema. */
 interface SchemaCache {
+  /** The result of {@link SCHEMA_VERSION}; undefined until a statement with `*` runs. */
+  readonly version?: number;
   /** The result of {@link CONVERTED_TABLES} in lower case; undefined until the first read. */
   tables?: readonly string[];
   /** The result of each lookup, by SQL. `null` means that the statement needs no rewrite. */
@@ -62,6 +66,12 @@ export class StoredValues {
     const { sql, parsed } = statement;
     const returnsRows = parsed.kind === 'read' || parsed.returning;
     if (!returnsRows || /^explain\b/i.test(parsed.sql)) return undefined;
+    // Another client may change the columns that `*` expands to, even while a write waits for the write lock.
+    if (parsed.followsSchema) {
+      if (parsed.returning) return { names: await findColumns(statement, run) };
+      const version = Number((await run(SCHEMA_VERSION)).rows[0]?.[0]);
+      if (version !== this.#cache.version) this.#cache = { version, columns: new Map() };
+    }
     const cache = this.#cache;
     const cached = cache.columns.get(sql);
     if (cached !== undefined) return cached ?? undefined;
@@ -70,7 +80,6 @@ export class StoredValues {
     const text = parsed.sql.toLowerCase();
     const isAffected = cache.tables.some((name) => text.includes(name));
     const columns = isAffected ? { names: await findColumns(statement, run) } : undefined;
-    // Another client may change the columns that `*` expands to.
     const isCacheable = !isAffected || !parsed.followsSchema;
     if (isCacheable && sql.length <= MAX_CACHED_LENGTH) {
       if (cache.columns.size >= MAX_CACHE_ENTRIES) cache.columns.clear();
@@ -104,8 +113,14 @@ function targetTable(sql: string): string | undefined {
 }
 
 /** Whether a result contains converted values, which means that another client changed the schema after the lookup. */
-export function hasConvertedValues({ rows }: SqlResult): boolean {
+export function hasConvertedValues({ rows }: Pick<SqlResult, 'rows'>): boolean {
   return rows.some((row) => row.some(isConverted));
+}
+
+/** Whether SQLite could not compile a rewritten statement, as when another client dropped a column after the lookup. */
+export function isColumnMismatch(error: unknown): boolean {
+  const message = isDqliteError(error, 'SQL') ? error.serverMessage : undefined;
+  return /^(?:no such column|table stored values has)/.test(message ?? '');
 }
 
 function isConverted(value: SqlValue): boolean {
@@ -118,12 +133,20 @@ export function preserveStoredValues(
   columns: StoredColumns | undefined,
 ): BoundStatement {
   if (columns === undefined) return statement;
-  const { sql, returning } = statement.parsed;
-  columns.rewritten ??= (returning ? rewriteReturning : wrapQuery)(sql, columns.names);
+  const { sql, returning, followsSchema } = statement.parsed;
+  const wrap = followsSchema ? wrapByName : wrapByPosition;
+  columns.rewritten ??= (returning ? rewriteReturning : wrap)(sql, columns.names);
   return statement.with(columns.rewritten);
 }
 
-function wrapQuery(sql: string, columns: readonly string[]): string {
+/** The columns of `*` can move after the lookup. SQLite renames duplicates to `id:1`, and later ones randomly. */
+function wrapByName(sql: string, columns: readonly string[]): string {
+  const hasRandomNames = columns.some((name) => /:\d{2,}$/.test(name));
+  if (hasRandomNames || columnAliases(sql) !== undefined) return wrapByPosition(sql, columns);
+  return `WITH ${RESULT} AS (\n${sql}\n) SELECT ${columns.map(asExpression).join()} FROM ${RESULT}`;
+}
+
+function wrapByPosition(sql: string, columns: readonly string[]): string {
   const names = columns.map((_, at) => `c${at}`);
   const selected = columns.map((column, at) => `+c${at} AS ${quoted(column)}`);
   return `WITH ${RESULT}(${names.join()}) AS (\n${sql}\n) SELECT ${selected.join()} FROM ${RESULT}`;
@@ -146,8 +169,9 @@ function rewriteReturning(sql: string, columns: readonly string[]): string {
   return `${sql.slice(0, all[clause]?.end)} ${items.join(', ')}`;
 }
 
+/** SQLite would read a dropped column in double quotes as a string. */
 function asExpression(column: string): string {
-  return `+${quoted(column)} AS ${quoted(column)}`;
+  return `+\`${column.replaceAll('`', '``')}\` AS ${quoted(column)}`;
 }
 
 function quoted(name: string): string {

@@ -1,0 +1,40 @@
+/**
+ * Keeps the schema from changing between a connection's schema refresh and its `SELECT *`. The server would send the
+ * values of the new columns under the names of the old ones.
+ */
+import { toError } from '../../errors/index.js';
+import { encodeRequest } from '../../wire/index.js';
+import { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
+import type { Channel } from './channel.js';
+import { requestOne } from './exchanges.js';
+import { CLEAN_UP_MS } from './statement-runner.js';
+import type { TransactionState } from './transaction-state.js';
+
+const BEGIN = encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [], schema: 0 });
+const ROLLBACK = encodeRequest({ type: 'exec-sql', sql: 'ROLLBACK', parameters: [], schema: 0 });
+
+/**
+ * Opens a read transaction if the statement needs one. `transaction` does not record it, so a lost read can still be
+ * retried. The caller must hold the session lock until the transaction has ended.
+ *
+ * @returns an idempotent function that ends the transaction, or else closes the connection. It never rejects.
+ */
+export function holdSchema(
+  channel: Channel,
+  transaction: TransactionState,
+  { kind, followsSchema }: Statement,
+): (() => Promise<unknown>) | undefined {
+  if (!followsSchema || kind !== 'read' || transaction.status !== 'none') return undefined;
+  channel.notify(BEGIN);
+  const end = async (): Promise<void> => {
+    try {
+      const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
+      await requestOne(channel, 'result', ROLLBACK, 'none', deadline);
+    } catch (error) {
+      channel.destroy(toError(error));
+    }
+  };
+  let ended: Promise<void> | undefined;
+  return () => (ended ??= end());
+}
