@@ -25,6 +25,13 @@ export function declaredCollation(definition: readonly Token[]): string | undefi
   return outer.find((_, at) => isWord(outer[at - 1], 'COLLATE'))?.text;
 }
 
+/** The name of the foreign key in a column's definition, which is where ADD COLUMN puts it. */
+export function foreignKeyName(definition: readonly Token[]): string | undefined {
+  return definition.find(
+    (_, at) => isWord(definition[at - 1], 'CONSTRAINT') && isWord(definition[at + 1], 'REFERENCES'),
+  )?.text;
+}
+
 /** The strings that the CHECK of a column's definition lists. */
 export function checkedStrings(definition: readonly Token[]): string[] | undefined {
   const check = definition.findIndex((token) => isWord(token, 'CHECK'));

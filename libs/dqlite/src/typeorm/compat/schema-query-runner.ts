@@ -7,7 +7,12 @@ import type { Token } from '../../client/sql/sql-tokens.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
-import { checkedStrings, declaredCollation, tableDefinitions } from '../table-definition.js';
+import {
+  checkedStrings,
+  declaredCollation,
+  foreignKeyName,
+  tableDefinitions,
+} from '../table-definition.js';
 
 /** The parts of `PooledDriver` that its query runners use. */
 export interface EngineDriver extends AbstractSqliteDriver {
@@ -32,7 +37,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
     const stored: SqlRow[] = await this.query(
       "SELECT name, sql FROM sqlite_master WHERE type = 'table'",
     );
-    for (const { name, columns } of tables) {
+    for (const { name, columns, foreignKeys } of tables) {
       const entity = this.dataSource.entityMetadatas.find(({ tableName }) => tableName === name);
       const definitions = tableDefinitions(
         String(stored.find((it) => it['name'] === name)?.['sql']),
@@ -41,6 +46,9 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
         const lowerName = column.name.toLowerCase();
         const definition = definitions.find(([first]) => first?.text.toLowerCase() === lowerName);
         if (definition !== undefined) completeColumn(column, definition);
+        const keyName = foreignKeyName(definition ?? []);
+        const key = foreignKeys.find(({ columnNames }) => columnNames.join() === column.name);
+        if (key !== undefined && keyName !== undefined) key.name ??= keyName;
         this.driver.describeColumn(column, entity?.findColumnWithDatabaseName(column.name));
       }
     }
