@@ -3,7 +3,7 @@ import type { ReplicationMode, Table, TableColumn } from 'typeorm';
 import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { Token } from '../../client/sql/sql-tokens.js';
+import { isWord, type Token } from '../../client/sql/sql-tokens.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
@@ -74,6 +74,11 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
 }
 
 function completeColumn(column: TableColumn, definition: readonly Token[]): void {
+  // TypeORM finds AUTOINCREMENT only after a name in double quotes.
+  if (definition.some((token) => isWord(token, 'AUTOINCREMENT'))) {
+    column.isGenerated = true;
+    column.generationStrategy = 'increment';
+  }
   const collation = declaredCollation(definition);
   if (collation !== undefined) column.collation = collation;
   const members = column.type === ENUM_TYPE ? checkedStrings(definition) : undefined;
