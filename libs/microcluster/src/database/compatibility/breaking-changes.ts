@@ -1,7 +1,7 @@
 /** Checks the claim of `expand()`: that the previous release works on the migrated schema. */
 import { quoteAlways } from '../sql/sql-literals.js';
 import { foreignKeyChanges } from './foreign-key-changes.js';
-import type { Definition, SchemaSnapshot } from './schema-snapshot.js';
+import { indexKey, type Definition, type SchemaSnapshot } from './schema-snapshot.js';
 import { flatten, is, isName, keyOf, mentions, normalize } from './sql-terms.js';
 import { describeColumn, tableChanges } from './table-changes.js';
 import { eventOf, firesOn, isSafeIndex, triggerRisk } from './writes.js';
@@ -22,7 +22,7 @@ export function breakingChanges(before: SchemaSnapshot, after: SchemaSnapshot): 
     if (before.tables.has(old.table) && !after.tables.has(old.table)) continue;
     const current = after.definitions.get(id);
     if (current === undefined) changes.push(`drops ${describe(old)}`);
-    else if (!isSame(old, current)) changes.push(`changes ${describe(old)}`);
+    else if (identify(old) !== identify(current)) changes.push(`changes ${describe(old)}`);
     else changes.push(...conflictingColumns(old, before, after));
   }
   for (const [id, added] of after.definitions) {
@@ -36,8 +36,10 @@ function describe({ type, name }: Definition): string {
   return `the ${type} ${quoteAlways(name)}`;
 }
 
-function isSame(old: Definition, current: Definition): boolean {
-  return old.isUnique === current.isUnique && normalize(old.terms) === normalize(current.terms);
+function identify(definition: Definition): string {
+  if (definition.type !== 'index') return normalize(definition.terms);
+  const { parts, where } = indexKey(definition);
+  return JSON.stringify([definition.table, definition.isUnique, [...parts, where].map(normalize)]);
 }
 
 /** Why a new index or trigger may make a write of the previous release fail. */
