@@ -10,6 +10,7 @@ import {
   type SchemaKind,
   type SchemaVersions,
 } from '../tables/schema-versions.js';
+import { withoutSchemaGuard } from './schema-guard.js';
 
 const KINDS: readonly SchemaKind[] = ['internal', 'external'];
 
@@ -48,7 +49,7 @@ export async function restoreSchemaVersions(
   const known = await readSchemaVersions(executor);
   for (const kind of KINDS) {
     for (let version = known[kind] + 1; version <= ran[kind]; version += 1) {
-      await recordSchemaVersion(executor, kind, version, now);
+      await withoutSchemaGuard(executor, () => recordSchemaVersion(executor, kind, version, now));
     }
   }
   return { internal: ran.internal, external: ran.external };
