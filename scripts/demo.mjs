@@ -1,5 +1,5 @@
 /**
- * Forms a real cluster on this machine and demonstrates replication, failover and jobs: `npm run demo`.
+ * Forms a real cluster on this machine and demonstrates replication, failover, jobs and an upgrade: `npm run demo`.
  *
  *   --keep        leave the cluster running, and print a login link for the console and example commands
  *   --single      run one member on the embedded engine (the default if libdqlite is missing)

@@ -9,8 +9,8 @@ import { Item } from './items/item.entity.js';
 import { ItemsController } from './items/items.controller.js';
 import { ItemsModule } from './items/items.module.js';
 
-/** The options that the program provides. `runDaemon` adds those from the command line. */
-export type AppOptions = Pick<DaemonArgs, 'version'>;
+/** The options that the program provides. Its migrations follow the first one. `runDaemon` adds those from the command line. */
+export type AppOptions = Pick<DaemonArgs, 'version' | 'migrations'>;
 
 /** Configures the application before it starts. Its gateways use plain WebSockets. */
 export function configure(app: INestApplication): void {
@@ -31,7 +31,7 @@ export function appModule(
       MicroclusterModule.forRoot({
         ...options,
         entities: [Item],
-        migrations: [CreateItems1700000000000],
+        migrations: [CreateItems1700000000000, ...(options.migrations ?? [])],
         apiExtensions: ['items'],
         servers: {
           items: { coreApi: true, serveUnix: true, resources: [ItemsController] },

@@ -1,7 +1,8 @@
-/** The three-member demo: bootstrap, joins, replication, jobs, failover, restart and shutdown. */
+/** The three-member demo: bootstrap, joins, replication, jobs, failover, restart, upgrade and shutdown. */
 import { findLeader } from './leader.mjs';
 import { seconds } from './reporter.mjs';
 import { pauseSchedule, showRecovery, showUpload, startSlowJob } from './services.mjs';
+import { showUpgrade } from './upgrade.mjs';
 import { waitFor } from './wait.mjs';
 
 const ELECTION_TIMEOUT_MS = 60_000;
@@ -124,25 +125,7 @@ export async function clusterDemo(reporter, members, { keep }) {
 
   if (keep) return;
 
-  await reporter.step(
-    `Stop another member, so that the quorum depends on ${leader.name}`,
-    async () => {
-      const [leaving, staying] = survivors;
-      await stop(reporter, leaving);
-      await waitFor(`${leader.name} and ${staying.name} accept a write`, ELECTION_TIMEOUT_MS, () =>
-        create(leader, 'forge', names),
-      );
-      const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
-      reporter.verify(
-        `a write and a read succeed, so ${leader.name} has caught up with the log`,
-        holdsAll(items, names),
-        items,
-      );
-      await leaving.start();
-      await waitForTable(leader, members, (m) => m.status === 'ONLINE');
-      reporter.verify(`${leaving.name} is online again`, true);
-    },
-  );
+  await showUpgrade(reporter, members);
 
   await reporter.step('Shut down all members gracefully', async () => {
     await pauseSchedule(reporter, first);

@@ -38,15 +38,15 @@ export class Member {
     return this.#child?.pid;
   }
 
-  /** Starts the daemon and waits until it responds. */
-  async start() {
+  /** Starts the daemon and waits until it responds. @param {NodeJS.ProcessEnv} [env] further variables */
+  async start(env) {
     const log = openSync(this.logFile, 'a');
     const program = join(this.options.root, 'dist/microd/main.js');
     const child = spawn(
       process.execPath,
       [program, '--state-dir', this.stateDir, ...this.options.arguments],
       // Use a separate process group, so that Ctrl-C reaches only the demo, which then stops the daemons.
-      { detached: true, stdio: ['ignore', log, log], env: this.options.env },
+      { detached: true, stdio: ['ignore', log, log], env: { ...this.options.env, ...env } },
     );
     closeSync(log);
     this.#child = child;

@@ -29,4 +29,6 @@ if (typeof address === 'string') {
   optionalModules.push((await import('@microcluster/console')).ConsoleModule.forRoot({ address }));
   optionalModules.push((await import('../items/items-page.module.js')).ItemsPageModule);
 }
-await runDaemon(appModule({ version }, optionalModules), { flags, configure });
+const migrations =
+  process.env['ITEMS_RELEASE'] === '2' ? (await import('../items/next-release.js')).migrations : [];
+await runDaemon(appModule({ version, migrations }, optionalModules), { flags, configure });
