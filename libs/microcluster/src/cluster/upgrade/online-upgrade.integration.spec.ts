@@ -117,6 +117,8 @@ describe.each(['migrations', 'library'])('marks in %s', (owner) => {
     expect(events).toContainEqual({ event: 'upgrade-waiting', reason });
     expect(await columns()).toBe('text,flag');
     expect(await start('n2', next)).toBe('serving');
+    const { schemas } = await gateOf(next).status();
+    expect(schemas.at(-1)).toMatchObject({ applied: 2, oldestCompatible: 2 });
   });
 
   it.each([60_000, 0])(

@@ -8,6 +8,7 @@ import {
   type VersionCheck,
 } from '../../database/schema/check-versions.js';
 import {
+  hasOlder,
   schemaOf,
   type MemberState,
   type OwnerVersions,
@@ -113,17 +114,6 @@ export function pendingVersions(local: MarkedRelease, state: SchemaState): Owner
 export function dueContracts(local: MarkedRelease, state: SchemaState): OwnerVersions {
   const pending = pendingVersions(local, state);
   return new Map([...pending].filter(([owner]) => !hasOlder(state.members, owner, pending)));
-}
-
-/** Whether one of `members` uses the tables of `owner`, and has fewer of its migrations than `versions`. */
-export function hasOlder(
-  members: readonly MemberState[],
-  owner: string,
-  versions: OwnerVersions,
-): boolean {
-  return members.some(
-    (member) => (member.versions.get(owner) ?? Infinity) < (versions.get(owner) ?? 0),
-  );
 }
 
 function obstacleTo(

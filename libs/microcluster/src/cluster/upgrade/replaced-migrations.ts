@@ -9,7 +9,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { withCopy } from '../../database/migration-dry-run/database-copy.js';
 import { timestampOf } from '../../database/schema/migration-order.js';
 import { migrationName, ownerLabel } from '../../database/schema/migrations.js';
-import { schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
+import { hasOlder, schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
 import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
@@ -19,7 +19,6 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import type { Migrator } from './migrator.js';
-import { hasOlder } from './plan-upgrade.js';
 
 export interface ReplacedMigrationDeps {
   readonly args: Pick<ParsedDaemonArgs, 'stateDir' | 'updateTrialTimeout' | 'logger'>;

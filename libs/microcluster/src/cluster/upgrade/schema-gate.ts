@@ -21,6 +21,8 @@ import { guardSchema, isRejectedByGuard } from '../../database/schema/schema-gua
 import {
   announceRelease,
   readSchemaState,
+  ruleOutRollback,
+  hasOlder,
   schemaOf,
   type SchemaState,
 } from '../../database/schema/schema-state.js';
@@ -42,7 +44,6 @@ import { FailedMigrations } from './failed-migrations.js';
 import { Migrator, RETRY_OPTIONS } from './migrator.js';
 import {
   dueContracts,
-  hasOlder,
   pendingVersions,
   planUpgrade,
   requiredVersion,
@@ -141,7 +142,7 @@ export class SchemaGate implements MarkedRelease {
   }
 
   async status(signal?: AbortSignal): Promise<UpgradeStatus> {
-    const state = await this.state(signal);
+    const state = await this.dataSource.withOptions({ internal: true }, () => this.state(signal));
     return {
       ...upgradeStatus(this.migrator.lists, state),
       waitingReason: this.waitingReason,
@@ -240,6 +241,10 @@ export class SchemaGate implements MarkedRelease {
       update: () => this.applyUnlessRejected(name),
     };
     await awaitUpgrade(steps, this.notices, signal, waiting);
+    const previous = state.members.find((member) => member.name === name);
+    if (previous !== undefined && previous.compatibility === undefined && !isHalfJoined(previous)) {
+      await this.write((executor) => ruleOutRollback(executor, previous.versions));
+    }
   }
 
   /** Every member that took part in a recovery does this, because any of them may be the first to start. */

@@ -79,6 +79,33 @@ export function schemaOf(
   return { applied, oldestCompatible: oldestCompatible(state.expansions, owner, applied) };
 }
 
+/** Whether one of `members` uses the tables of `owner`, and has fewer of its migrations than `versions`. */
+export function hasOlder(
+  members: readonly MemberState[],
+  owner: string,
+  versions: OwnerVersions,
+): boolean {
+  return members.some(
+    (member) => (member.versions.get(owner) ?? Infinity) < (versions.get(owner) ?? 0),
+  );
+}
+
+/**
+ * Records that a release which does not know the compatibility record cannot start on the migrations that it lacks.
+ * Otherwise the status would offer a rollback to it. Records that a member relies on are kept.
+ */
+export async function ruleOutRollback(
+  executor: SqlExecutor,
+  release: OwnerVersions,
+): Promise<void> {
+  const { applied, expansions, members } = await readSchemaState(executor);
+  for (const [owner, version] of release) {
+    if (hasOlder(members, owner, applied)) continue;
+    const kept = expansions.filter((expansion) => expansion.version <= version);
+    await new CompatibilityTable(executor).replace(owner, kept);
+  }
+}
+
 function memberState(row: MemberRelease, releases: readonly FeatureRelease[]): MemberState {
   const versions = new Map([[APPLICATION, row.schemaExternal]]);
   const optionalExtensions: string[] = [];
