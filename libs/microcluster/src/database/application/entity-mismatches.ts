@@ -24,8 +24,21 @@ const IMPLICIT_COLUMNS = ['rowid', 'oid', '_rowid_'];
 const GENERATE = 'To generate it in the project, run: npm run migration:generate -- NAME';
 const ADD_MIGRATION = `Install a release that has the missing migration. ${GENERATE}`;
 
-/** Runs one query, which reads no rows of the tables. */
+/** Runs at most two queries, which read no rows of the tables. */
 export async function findEntityMismatches(
+  entities: readonly EntityMetadata[],
+  query: Query,
+): Promise<EntityMismatch[]> {
+  const views = entities.filter(({ tableType }) => tableType === 'view');
+  const tables = entities.filter(({ tableType }) => tableType !== 'view');
+  return [
+    ...(await mismatchesOf(tables, query)),
+    // SQLite cannot list the columns of a view whose table is missing. That must not hide the table.
+    ...(await mismatchesOf(views, query).catch(() => [])),
+  ];
+}
+
+async function mismatchesOf(
   entities: readonly EntityMetadata[],
   query: Query,
 ): Promise<EntityMismatch[]> {

@@ -40,7 +40,7 @@ const SCHEMA = [
   `CREATE TABLE NOTES (ID INTEGER PRIMARY KEY, kind NOT NULL, owner NOT NULL, topicname, doubled AS (id * 2),
     tripled NOT NULL AS (id * 3), optional, filled NOT NULL DEFAULT 0)`,
   'CREATE TABLE note_tags (notesId NOT NULL, tagsName NOT NULL)',
-  'CREATE VIEW recent AS SELECT 1 AS id',
+  'CREATE VIEW recent AS SELECT notesId AS id FROM note_tags',
 ];
 const warnings = [];
 let application;
