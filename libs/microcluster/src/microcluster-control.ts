@@ -23,7 +23,7 @@ import type {
   SessionRevocation,
 } from './protocol/credentials.js';
 import { durationFromMilliseconds } from './protocol/duration.js';
-import type { Overview } from './protocol/overview.js';
+import type { Overview, OverviewReleases } from './protocol/overview.js';
 import type {
   ClusterMember,
   Server,
@@ -44,6 +44,8 @@ export interface Diagnosis<TFix = Fix> {
   readonly members: number;
   /** The database engine of each member that responded. */
   readonly engines?: readonly MemberEngine[];
+  /** The members' releases, the pending migrations and the rollback limit; `null` if they are unknown. */
+  readonly releases?: OverviewReleases | null;
 }
 
 /** Default timeout of a removal, which runs hooks and changes roles. */

@@ -101,8 +101,14 @@ export class Microcluster extends MicroclusterControl<Fix> {
     const { collectFacts } = await import('./operations/doctor/collect.js');
     const { diagnose } = await import('./operations/doctor/diagnose.js');
     const { enginesOf } = await import('./operations/doctor/check-database-processes.js');
+    const { releasesOf } = await import('./operations/doctor/describe-releases.js');
     const facts = await collectFacts(this, options);
-    return { findings: diagnose(facts), members: facts.members.length, engines: enginesOf(facts) };
+    return {
+      findings: diagnose(facts),
+      members: facts.members.length,
+      engines: enginesOf(facts),
+      releases: releasesOf(facts),
+    };
   }
 
   /**

@@ -51,6 +51,7 @@ export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
       })),
       members: report.members,
       engines: report.engines,
+      releases: report.releases ?? null,
     };
   }
 

@@ -12,10 +12,12 @@ import {
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import {
   failuresOf,
+  healthReport,
   healthReportSchema,
   type HealthReport,
 } from '../operations/health/health-report.js';
 import { Health } from '../operations/health/health.js';
+import { ReleaseCheck } from '../operations/status/release-check.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../protocol/envelope.js';
 
 /** Probes also respond during shutdown, when the daemon is live but not ready. */
@@ -29,7 +31,10 @@ const PROBE = {
 
 @Injectable()
 export class HealthEndpoints {
-  constructor(private readonly health: Health) {}
+  constructor(
+    private readonly health: Health,
+    private readonly releases: ReleaseCheck,
+  ) {}
 
   @CoreRoute('GET', '/core/1.0/livez', {
     ...PROBE,
@@ -58,7 +63,15 @@ export class HealthEndpoints {
     },
   })
   async rollout({ context }: CoreRequest): Promise<unknown> {
-    return probeReply('A rollout must wait', await this.health.rollout(), context.trusted);
+    const [{ checks }, releases] = await Promise.all([
+      this.health.rollout(),
+      context.trusted ? this.releases.checks() : [],
+    ]);
+    return probeReply(
+      'A rollout must wait',
+      healthReport([...checks, ...releases]),
+      context.trusted,
+    );
   }
 }
 

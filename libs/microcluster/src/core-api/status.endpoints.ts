@@ -6,6 +6,7 @@ import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { integerParameter } from '../http/core-routes/query-parameters.js';
 import { applyFix, describeFix } from '../operations/doctor/apply-fix.js';
 import { enginesOf } from '../operations/doctor/check-database-processes.js';
+import { releasesOf } from '../operations/doctor/describe-releases.js';
 import { plannedMembers, planRemovalFromFacts } from '../operations/doctor/removal-facts.js';
 import type { MemberRemovalPlan } from '../operations/doctor/removal-plan.js';
 import { EVENT_CAPACITY, EventLog } from '../operations/events/event-log.js';
@@ -56,6 +57,7 @@ export class StatusEndpoints {
       members: snapshot.facts.members.length,
       problems: problemsFor(request, snapshot),
       engines: enginesOf(snapshot.facts),
+      releases: releasesOf(snapshot.facts),
     };
   }
 

@@ -76,6 +76,8 @@ export type {
   Overview,
   OverviewMember,
   OverviewQuorum,
+  OverviewReleases,
+  OverviewSchema,
   OverviewUpgrade,
   Problem,
   ProblemFix,

@@ -529,11 +529,11 @@ export const PROBLEMS = {
   },
   SCHEMA_VERSIONS_DIFFER: {
     description: 'The members have different schema versions',
-    hint: 'upgrade and restart the daemons with the lower schema version; the others wait for them',
+    hint: 'fix the other problems first, then finish the upgrade or roll it back',
   },
   API_EXTENSIONS_DIFFER: {
     description: 'The members have different API extensions',
-    hint: 'install the same release on all of them; no member can join until then',
+    hint: 'install the same release on all of them',
   },
   MEMBER_TABLE_EMPTY: {
     description: 'The member table is empty',

@@ -16,6 +16,8 @@ export interface Overview {
   readonly problems: readonly Problem[];
   /** The rolling upgrade in progress. */
   readonly upgrade: OverviewUpgrade | null;
+  /** `null` without a leader. Earlier releases omit this field. */
+  readonly releases?: OverviewReleases | null;
   /** In bytes. At `limit`, the first member lacks memory and rejects new rows. Earlier releases omit this field. */
   readonly database?: { readonly size: number | null; readonly limit: number | null };
 }
@@ -109,6 +111,40 @@ export interface OverviewUpgrade {
   }[];
 }
 
+/** How the members' releases relate to each other and to the database. */
+export interface OverviewReleases {
+  /** `current`, `starting`, `mixed`, `rolled-back`, `contract-pending`, `contract-failed`, `waiting` or `failed`. */
+  readonly state: string;
+  /** Whether a release with fewer migrations can use the database. `oldest_compatible` has each schema's limit. */
+  readonly rollback_possible: boolean;
+  /** The application comes first. */
+  readonly schemas: readonly OverviewSchema[];
+  /** The members that lack API extensions which another member has. */
+  readonly missing_extensions: readonly {
+    readonly name: string;
+    readonly extensions: readonly string[];
+  }[];
+  /** The same facts as text for the operator, without final periods. */
+  readonly details: readonly { readonly label: string; readonly text: string }[];
+}
+
+/** The migrations of the application or of one library. */
+export interface OverviewSchema {
+  /** The name of the library's feature; empty for the application. */
+  readonly feature: string;
+  readonly applied: number;
+  /** The fewest migrations that a release needs in order to use the database. */
+  readonly oldest_compatible: number;
+  /** The number of migrations that each member had at its last start. */
+  readonly members: readonly { readonly name: string; readonly version: number }[];
+  readonly pending: readonly {
+    readonly version: number;
+    readonly name: string;
+    /** `expand`, `contract` or `unmarked`. If no responding member has it, `unknown`, with an empty name. */
+    readonly kind: string;
+  }[];
+}
+
 /** A new diagnosis by the serving member: the response to `GET /core/1.0/doctor`. */
 export interface DoctorReport {
   /** The name of the serving member. */
@@ -118,4 +154,6 @@ export interface DoctorReport {
   readonly problems: readonly Problem[];
   /** The engines of the members that have reported one. */
   readonly engines: readonly { readonly member: string; readonly engine: string }[];
+  /** As in {@link Overview}. */
+  readonly releases?: OverviewReleases | null;
 }

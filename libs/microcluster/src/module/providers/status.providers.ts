@@ -14,6 +14,7 @@ import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';
 import { MemberSurvey } from '../../operations/status/member-survey.js';
+import { ReleaseCheck } from '../../operations/status/release-check.js';
 import { StatusMemory } from '../../operations/status/status-memory.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -46,5 +47,6 @@ export const STATUS_PROVIDERS: Provider[] = [
   MemberSurvey,
   StatusMemory,
   ClusterStatus,
+  ReleaseCheck,
   BackgroundDiagnosis,
 ];

@@ -1,8 +1,10 @@
 /** Checks that each daemon responds and has an open database. */
+import { databaseStatus } from '../../cluster/member/life-cycle.js';
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
+import type { MemberReport } from './report.js';
 import { isBlockedByUpgrade } from './upgrade-state.js';
 import {
   formatList,
@@ -14,20 +16,27 @@ import {
   reportersOf,
 } from './fact-queries.js';
 
+const RESTARTING = (['stopping', 'starting'] as const).map((name) => databaseStatus({ name }).text);
+
 export function checkReachability(facts: Facts): Finding[] {
   return facts.members.flatMap((member) => machine(facts, member));
 }
 
 export function checkOpenDatabases(facts: Facts): Finding[] {
   if (facts.self === undefined) return [];
-  return reportersOf(facts)
+  const reporters = reportersOf(facts);
+  const isServed = reporters.some(({ report }) => report.database_open && report.leader !== '');
+  // Every online upgrade restarts members. That is no worse than a member that is down, which is a warning.
+  const isRestarting = (report: MemberReport): boolean =>
+    isServed && RESTARTING.includes(report.database_status);
+  return reporters
     .filter(({ address, report }) => !report.database_open && !isBlockedByUpgrade(facts, address))
     .map(({ name, address, report }) => ({
-      severity: 'critical',
+      severity: isRestarting(report) ? 'warning' : 'critical',
       check: 'database',
       member: name,
       problem: `The database of ${name || address} is not open: ${report.database_status}`,
-      repair: `On ${name || address}, check the daemon's log, and that it can reach a quorum of voters`,
+      repair: `${isRestarting(report) ? 'Wait for the restart. If this persists, on' : 'On'} ${name || address}, check the daemon's log, and that it can reach a quorum of voters`,
     }));
 }
 

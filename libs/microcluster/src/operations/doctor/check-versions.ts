@@ -3,14 +3,20 @@ import { describeSchema } from '../../database/tables/schema-versions.js';
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
+import { releaseStateOf } from './release-state.js';
 import { upgradeOf } from './upgrade-state.js';
 import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 
 export function checkVersions(facts: Facts): Finding[] {
   const members = reportersOf(facts).filter(({ report }) => report.engine !== '');
+  const isUpgrading =
+    upgradeOf(facts) !== undefined ||
+    releaseStateOf(facts)?.members.some(
+      ({ isBehind, activity }) => isBehind || activity === 'starting',
+    );
   return [
-    // Releases differ during an upgrade, and `checkUpgrade` gives the advice in that case.
-    ...(upgradeOf(facts) === undefined ? differingReleases(members) : []),
+    // Releases differ during an upgrade, and its own checks give the advice in that case.
+    ...(isUpgrading ? [] : differingReleases(members)),
     ...differing(members, {
       severity: 'critical',
       check: 'engine',

@@ -199,7 +199,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a database is not open',
+    when: 'a database is not open yet, while other members serve',
     facts: healthy(
       members(
         machine(
@@ -210,7 +210,7 @@ const cases: readonly Case[] = [
         ),
       ),
     ),
-    found: [{ severity: 'critical', check: 'database', member: 'c1' }],
+    found: [{ severity: 'warning', check: 'database', member: 'c1' }],
   },
   {
     when: 'the daemon has no cluster',

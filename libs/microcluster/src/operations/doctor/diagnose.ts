@@ -9,6 +9,7 @@ import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
+import { checkOnlineUpgrade } from './check-online-upgrade.js';
 import { checkQuorum } from './check-quorum.js';
 import {
   checkInitialized,
@@ -36,6 +37,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkStalls,
   checkQuorum,
   checkUpgrade,
+  checkOnlineUpgrade,
   checkEntities,
   checkSettings,
   checkInitialized,

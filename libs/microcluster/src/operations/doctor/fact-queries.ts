@@ -104,6 +104,10 @@ export function microctl(facts: Pick<Facts, 'stateDir'>, command: string): strin
   return `microctl --state-dir ${shellWord(facts.stateDir)} ${command}`;
 }
 
+export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name.localeCompare(b.name, 'en', { numeric: true });
+}
+
 /** Formats names as `a, b and c`. */
 export function formatList(names: readonly string[]): string {
   const [last = '', ...rest] = names.toReversed();

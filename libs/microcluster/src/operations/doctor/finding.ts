@@ -51,7 +51,7 @@ export interface Finding<TFix = Fix> {
   readonly problem: string;
   /** What to do. A command follows `run: `, and ends at a semicolon or with its sentence. */
   readonly repair: string;
-  /** From a library's check: the problem without application data. */
+  /** The problem without application data, if its text may contain some. */
   readonly summary?: string | undefined;
   /** Present if `doctor --fix` can repair the problem. */
   readonly fix?: TFix;

@@ -30,6 +30,7 @@ import type { EntityCheck } from './entity-check.js';
 import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { SharedCall } from './shared-call.js';
+import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
@@ -38,7 +39,7 @@ const DATABASE_SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pra
 /** The parts of a report that depend on the leader. */
 interface ClusterPart extends Pick<
   MemberReport,
-  'leader' | 'nodes' | 'database_size' | 'entity_mismatches'
+  'leader' | 'nodes' | 'database_size' | 'entity_mismatches' | 'upgrade'
 > {
   readonly exposures: readonly Exposure[];
   readonly findings: ReportedFinding[];
@@ -55,6 +56,7 @@ export class ReportBuilder {
   private readonly exposures = new SharedCall(() => this.readExposures());
   private readonly size = new SharedCall(() => this.readSize());
   private readonly findings = new SharedCall(() => this.checks.findings());
+  private readonly upgrade = new SharedCall(() => this.schema.status(this.queryLimit()));
 
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -139,6 +141,13 @@ export class ReportBuilder {
     };
   }
 
+  /** Never uses a previous result, which could promise a rollback that is no longer possible. */
+  async upgradeReport(signal: AbortSignal): Promise<UpgradeReport | undefined> {
+    if (!this.daemon.databaseStatus().transactions) return undefined;
+    const status = await this.upgrade.result(signal);
+    return status && upgradeReportOf(status);
+  }
+
   async splitEvidence(): Promise<SplitEvidence> {
     const lost = (await this.lostMembers()).map(({ fingerprint }) => fingerprint);
     return { member: fingerprintOf(this.identity.server.certificate), lost };
@@ -154,12 +163,13 @@ export class ReportBuilder {
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
   private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
     const { open } = this.daemon.databaseStatus();
-    const [view, exposures, findings, size, mismatches] = await Promise.all([
+    const [view, exposures, findings, size, mismatches, upgrade] = await Promise.all([
       this.view.result(signal),
       open ? this.exposures.resultOrPrevious(signal) : [],
       open ? this.findings.resultOrPrevious(signal) : [],
       open ? this.size.resultOrPrevious(signal) : undefined,
       this.entities.mismatches(signal),
+      this.upgradeReport(signal),
     ]);
     return {
       leader: view?.leader ?? '',
@@ -168,6 +178,7 @@ export class ReportBuilder {
       findings: findings ?? [],
       ...(size !== undefined && { database_size: size }),
       ...(mismatches.length > 0 && { entity_mismatches: mismatches }),
+      ...(upgrade !== undefined && { upgrade }),
     };
   }
 

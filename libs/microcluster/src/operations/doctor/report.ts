@@ -10,6 +10,7 @@ import {
   textSchema,
   timeSchema,
 } from '../../protocol/scalars.js';
+import { upgradeReportSchema } from './upgrade-report.js';
 
 /** The report's endpoint. Go members respond with 404. */
 export const REPORT_PATH = '/core/internal/report';
@@ -99,6 +100,8 @@ export const memberReportSchema = goObject({
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,
+  /** Absent if the member cannot read the database, and in the reports of earlier releases. */
+  upgrade: upgradeReportSchema.optional(),
   /** The trust store. */
   trusted: z.array(goObject({ name: textSchema, address: addressSchema, fingerprint: textSchema })),
   /** The leader's address according to this member's node; empty if there is no known leader. */

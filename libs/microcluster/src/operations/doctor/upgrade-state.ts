@@ -3,6 +3,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { Facts, MemberFacts } from './facts.js';
+import type { MemberReport } from './report.js';
 import { isReachedByOthers, isResponding, reportersOf } from './fact-queries.js';
 
 /** The parts of a release that members compare. */
@@ -35,13 +36,17 @@ export interface Upgrade {
   readonly behind: readonly UpgradeMember[];
 }
 
-/** The upgrade in progress, or `undefined` if there is none. */
+export function upgradeMembers(facts: Facts): UpgradeMember[] {
+  return facts.members.flatMap((member) => upgradeMember(facts, member) ?? []);
+}
+
+/** The upgrade in progress, unless a member already serves with its release. `release-state.ts` covers that case. */
 export function upgradeOf(facts: Facts): Upgrade | undefined {
-  const members = facts.members.flatMap((member) => upgradeMember(facts, member) ?? []);
+  const members = upgradeMembers(facts);
   const [target] = members.map(({ release }) => release).toSorted((a, b) => compare(b, a));
   if (target === undefined) return undefined;
   // Only the waiting members know which members have an older version of a feature.
-  const awaited = reportersOf(facts).flatMap(({ report }) => report.waiting_for ?? []);
+  const awaited = reportersOf(facts).flatMap(({ report }) => awaitedBy(report));
   const behind = members.filter(
     ({ name, release, activity }) =>
       compare(release, target) < 0 ||
@@ -51,12 +56,21 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
   const upgraded = members.filter(
     (member) => !behind.includes(member) && (awaited.length === 0 || member.activity !== 'serving'),
   );
-  // A member serves requests only after its migrations have been applied.
   if (upgraded.some(({ activity }) => activity === 'serving')) return undefined;
   const isInProgress = upgraded.some(({ activity }) =>
     behind.length > 0 ? activity !== 'down' : activity === 'waiting' || activity === 'failed',
   );
   return isInProgress ? { target, upgraded, behind } : undefined;
+}
+
+/** A member whose migrations have failed waits for no member, so this returns the members that lack them. */
+function awaitedBy(report: MemberReport): string[] {
+  if (activityIn(report.database_status) !== 'failed') return report.waiting_for ?? [];
+  return (report.upgrade?.schemas ?? []).flatMap(({ members, pending }) =>
+    members
+      .filter(({ version }) => pending.some((it) => it.version > version))
+      .map(({ name }) => name),
+  );
 }
 
 /** Whether the upgrade is the reason that the member at `address` does not serve. */

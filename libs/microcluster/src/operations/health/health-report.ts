@@ -5,7 +5,8 @@ import { z } from 'zod';
 export interface HealthCheck {
   /**
    * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `listener`, `certificates`,
-   * `database-process`, `event-loop`, `upgrade`, `formation`, `members`, or the name of a library's `@ReadinessCheck()`.
+   * `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `releases`, or the name of a library's
+   * `@ReadinessCheck()`.
    */
   readonly name: string;
   readonly status: 'ok' | 'failed';

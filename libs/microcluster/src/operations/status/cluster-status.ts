@@ -4,6 +4,7 @@ import { Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { nodesOf } from '../doctor/fact-queries.js';
 import type { Facts } from '../doctor/facts.js';
+import { releaseStateOf } from '../doctor/release-state.js';
 import { EventLog } from '../events/event-log.js';
 import { MemberSurvey, tableOf, type PresenceCheck } from './member-survey.js';
 import { identifiedFindings, type IdentifiedFinding } from './problems.js';
@@ -114,6 +115,12 @@ function signatureOf({ rows, members }: PresenceCheck): string {
 
 /** A diagnosis that found no leader although a node follows one was made during an election, or was too slow. */
 function isSettled(facts: Facts, { members }: PresenceCheck): boolean {
+  // A contract migration ends the possibility of a rollback, and changes no member's presence.
+  if (
+    releaseStateOf(facts)?.phase === 'contract-pending' &&
+    members.every(({ presence }) => presence)
+  )
+    return false;
   return nodesOf(facts) !== undefined || members.every(({ presence }) => !presence?.leader);
 }
 

@@ -2,7 +2,9 @@
 import { sameAddress } from '../../protocol/address.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
 import { isZeroTime } from '../../protocol/time.js';
+import { releasesOf } from '../doctor/describe-releases.js';
 import {
+  byName,
   formatList,
   isReachedByOthers,
   isResponding,
@@ -12,6 +14,7 @@ import {
   reportersOf,
 } from '../doctor/fact-queries.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
+import { releaseStateOf } from '../doctor/release-state.js';
 import type { MemberReport } from '../doctor/report.js';
 import { activityIn, upgradeOf } from '../doctor/upgrade-state.js';
 
@@ -52,7 +55,6 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     .toSorted(byName);
   const leader = leaderOf(facts);
   const quorum = quorumOf(facts, members, leader !== undefined);
-  const upgrade = upgradeOf(facts);
   return {
     time: facts.now.toISOString(),
     initialized: facts.self !== undefined,
@@ -60,16 +62,31 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     quorum,
     members,
     database: databaseOf(facts, members),
-    upgrade:
-      upgrade === undefined
-        ? null
-        : {
-            members: [...upgrade.upgraded, ...upgrade.behind].toSorted(byName).map((member) => ({
-              name: member.name,
-              upgraded: upgrade.upgraded.includes(member),
-              activity: member.activity,
-            })),
-          },
+    upgrade: progressOf(facts),
+    releases: releasesOf(facts),
+  };
+}
+
+function progressOf(facts: Facts): Overview['upgrade'] {
+  const upgrade = upgradeOf(facts);
+  if (upgrade !== undefined) {
+    return {
+      members: [...upgrade.upgraded, ...upgrade.behind].toSorted(byName).map((member) => ({
+        name: member.name,
+        upgraded: upgrade.upgraded.includes(member),
+        activity: member.activity,
+      })),
+    };
+  }
+  const state = releaseStateOf(facts);
+  if (state === undefined || state.phase === 'current' || state.phase === 'rolled-back')
+    return null;
+  return {
+    members: state.members.map(({ name, isBehind, activity }) => ({
+      name,
+      upgraded: !isBehind,
+      activity,
+    })),
   };
 }
 
@@ -202,8 +219,4 @@ function earliestExpiry(certificates: MemberReport['certificates']): string | nu
 
 function memberAt(facts: Facts, address: string): MemberFacts | undefined {
   return facts.members.find((member) => sameAddress(member.address, address));
-}
-
-function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return a.name.localeCompare(b.name, 'en', { numeric: true });
 }

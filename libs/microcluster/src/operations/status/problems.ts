@@ -97,7 +97,8 @@ export function problemOf(
   mayReadData: boolean,
 ): Problem {
   const { id, severity, check, member, fix } = finding;
-  const { problem, repair } = finding.isFromLibrary && !mayReadData ? withheld(finding) : finding;
+  const mayHaveData = finding.isFromLibrary || finding.summary !== undefined;
+  const { problem, repair } = mayHaveData && !mayReadData ? withheld(finding) : finding;
   return {
     id,
     severity,

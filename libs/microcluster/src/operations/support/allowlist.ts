@@ -61,10 +61,18 @@ function allowedResponse(response: MemberResponse): MemberResponse {
 }
 
 export function allowedReport(report: MemberReport): MemberReport {
-  const { findings } = report;
+  const { findings, upgrade } = report;
   const copied = Object.entries(report).filter(([field]) => REPORT_FIELDS.includes(field));
   return {
     ...(Object.fromEntries(copied) as MemberReport),
+    ...(upgrade !== undefined && {
+      upgrade: {
+        ...upgrade,
+        ...(upgrade.contract_failure !== undefined && {
+          contract_failure: 'The error is withheld, because it may contain application data',
+        }),
+      },
+    }),
     ...(findings !== undefined && {
       findings: findings.map(({ check, severity, scope }) => ({
         check,

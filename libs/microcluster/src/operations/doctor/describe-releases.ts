@@ -1,0 +1,124 @@
+/** Words the state of the releases once, for the status, the doctor, the console and `rolloutz`. Pure. */
+import type { OverviewReleases, OverviewSchema } from '../../protocol/overview.js';
+import { formatList } from './fact-queries.js';
+import type { Facts } from './facts.js';
+import {
+  newestVersion,
+  releaseStateOf,
+  type ReleaseMember,
+  type ReleaseState,
+} from './release-state.js';
+
+export function releasesOf(facts: Facts): OverviewReleases | null {
+  const state = releaseStateOf(facts);
+  return state === undefined ? null : describeReleases(state);
+}
+
+export function describeReleases(state: ReleaseState): OverviewReleases {
+  const { phase, schemas, members } = state;
+  const pending = describePending(schemas);
+  return {
+    state: phase,
+    rollback_possible: schemas.some(allowsRollback),
+    schemas,
+    missing_extensions: members.flatMap(({ name, missingExtensions: extensions }) =>
+      extensions.length === 0 ? [] : [{ name, extensions }],
+    ),
+    details: [
+      { label: 'Upgrade', text: describePhase(state) },
+      { label: 'Releases', text: describeMembers(state) },
+      { label: 'Pending', text: pending === '' ? 'None' : pending },
+      { label: 'Rollback', text: describeRollback(schemas) },
+    ],
+  };
+}
+
+export function describePhase({ phase, schemas, members }: ReleaseState): string {
+  const names = (matches: (member: ReleaseMember) => boolean): string =>
+    formatList(members.filter(matches).map(({ name }) => name));
+  const behind = names(({ isBehind }) => isBehind);
+  switch (phase) {
+    case 'current':
+      return 'All members have the migrations that the database has';
+    case 'starting':
+      return 'A member is starting with a new release';
+    case 'mixed': {
+      const hasContract = schemas.some(({ pending }) =>
+        pending.some((it) => it.kind === 'contract'),
+      );
+      return `The members run different releases; ${hasContract ? 'a contract migration waits for the upgrade of' : 'the newest is not on'} ${behind}`;
+    }
+    case 'rolled-back': {
+      const newer = schemas.filter((schema) => newestVersion(schema) < schema.applied);
+      const applied = formatList(newer.map((schema) => migrations(schema, schema.applied)));
+      return `The database has a newer schema than all members (${applied}), and they are compatible with it`;
+    }
+    case 'contract-pending': {
+      const idle = names(({ activity }) => activity === 'down' || activity === 'starting');
+      return `A contract migration runs as soon as all members serve${idle && `; it waits for ${idle}`}`;
+    }
+    case 'contract-failed':
+      return `A contract migration failed on ${names(({ upgrade }) => upgrade?.contract_failure !== undefined)}; the members keep serving, and the leader retries it`;
+    case 'waiting': {
+      const [reason] = members.flatMap(({ upgrade }) => upgrade?.waiting_reason ?? []);
+      return `The upgraded members wait for ${behind || 'the migrations'}${reason === undefined ? '' : `, because ${reason}`}`;
+    }
+    case 'failed':
+      return `A migration cannot be applied on ${names(({ activity }) => activity === 'failed')}`;
+  }
+}
+
+/** Groups the members by release. It mentions a library only if its migrations differ from the database's. */
+function describeMembers({ schemas, members }: ReleaseState): string {
+  const shown = schemas.filter(
+    (schema) => schema.feature === '' || schema.members.some((it) => it.version !== schema.applied),
+  );
+  const groups = new Map<string, string[]>();
+  for (const { name, version, activity, missingExtensions } of members) {
+    // The database learns of a release only after its dry run.
+    const isRecorded = activity !== 'starting' && activity !== 'failed';
+    const counts = shown.flatMap((schema) =>
+      schema.members.filter((it) => it.name === name).map((it) => migrations(schema, it.version)),
+    );
+    const release = [
+      ...(version === undefined ? [] : [version]),
+      ...(isRecorded ? counts : [activity]),
+      ...missingExtensions.map((extension) => `without the API extension "${extension}"`),
+    ].join(', ');
+    groups.set(release, [...(groups.get(release) ?? []), name]);
+  }
+  return [...groups].map(([release, names]) => `${formatList(names)} (${release})`).join('; ');
+}
+
+function describePending(schemas: readonly OverviewSchema[]): string {
+  return schemas
+    .flatMap(({ feature, pending }) =>
+      pending.map(
+        ({ version, name, kind }) =>
+          `${name || `Migration ${version}`}${feature && ` of "${feature}"`}${kind === 'unknown' ? '' : ` (${kind})`}`,
+      ),
+    )
+    .join(', ');
+}
+
+/** The cluster does not know which release came before, so the text states what that release must have. */
+function describeRollback(schemas: readonly OverviewSchema[]): string {
+  if (!schemas.some(allowsRollback)) return 'Not possible to a release with fewer migrations';
+  const limits = schemas
+    .filter((schema) => schema.feature === '' || allowsRollback(schema))
+    .map((schema) => migrations(schema, schema.oldest_compatible));
+  const hasLibraries = schemas.some(
+    (it) => it.feature !== '' && it.applied > 0 && !allowsRollback(it),
+  );
+  if (hasLibraries) limits.push('all other migrations of its libraries');
+  const ends = schemas.some(({ pending }) => pending.some(({ kind }) => kind !== 'expand'));
+  return `Possible to a release with at least ${formatList(limits)}${ends ? ', until the pending migrations run' : ''}`;
+}
+
+function allowsRollback(schema: OverviewSchema): boolean {
+  return schema.oldest_compatible < schema.applied + schema.pending.length;
+}
+
+function migrations({ feature }: OverviewSchema, count: number): string {
+  return `${count} migration${count === 1 ? '' : 's'}${feature && ` of "${feature}"`}`;
+}
