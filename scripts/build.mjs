@@ -21,6 +21,7 @@ const TEST_PROGRAMS = [
   'test/faults/cluster/next-release',
   'test/lifecycle/application',
   'test/servers/application',
+  'test/status/marked-application',
   'test/upgrades/application',
   'test/upgrades/shop',
 ];

@@ -16,6 +16,7 @@ import {
   defineMaintenance,
   defineDescribe,
   defineEvents,
+  defineStatus,
   defineSupport,
 } from './definitions/daemon.js';
 import { defineBackups, defineData, defineImport } from './definitions/data.js';
@@ -61,7 +62,7 @@ export async function run(
   const command = new CommandRun(targets, terminal, signal);
   const program = createProgram(application, name, terminal, flagsOfAdded(application, argv));
   const definitions = { name, perform: command.perform, environment, withProgramName };
-  defineCommands(program, definitions, terminal, application.commands);
+  defineCommands(program, definitions, terminal, argv, application.commands);
   let isDebugging = false;
   program.hook('preAction', (_, action) => {
     isDebugging = action.optsWithGlobals<GlobalOptions>().debug === true;
@@ -130,6 +131,7 @@ function defineCommands(
   program: Command,
   definitions: Definitions,
   terminal: Terminal,
+  argv: readonly string[],
   added: readonly ApplicationCommand[] = [],
 ): void {
   // These built-in commands were added later, so an application's command with the same name takes precedence.
@@ -137,6 +139,10 @@ function defineCommands(
     added.some(({ usage }) => usage.split(' ')[0] === name);
   defineInit(program, definitions);
   defineCluster(program, definitions);
+  // A library's command group may have the same name.
+  const { name: typed, subcommand } = peek(argv);
+  const isGroup = typed === 'status' && subcommand !== undefined;
+  if (!isAdded('status') && !isGroup) defineStatus(program, definitions);
   if (!isAdded('describe')) defineDescribe(program, definitions);
   defineEvents(program, definitions);
   defineTokens(program, definitions);

@@ -4,6 +4,7 @@ import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
+import { releaseLines } from '../output/release-lines.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import { withProgress } from '../progress.js';
@@ -54,7 +55,7 @@ export async function doctor(
     problem: withProgramName(finding.problem),
     repair: withProgramName(finding.repair),
   }));
-  if (format === 'table' || format === 'compact') printEngines(settings, diagnosis);
+  if (format === 'table' || format === 'compact') printContext(settings, diagnosis);
   await print(settings, format, { ...diagnosis, findings });
   return diagnosis.findings.some(({ severity }) => severity !== 'info') ? PROBLEMS : 0;
 }
@@ -79,10 +80,16 @@ async function repair(settings: Settings, fix: unknown, problem: string): Promis
 }
 
 /** Goes to standard error, because scripts read standard output as the list of findings. */
-function printEngines({ terminal }: Settings, { engines = [] }: Diagnosis<unknown>): void {
+function printContext(
+  { terminal }: Settings,
+  { engines = [], releases }: Diagnosis<unknown>,
+): void {
   for (const name of new Set(engines.map(({ engine }) => engine))) {
     const members = engines.filter(({ engine }) => engine === name).map(({ member }) => member);
     terminal.err(`Engine: ${name} on ${members.join(', ')}\n`);
+  }
+  if (releases && (releases.state !== 'current' || releases.rollback_possible)) {
+    terminal.err(releaseLines(releases));
   }
 }
 

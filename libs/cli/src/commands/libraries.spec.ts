@@ -50,6 +50,12 @@ it("runs a library's command in the daemon, and prints its rows", async () => {
   expect(JSON.parse(json.out)).toEqual(rows.metadata.rows);
 });
 
+it('runs a group that is named like the built-in command "status"', async () => {
+  const groups = { metadata: [{ ...GROUPS.metadata[0], name: 'status' }] };
+  const replies = [groups, { metadata: { message: 'Cleared' } }];
+  expect((await microctl(['status', 'clear', '--yes'], replies)).out).toBe('Cleared\n');
+});
+
 it('asks for confirmation on a terminal', async () => {
   const replies = [GROUPS, { metadata: { message: 'Cleared' } }];
   expect(await microctl(['history', 'clear'], replies, { answers: ['no'] })).toMatchObject({

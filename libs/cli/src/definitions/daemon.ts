@@ -24,6 +24,17 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
     );
 }
 
+export function defineStatus(program: Command, { perform }: Definitions): void {
+  leaf(program, 'status', "Show the members' releases and the state of an upgrade", '30s')
+    .option('-f, --format <format>', FORMATS, 'table')
+    .action((options: { readonly format: string }, command: Command) =>
+      perform(command, async (settings) => {
+        const { showStatus } = await import('../commands/status.js');
+        return showStatus(settings, options.format);
+      }),
+    );
+}
+
 export function defineEvents(program: Command, { perform }: Definitions): void {
   leaf(program, 'events', 'Stream the cluster events that this member observes', '0')
     .option('-f, --format <format>', EVENT_FORMATS, 'lines')

@@ -63,16 +63,18 @@ export async function defineLibraryCommands(
 /** Reads the command's name and the target flags, without validating anything. */
 export function peek(argv: readonly string[]): {
   readonly name: string | undefined;
+  readonly subcommand: string | undefined;
   readonly flags: TargetFlags;
   readonly wantsVersion: boolean;
 } {
   const parser = new Command().option('-v, --verbose').option('-d, --debug').option('--version');
   // The value is optional here, so that the real parser reports a missing one.
   for (const flags of Object.keys(TARGET_OPTIONS)) parser.option(flags.replace(/<(.*)>/, '[$1]'));
-  const [name] = parser.parseOptions([...argv]).operands;
+  const [name, subcommand] = parser.parseOptions([...argv]).operands;
   const options = Object.entries(parser.opts());
   return {
     name,
+    subcommand,
     flags: Object.fromEntries(options.filter(([, value]) => typeof value === 'string')),
     wantsVersion: parser.opts()['version'] === true,
   };

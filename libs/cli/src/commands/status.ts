@@ -1,0 +1,52 @@
+/** `microctl status`: shows the members' releases, the pending migrations, and whether a rollback is possible. */
+import { z } from 'zod';
+import { parseResponse, withCurrentDaemon } from '../connection.js';
+import { releaseLines } from '../output/release-lines.js';
+import { assertFormat, render } from '../output/render.js';
+import type { Settings } from '../settings.js';
+
+const PATH = '/core/1.0/overview';
+const overviewSchema = z.object({
+  initialized: z.boolean(),
+  members: z.array(
+    z.object({
+      name: z.string(),
+      role: z.string(),
+      status: z.string(),
+      version: z.string().nullable(),
+      schema_version: z.number().nullable(),
+    }),
+  ),
+  problems: z.array(z.object({ severity: z.string() })),
+  releases: z
+    .object({ details: z.array(z.object({ label: z.string(), text: z.string() })) })
+    .nullish(),
+});
+
+export async function showStatus(settings: Settings, format: string): Promise<void> {
+  assertFormat(format);
+  const { terminal } = settings;
+  const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
+  const { initialized, members, problems, releases } = parseResponse(
+    overviewSchema,
+    `GET ${PATH}`,
+    response,
+  );
+  const listing = await render(format, {
+    header: ['NAME', 'ROLE', 'STATUS', 'VERSION', 'MIGRATIONS'],
+    rows: members.map((m) => [
+      m.name,
+      m.role,
+      m.status,
+      m.version ?? '',
+      String(m.schema_version ?? ''),
+    ]),
+    objects: response,
+  });
+  if (format !== 'table' && format !== 'compact') return terminal.out(listing);
+  terminal.out(initialized ? listing : 'The daemon is not a member of a cluster.\n');
+  if (releases) terminal.out(releaseLines(releases));
+  if (problems.some(({ severity }) => severity !== 'info')) {
+    terminal.err('There are problems. To list them, run: microctl doctor\n');
+  }
+}
