@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
-import { failed, form, prepare, restartAs, waiting } from '../upgrades/releases.js';
+import { testProgram } from '../support/programs.js';
+import { failed, form, online, prepare, restartAs, waiting } from '../upgrades/releases.js';
 import { loginLink } from './support/cluster.js';
 import { it, redeem, visit } from './support/harness.js';
 import { databaseBanner, expectUsable, headline, startReplacement } from './support/pages.js';
@@ -35,6 +36,32 @@ it('counts only the members that serve during an upgrade, and reports a failed o
   await visit(page, 'Members');
   await expect(page.getByRole('region', { name: 'Upgrade failed' })).toShow('c2: migration failed');
   await expectUsable(page);
+});
+
+it('shows an online upgrade, and when a rollback is no longer possible', async ({ page }) => {
+  const program = testProgram('test/status/marked-application');
+  await using cluster = await TestCluster.prepare(3, { program });
+  const upgrade = async (number: number, environment = {}): Promise<void> => {
+    await restartAs(cluster.member(number), { RELEASE: '3', ...environment });
+    await online(cluster.member(number));
+  };
+  await form(cluster.members);
+  await upgrade(1, { CONSOLE_ADDRESS: await freeAddress() });
+
+  await redeem(page, await loginLink(cluster.member(1)));
+  await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
+  for (const title of ['Overview', 'Members']) {
+    await visit(page, title);
+    const panel = page.getByRole('region', { name: 'Upgrade in progress' });
+    await expect(panel).toShow('c2: previous release');
+    await expect(panel).toShow('dropFlag (contract)');
+    await expect(panel).toShow('Possible to a release with at least 1 migration');
+    await expectUsable(page);
+  }
+
+  await upgrade(2);
+  await upgrade(3);
+  await expect(page.getByRole('region', { name: 'Releases' })).toShow('Not possible');
 });
 
 it('replaces a dead founder without a command', async ({ page }) => {

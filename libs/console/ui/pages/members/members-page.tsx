@@ -15,7 +15,7 @@ import './members.css';
 
 export function MembersPage(): JSX.Element {
   const overview = useOverview();
-  const upgrade = overview.data?.upgrade ?? undefined;
+  const releases = overview.data && <UpgradeProgress overview={overview.data} />;
   const add = (
     <ActionButton variant="primary" icon={Plus} scope="members" dialog={<AddMemberDialog />}>
       Add member
@@ -23,10 +23,11 @@ export function MembersPage(): JSX.Element {
   );
   return (
     <Page title="Members" actions={add}>
-      {upgrade !== undefined && <UpgradeProgress upgrade={upgrade} />}
+      {overview.data?.upgrade && releases}
       <Panel title="Current members">
         <Loaded resource={overview}>{(data) => <MemberTable overview={data} />}</Loaded>
       </Panel>
+      {!overview.data?.upgrade && releases}
       {can('members') && <RemovedMembers />}
       <Availability />
       {can('members') && <JoinTokens />}

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useOverview } from '../../api/overview.js';
 import { Page } from '../../components/panel.js';
 import { Loaded } from '../../components/states.js';
+import { UpgradeProgress } from '../members/upgrade-progress.js';
 import { Capacity } from './capacity.js';
 import { Charts } from './charts.js';
 import { Headline } from './headline.js';
@@ -10,14 +11,17 @@ import './overview.css';
 
 export function OverviewPage(): JSX.Element {
   const overview = useOverview();
+  const releases = overview.data && <UpgradeProgress overview={overview.data} />;
   return (
     <Page title="Overview">
       <section class="panel" aria-label="Cluster status">
         <Loaded resource={overview}>{(data) => <Headline overview={data} />}</Loaded>
       </section>
       <Problems />
+      {overview.data?.upgrade && releases}
       <Charts />
       <Capacity />
+      {!overview.data?.upgrade && releases}
     </Page>
   );
 }
