@@ -75,16 +75,7 @@ let dev: Dev;
 
 beforeAll(async () => {
   project = await GeneratedProject.installed();
-  await project.edit(
-    'src/app.module.ts',
-    '@Module',
-    "import { ConsoleModule } from '@microcluster/console';\n@Module",
-  );
-  await project.edit(
-    'src/app.module.ts',
-    'NotesModule,',
-    "NotesModule, ConsoleModule.forRoot({ address: '127.0.0.1:8444' }),",
-  );
+  await project.edit('src/app.module.ts', 'title:', "address: '127.0.0.1:8444', title:");
   longPath = `${project.path} with a long name ${'x'.repeat(100)}`;
 });
 
@@ -114,6 +105,12 @@ it('prints a command line that lists the members', async () => {
   const { output } = await project.run(command);
 
   expect(output.match(/\| n\d .*ONLINE/g), output).toHaveLength(3);
+});
+
+it('prints a login link for the console', async () => {
+  const [, url = ''] = /Console: (\S+#code=\S+)/.exec(dev.output) ?? [];
+
+  expect(await (await fetch(url)).text()).toContain('console.js');
 });
 
 it('serves the console on another port for each member, although the project names one port', async () => {
@@ -168,6 +165,21 @@ it('restarts all members on the next change, and applies a new migration', async
   expect(dev.output).not.toContain('was edited');
 });
 
+it('reports a missing migration, and applies the one that is generated while it runs', async () => {
+  await project.edit(
+    'src/notes/note.entity.ts',
+    "@Column('text') author",
+    "@Column({ default: false }) done: boolean; @Column('text', { default: 'unknown' }) author",
+  );
+  await dev.until(/add the column "notes"."done"\n.*npm run migration:generate -- NAME/);
+
+  const { code, output } = await project.run('npm run migration:generate -- add-done');
+
+  expect(code, output).toBe(0);
+  await dev.until(READY);
+  expect(await dev.notesOn('n2')).toMatchObject([{ text: 'hello', done: false }]);
+});
+
 it('leaves no process after SIGKILL', async () => {
   expect(processesIn(project.path).join()).toContain('dist/main.js');
 
@@ -183,6 +195,7 @@ it('keeps its data between runs in a long path, and replaces a member that has l
     '"text" text NOT NULL',
     '"text" text NOT NULL UNIQUE',
   );
+  await project.edit('src/app.module.ts', 'ConsoleModule.forRoot', '// ');
   rmSync(join(project.path, '.microcluster/n3'), { recursive: true });
   renameSync(project.path, longPath);
 
@@ -190,6 +203,10 @@ it('keeps its data between runs in a long path, and replaces a member that has l
   await dev.until(READY);
 
   expect(await dev.notesOn('n3')).toHaveLength(1);
+});
+
+it('prints no link if the project does not import the console', () => {
+  expect(dev.output).toContain('Console: import ConsoleModule.forRoot()');
 });
 
 it('reports the migration that was edited between the runs', async () => {

@@ -63,7 +63,7 @@ export class DevCluster {
     }
   }
 
-  /** Stops all members together. A member with a new migration would wait for the others anyway. */
+  /** Stops all members together. A member with an unmarked migration would wait for the others anyway. */
   async stop(): Promise<void> {
     const children = [...this.running];
     this.running.clear();
