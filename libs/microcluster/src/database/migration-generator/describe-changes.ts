@@ -118,6 +118,12 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
   );
   return [
     ...dropped.map(({ name }) => `Dropping the column ${label(to.name, name)} deletes its data.`),
+    ...dropped
+      .filter((column) => isRequired(from, column))
+      .map(
+        ({ name }) =>
+          `During an online upgrade, the previous release reads NULL from ${label(to.name, name)} in the rows that this release inserts.`,
+      ),
     ...nowComputed.map(
       ({ name }) => `Computed values replace the data in ${label(to.name, name)}.`,
     ),
@@ -128,6 +134,12 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
           `The new column ${label(to.name, name)} is NOT NULL and has no default, so the migration fails if the ` +
           "table has rows. Add a value to the migration's INSERT, or delete the migration and make the column " +
           'nullable or give it a default.',
+      ),
+    ...gained
+      .filter((it) => it.kind === 'NOT NULL constraint' && !usesColumn(it, added))
+      .map(
+        ({ owner = '' }) =>
+          `During an online upgrade, this release can still read NULL from ${label(to.name, owner)}.`,
       ),
     ...gained
       .filter(canFail)

@@ -53,6 +53,7 @@ it.each<[string, string, Entity[], Entity[]]>([
   ['a removed check', 'unmarked rebuild', notes({}, check), notes()],
   ['a unique constraint', 'unmarked rebuild', notes(), notes({ text: { ...text, unique: true } })],
   ['a removed default', 'contract rebuild', notes({ text: { ...text, default: '' } }), notes()],
+  ['a column that becomes required', 'contract rebuild', notes({ text: optional }), notes()],
   ['a removed column', 'contract', notes({ old: optional }), notes()],
   [
     'a removed unique column',
@@ -68,6 +69,12 @@ it.each<[string, string, Entity[], Entity[]]>([
   ],
   ['a view', 'expand', notes(), [...notes(), view('texts', "SELECT text,\n'a' FROM notes -- all")]],
   ['a removed view', 'contract', [...notes(), view('texts', 'SELECT text FROM notes')], notes()],
+  [
+    'a composite primary key',
+    'unmarked rebuild',
+    notes(),
+    notes({ id: { type: 'integer', primary: true }, text: { ...text, primary: true } }),
+  ],
   ['a removed entity', '', notes(), notes().slice(0, 1)],
 ])('migrates %s with: %s', async (_name, kinds, before, after) => {
   using project = new Project();
@@ -154,6 +161,18 @@ describe('a likely rename', () => {
       await expect(project.plan(renamed, request)).rejects.toThrow('does not match the entities');
     },
   );
+
+  it('ends with a contract if triggers have kept both columns equal', async () => {
+    using project = new Project(
+      'CREATE TABLE notes (id INTEGER PRIMARY KEY AUTOINCREMENT, text TEXT, body TEXT)',
+      'CREATE TRIGGER sync AFTER UPDATE OF text ON notes BEGIN UPDATE notes SET body = NEW.text WHERE id = NEW.id; END',
+    );
+
+    const plan = await project.generate([table('notes', { body: text })]);
+
+    expect(kindsOf(plan)).toBe('contract rebuild');
+    expect(plan.differences).toContain('drop the trigger "sync" on "notes"');
+  });
 
   it('is pointed out for a table, which --rename keeps', async () => {
     using project = new Project(...NOTES);

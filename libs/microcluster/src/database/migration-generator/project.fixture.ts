@@ -1,7 +1,6 @@
 /** An application whose entities change from release to release, and a database with its data. */
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EntitySchema, type EntitySchemaOptions } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
@@ -35,7 +34,8 @@ export function sql(...statements: string[]): SchemaUpdate {
 export class Project implements Disposable {
   readonly migrations: ExternalUpdate[];
   features: Feature[] = [];
-  private readonly folder = mkdtempSync(join(tmpdir(), 'generator-'));
+  /** In memory, because the tests would otherwise spend most of their time in fsync. */
+  private readonly folder = mkdtempSync('/dev/shm/microcluster-generator-');
   private databases = 0;
 
   constructor(...handwritten: string[]) {

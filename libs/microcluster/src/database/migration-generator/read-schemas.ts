@@ -90,6 +90,9 @@ export async function readDeclaredSchema(
       unmanaged.push(...entity.indices.filter(({ synchronize }) => !synchronize));
     }
   }
+  const { cache: options } = dataSource.options;
+  if (options)
+    unmanaged.push({ name: (options !== true && options.tableName) || 'query-result-cache' });
   const cache = await createStatements(runner, async () =>
     dataSource.queryResultCache?.synchronize(runner),
   );

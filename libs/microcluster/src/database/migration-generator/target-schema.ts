@@ -133,7 +133,10 @@ function transitionTable(stored: TableModel, target: TableModel): TableModel {
     ],
     clauses: [
       ...stored.clauses.filter((it) => target.clauses.includes(it) || isPostponed(it)),
-      ...without(target.clauses, stored.clauses),
+      // The previous release may still write NULL.
+      ...without(target.clauses, stored.clauses).filter(
+        (it) => it.kind !== 'NOT NULL constraint' || !usesColumn(it, stored.columns),
+      ),
     ],
   };
 }
