@@ -11,7 +11,11 @@ import { kindOf } from '../../settings/migration-marks.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { breakingChanges } from '../compatibility/breaking-changes.js';
 import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
-import { withoutForeignKeys, type UnenforcedScope } from '../sql/foreign-keys.js';
+import {
+  guardedIfRowsChange,
+  withoutForeignKeys,
+  type UnenforcedScope,
+} from '../sql/foreign-keys.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import {
   APPLICATION,
@@ -235,17 +239,22 @@ async function applyOne(run: Run, { owner, version, migration }: PendingMigratio
   const { session } = run;
   const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
   try {
-    const before = kindOf(migration) === 'expand' ? await readSchemaSnapshot(session) : undefined;
-    await run.guarded(() => execute(migration, session));
-    if (before === undefined) return;
-    const changes = breakingChanges(before, await readSchemaSnapshot(session));
-    if (changes.length === 0) {
+    if (kindOf(migration) !== 'expand') return await run.guarded(() => execute(migration, session));
+    const before = await readSchemaSnapshot(session);
+    let falseClaim: string | undefined;
+    const work = async (): Promise<void> => {
+      await execute(migration, session);
+      const changes = breakingChanges(before, await readSchemaSnapshot(session));
+      if (changes.length === 0) return;
+      falseClaim = `it is marked with expand(), but can break the previous release: it ${changes.join(', and ')}. Move that change to a contract() migration, or remove the mark`;
+      if (run.enforceClaims) throw new Error(falseClaim);
+    };
+    await (run.enforceClaims ? guardedIfRowsChange(session, work) : run.guarded(work));
+    if (falseClaim === undefined) {
       await new CompatibilityTable(session).add({ owner, version, name: migrationName(migration) });
-      return;
+    } else {
+      run.falseClaims.push(`Migration ${version} (${label}): ${falseClaim}`);
     }
-    const reason = `it is marked with expand(), but it ${changes.join(', and ')}, which can break the previous release. Move that change to a contract() migration, or remove the mark`;
-    if (run.enforceClaims) throw new Error(reason);
-    run.falseClaims.push(`Migration ${version} (${label}): ${reason}`);
   } catch (cause) {
     throw SchemaUpdateError.failed('external', version, label, cause);
   }

@@ -1,4 +1,5 @@
 /** Disables foreign key enforcement during migrations, and detects the orphaned rows that they leave. */
+import { quoteAlways } from './sql-literals.js';
 import type { SqlSession } from './sql-session.js';
 
 /** Passed to the callback of {@link withoutForeignKeys}. */
@@ -43,6 +44,35 @@ async function guarded(session: SqlSession, work: () => Promise<void>): Promise<
   if (orphans.length > 0) {
     throw new Error(`it leaves rows that break a foreign key: ${orphans.slice(0, 5).join(', ')}`);
   }
+}
+
+/**
+ * Like {@link UnenforcedScope.guarded}, for `work` that drops no table and adds no foreign key to existing values. A
+ * check reads every row that has a foreign key while other members wait to write, so it runs only if rows have changed.
+ * If it finds violations, `work` is rolled back and repeated, to tell the new ones from the existing ones.
+ */
+export async function guardedIfRowsChange(
+  session: SqlSession,
+  work: () => Promise<void>,
+): Promise<void> {
+  const parents = await session.query(
+    `SELECT name FROM sqlite_master WHERE type = 'table' AND name COLLATE NOCASE IN
+       (SELECT k."table" FROM sqlite_master t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table')`,
+  );
+  // A table that is dropped and recreated loses its rows without counting them as changes.
+  const hasRows = parents.map(({ name }) => `EXISTS (SELECT 1 FROM ${quoteAlways(String(name))})`);
+  const fingerprint = `SELECT ${['total_changes()', ...hasRows].join(' || ')} AS value`;
+  const [before] = await session.query(fingerprint);
+  await session.execute('SAVEPOINT unchecked');
+  await work();
+  // Compiling the check rejects a foreign key whose parent columns are not unique.
+  await session.query('EXPLAIN QUERY PLAN PRAGMA foreign_key_check');
+  const [after] = await session.query(fingerprint);
+  if (before?.['value'] !== after?.['value'] && (await violations(session)).length > 0) {
+    await session.execute('ROLLBACK TO unchecked');
+    await guarded(session, work);
+  }
+  await session.execute('RELEASE unchecked');
 }
 
 async function violations(session: SqlSession): Promise<string[]> {
