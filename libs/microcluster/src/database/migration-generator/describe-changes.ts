@@ -45,6 +45,22 @@ export function describeRisks(from: SchemaModel, to: SchemaModel): string[] {
   ];
 }
 
+/** The columns in which a release does not expect the NULL that the other one can write. */
+export function describeNulls(
+  release: string,
+  expected: SchemaModel,
+  transition: SchemaModel,
+): string[] {
+  return commonTables(expected, transition).flatMap(([table, actual]) =>
+    without(table.clauses, actual.clauses)
+      .filter(({ kind }) => kind === 'NOT NULL constraint')
+      .map(
+        ({ owner = '' }) =>
+          `During the upgrade, ${release} can read NULL from ${label(table.name, owner)}.`,
+      ),
+  );
+}
+
 /** What stays in the database although no entity declares it. The developer may have expected a drop. */
 export function describeUndeclared(target: SchemaModel, declared: DeclaredSchema): string[] {
   const known = [...declared.tables, ...declared.objects, ...declared.unmanaged];
@@ -118,12 +134,6 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
   );
   return [
     ...dropped.map(({ name }) => `Dropping the column ${label(to.name, name)} deletes its data.`),
-    ...dropped
-      .filter((column) => isRequired(from, column))
-      .map(
-        ({ name }) =>
-          `During an online upgrade, the previous release reads NULL from ${label(to.name, name)} in the rows that this release inserts.`,
-      ),
     ...nowComputed.map(
       ({ name }) => `Computed values replace the data in ${label(to.name, name)}.`,
     ),
@@ -134,12 +144,6 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
           `The new column ${label(to.name, name)} is NOT NULL and has no default, so the migration fails if the ` +
           "table has rows. Add a value to the migration's INSERT, or delete the migration and make the column " +
           'nullable or give it a default.',
-      ),
-    ...gained
-      .filter((it) => it.kind === 'NOT NULL constraint' && !usesColumn(it, added))
-      .map(
-        ({ owner = '' }) =>
-          `During an online upgrade, this release can still read NULL from ${label(to.name, owner)}.`,
       ),
     ...gained
       .filter(canFail)

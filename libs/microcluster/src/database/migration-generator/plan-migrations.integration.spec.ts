@@ -97,7 +97,10 @@ describe('a NOT NULL column', () => {
     const plan = await project.generate(notes());
 
     expect(kindsOf(plan)).toBe('expand rebuild, contract');
-    expect(plan.warnings).toContain('Dropping the column "notes"."old" deletes its data.');
+    expect(plan.warnings).toEqual([
+      'Dropping the column "notes"."old" deletes its data.',
+      'During the upgrade, the previous release can read NULL from "notes"."old".',
+    ]);
     await project.run(notes(), ({ manager }) => manager.insert('notes', { text: '' }), -1);
   });
 

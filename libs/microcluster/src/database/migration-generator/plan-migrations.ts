@@ -9,6 +9,7 @@ import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import {
   describeChanges,
+  describeNulls,
   describeRenamedTables,
   describeRisks,
   describeUndeclared,
@@ -120,7 +121,14 @@ class Planner {
     if (differences.length === 0 || blockers.length > 0) return plan;
     try {
       const transition = transitionSchema(stored, target, obsolete);
-      return { ...plan, migrations: await this.classify(renames, stored, transition, target) };
+      const migrations = await this.classify(renames, stored, transition, target);
+      if (migrations[0]?.kind !== 'unmarked') {
+        plan.warnings.push(
+          ...describeNulls('the previous release', stored, transition),
+          ...describeNulls('this release', target, transition),
+        );
+      }
+      return { ...plan, migrations };
     } catch (error) {
       if (!(error instanceof QueryFailedError || error instanceof ConfigurationError)) throw error;
       const statement = error instanceof QueryFailedError ? `\n  in ${error.query}` : '';
@@ -155,7 +163,7 @@ class Planner {
     target: SchemaModel,
   ): Promise<PlannedMigration[]> {
     const before = await readSchemaSnapshot(executorOf(this.runner));
-    const whole = await rolledBack(this.runner, () => this.run(stored, target));
+    const whole = await rolledBack(this.runner, () => this.verified(stored, target));
     const expand = await this.run(stored, transition);
     const contract = await this.run(transition, target);
     const reasons = [
@@ -175,13 +183,19 @@ class Planner {
     return [...marked('expand', expand), ...marked('contract', contract)];
   }
 
+  /** Like {@link run}, but fails if the migration breaks a view or a trigger. */
+  private async verified(from: SchemaModel, to: SchemaModel): Promise<Trial> {
+    const known = await invalidObjects(this.runner, from);
+    const trial = await this.run(from, to);
+    const invalid = without(await invalidObjects(this.runner, to), known);
+    if (invalid.length > 0) throw new ConfigurationError(invalid.join('; '));
+    return trial;
+  }
+
   private async run(from: SchemaModel, to: SchemaModel): Promise<Trial> {
     const { runner } = this;
-    const known = await invalidObjects(runner, from);
     const statements = schemaStatements(from, to, runner.dataSource.metadataTableName);
     for (const sql of statements) await runner.query(sql);
-    const invalid = without(await invalidObjects(runner, to), known);
-    if (invalid.length > 0) throw new ConfigurationError(invalid.join('; '));
     const rebuilds = rebuiltTables(from, to).map(
       (name) => `rebuild the table ${label(name)}, which blocks writes while its rows are copied`,
     );
