@@ -69,6 +69,8 @@ export async function run(
   });
   try {
     await defineLibraryCommands(program, definitions, { argv, targets, terminal, signal });
+    // No library has claimed the name, so the built-in command rejects the extra argument.
+    if (!program.commands.some((it) => it.name() === 'status')) defineStatus(program, definitions);
     await program.parseAsync([...argv], { from: 'user' });
     return command.code;
   } catch (error) {

@@ -54,6 +54,7 @@ it('runs a group that is named like the built-in command "status"', async () => 
   const groups = { metadata: [{ ...GROUPS.metadata[0], name: 'status' }] };
   const replies = [groups, { metadata: { message: 'Cleared' } }];
   expect((await microctl(['status', 'clear', '--yes'], replies)).out).toBe('Cleared\n');
+  expect((await microctl(['status', 'clear'], [GROUPS])).err).toContain('Usage: microctl status');
 });
 
 it('asks for confirmation on a terminal', async () => {
