@@ -73,6 +73,7 @@ it('shows a marked API extension', async () => {
     'mixed',
     ['info'],
     'c1 and c2 (1.1.0, 1 migration, without the API extension "due_dates")',
+    'Rollback: Possible',
   );
 });
 

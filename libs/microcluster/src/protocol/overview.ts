@@ -115,7 +115,7 @@ export interface OverviewUpgrade {
 export interface OverviewReleases {
   /** `current`, `starting`, `mixed`, `rolled-back`, `contract-pending`, `contract-failed`, `waiting` or `failed`. */
   readonly state: string;
-  /** Whether a release with fewer migrations can use the database. `oldest_compatible` has each schema's limit. */
+  /** Whether an older release serves, or one with fewer migrations could. `oldest_compatible` has the limits. */
   readonly rollback_possible: boolean;
   /** The application comes first. */
   readonly schemas: readonly OverviewSchema[];

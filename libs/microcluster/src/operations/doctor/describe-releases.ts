@@ -17,9 +17,12 @@ export function releasesOf(facts: Facts): OverviewReleases | null {
 export function describeReleases(state: ReleaseState): OverviewReleases {
   const { phase, schemas, members } = state;
   const pending = describePending(schemas);
+  // Releases may differ only in their API extensions.
+  const canRollBack =
+    schemas.some(allowsRollback) || members.some((it) => it.isBehind && it.activity === 'serving');
   return {
     state: phase,
-    rollback_possible: schemas.some(allowsRollback),
+    rollback_possible: canRollBack,
     schemas,
     missing_extensions: members.flatMap(({ name, missingExtensions: extensions }) =>
       extensions.length === 0 ? [] : [{ name, extensions }],
@@ -28,7 +31,12 @@ export function describeReleases(state: ReleaseState): OverviewReleases {
       { label: 'Upgrade', text: describePhase(state) },
       { label: 'Releases', text: describeMembers(state) },
       { label: 'Pending', text: pending === '' ? 'None' : pending },
-      { label: 'Rollback', text: describeRollback(schemas) },
+      {
+        label: 'Rollback',
+        text: canRollBack
+          ? describeRollback(schemas)
+          : 'Not possible to a release with fewer migrations',
+      },
     ],
   };
 }
@@ -103,7 +111,6 @@ function describePending(schemas: readonly OverviewSchema[]): string {
 
 /** The cluster does not know which release came before, so the text states what that release must have. */
 function describeRollback(schemas: readonly OverviewSchema[]): string {
-  if (!schemas.some(allowsRollback)) return 'Not possible to a release with fewer migrations';
   const limits = schemas
     .filter((schema) => schema.feature === '' || allowsRollback(schema))
     .map((schema) => migrations(schema, schema.oldest_compatible));
