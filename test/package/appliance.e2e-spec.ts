@@ -127,17 +127,13 @@ it.skipIf(!canCreateHosts)(
     await allReady();
 
     await inProject(...(await section('Build a second release')), build);
-    for (const machine of [n1, n2]) {
+    for (const machine of machines) {
+      await expect.poll(() => n1.curl(read.text), POLL).toEqual([{ id: 1, text: 'hello' }]);
       expect(await machine.stop()).toBe(0);
       await machine.install(project);
       machine.start(start.text);
-      await expect.poll(() => machine.readiness(), POLL).toMatch(/upgrade/i);
-      await expect.poll(() => n1.curl(read.text), POLL).toEqual([{ id: 1, text: 'hello' }]);
+      await allReady();
     }
-    expect(await n3.stop()).toBe(0);
-    await n3.install(project);
-    n3.start(start.text);
-    await allReady();
 
     expect(await n1.curl(read.text)).toEqual([{ id: 1, text: 'hello', pinned: false }]);
     expect(await n2.control('--version')).toBe('0.2.0\n');

@@ -3,8 +3,9 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { createInterface } from 'node:readline';
+import type { Host } from '../support/hosts.js';
 
-const NAMESPACES = ['--mount', '--pid', '--net'];
+const NAMESPACES = ['--mount', '--pid', '--net', '--uts'];
 const UNSHARE = [...NAMESPACES, '--fork', '--kill-child', 'sh', '-ec'];
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
@@ -18,6 +19,7 @@ mount -t overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work overlay /mn
 mount -t proc proc /mnt/root/proc
 for folder in dev run tmp; do mount -t tmpfs tmpfs /mnt/root/$folder; done
 for device in null urandom; do cp -a /dev/$device /mnt/root/dev; done
+cp /etc/hosts /etc/resolv.conf /mnt/root/etc --remove-destination
 mount --bind -o ro "$0" /mnt/root/mnt
 exec chroot /mnt/root sh -c 'echo "$0"; exec cat' "$pid"`;
 
@@ -31,9 +33,17 @@ export class ThrowawayRoot implements AsyncDisposable {
     private readonly pid: string,
   ) {}
 
-  /** @param shared a folder that appears read-only at `/mnt` */
-  static async create(shared: string): Promise<ThrowawayRoot> {
-    const holder = spawn('unshare', [...UNSHARE, ENTER, shared]);
+  /**
+   * @param shared a folder that appears read-only at `/mnt`
+   * @param host provides the network and the host name. Default: only loopback.
+   */
+  static async create(shared: string, host?: Host): Promise<ThrowawayRoot> {
+    const args = [...UNSHARE, ENTER, shared];
+    const holder =
+      host?.spawn(
+        'unshare',
+        args.filter((arg) => arg !== '--net'),
+      ) ?? spawn('unshare', args);
     for await (const pid of createInterface(holder.stdout)) return new ThrowawayRoot(holder, pid);
     throw new Error(`Cannot create the root: ${await text(holder.stderr)}`);
   }

@@ -16,6 +16,7 @@ import {
   type Described,
 } from './documents.js';
 import { libraryDependencies } from './dpkg.js';
+import { dryRunScript } from './dry-run-script.js';
 import { maintainerScripts } from './maintainer-scripts.js';
 import type { Metadata } from './metadata.js';
 import { commandLineWrapper, environmentFile, serviceUnit } from './service-files.js';
@@ -45,6 +46,7 @@ export async function writePackage(
   await symlink(bundle.replace('/usr', '..') + `/bin/${name}`, join(programs.root, name));
   await programs.write(`${name}ctl`, commandLineWrapper(name, bundle), EXECUTABLE);
   await root.write(`usr/lib/systemd/system/${name}.service`, serviceUnit(name));
+  await root.write(`usr/share/${name}/dry-run`, dryRunScript(name, bundle), EXECUTABLE);
   const conffile = `etc/${name}/${name}.env`;
   await root.write(conffile, environmentFile(name), OWNER_ONLY);
   await writeDocuments(await root.folder('usr/share'), described, bundle);
