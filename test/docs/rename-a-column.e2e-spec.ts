@@ -72,6 +72,10 @@ async function request(member: Daemon, path: string, text?: string) {
   return response.json();
 }
 
+async function expectNote(member: Daemon, id: number, text: string): Promise<void> {
+  expect(await request(member, `/${id}`)).toEqual({ id, text });
+}
+
 /** Inserts and updates notes through every member, and reads each write through every member. */
 class Client {
   readonly notes = new Map<number, string>();
@@ -98,7 +102,7 @@ class Client {
     const text = `write ${this.writes}`;
     const { id } = await request(member, path, text);
     this.notes.set(id, text);
-    for (const reader of readers) expect(await request(reader, `/${id}`)).toEqual({ id, text });
+    for (const reader of readers) await expectNote(reader, id, text);
   }
 }
 

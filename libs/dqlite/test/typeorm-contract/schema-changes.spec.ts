@@ -174,6 +174,23 @@ describe.each(ENGINES.filter(({ name }) => name === 'dqlite'))('schema changes',
     },
   );
 
+  it('do not keep SELECT * from being retried on a new leader', async () => {
+    await createNotes();
+    const done = new AbortController();
+    const read = async () => {
+      while (!done.signal.aborted) expectFirstRow(await old.query(SELECT));
+    };
+    const failOver = async () => {
+      await useRepository();
+      await cluster.stopLeader();
+      await upgraded.query(SELECT);
+    };
+
+    await Promise.all([read(), read(), read(), failOver().finally(() => done.abort())]);
+
+    expect(await old.query(SELECT)).toHaveLength(1);
+  });
+
   it('do not leave a transaction open after a SELECT * that fails', async () => {
     await createNotes();
     const invalid = 'SELECT *, json(text) FROM notes';
