@@ -89,14 +89,22 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
   });
 
   it.each([
-    ['CREATE UNIQUE INDEX i ON t (x)', 'INSERT INTO t (x) VALUES (1) ON CONFLICT (x) DO NOTHING'],
-    ['ALTER TABLE t ADD COLUMN y', 'INSERT INTO t VALUES (1, 2)'],
-  ])('accepts a write that relies on %s by another client', async (change, write) => {
+    ['TABLE t (x)', 'INSERT INTO t (x) VALUES (1) ON CONFLICT (x) DO NOTHING'],
+    ['TABLE t (x)', 'REPLACE INTO t VALUES (1, 2)'],
+    ['TABLE t (x)', 'REPLACE INTO t (x, y) VALUES (1, 2)'],
+    ['TABLE t (x)', 'REPLACE INTO t (x, y) SELECT * FROM t'],
+    ['TABLE t (x, y AS (x))', 'REPLACE INTO t (x, y) VALUES (1, 2)'],
+    ['TABLE t (x, y AS (x))', 'UPDATE t SET y = 2'],
+    ['TABLE t (x REFERENCES t (y), y)', 'UPDATE t SET x = 1'],
+    ['VIEW t AS SELECT 1 AS y', 'UPDATE t SET y = 2'],
+  ])('accepts a write after another client has replaced %s: %s', async (old, write) => {
     const other = await databases.open({ database, entities: [], synchronize: false });
-    await other.query('CREATE TABLE t (x)');
-    await expect(dataSource.query(write)).rejects.toThrow(/does not match|2 values/);
+    await other.query(`CREATE ${old}`);
+    await expect(dataSource.query(write)).rejects.toMatchObject({ driverError: { code: 'SQL' } });
     await warmUp();
-    await other.query(change);
+    await other.query(`DROP ${old.split(' ')[0]} t`);
+    await other.query('CREATE TABLE t (x UNIQUE, y)');
+    await other.query('INSERT INTO t (x) VALUES (1)');
 
     await dataSource.query(write);
 
