@@ -59,17 +59,17 @@ export class Project implements Disposable {
     return plan;
   }
 
-  /** Applies the first `count` migrations to the data, and runs `work` on it. */
-  run<T>(
+  /** Applies the first `count` migrations to the data, and runs `work` on new connections. */
+  async run<T>(
     entities: Entity[],
     work: (source: DqliteDataSource) => Promise<T>,
     count?: number,
   ): Promise<T> {
-    return this.open('data', entities, async (source) => {
+    await this.open('data', entities, async (source) => {
       const release = this.release(this.migrations.slice(0, count).map(withoutMark));
       await sessionsOf(source)((session) => applyMigrations(session, release));
-      return work(source);
     });
+    return this.open('data', entities, work);
   }
 
   query(statement: string): Promise<unknown> {
