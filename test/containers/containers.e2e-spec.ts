@@ -30,6 +30,12 @@ const tools = {
 const canRun = canCreateHosts && Object.values(tools).every(Boolean);
 const NOTE = { id: 1, text: 'hello' };
 
+/** The source of a migration that adds a column. */
+const addColumn = (table: string, column: string) =>
+  `async function ${column}(db: nest.SqlExecutor) {
+    await db.execute('ALTER TABLE ${table} ADD COLUMN ${column} text');
+  }`;
+
 describe.skipIf(!canRun)('a generated project', () => {
   let directory: string;
   let project: string;
@@ -39,17 +45,16 @@ describe.skipIf(!canRun)('a generated project', () => {
   let releases: Record<string, string>;
   const projects: GeneratedProject[] = [];
 
-  /** Bundles a new project, with a further migration if `sql` is given, and returns the project's folder. */
-  async function buildRelease(sql?: string): Promise<string> {
+  /** Bundles a new project with further migrations, and returns the project's folder. */
+  async function buildRelease(...migrations: string[]): Promise<string> {
     const release = await GeneratedProject.installed();
     projects.push(release);
-    if (sql !== undefined) {
-      const migration = `class Second1800000000000 {
-        async up(db: import('typeorm').QueryRunner) { await db.query('${sql}'); }
-        async down() {}
-      }`;
-      await release.edit('src/migrations/index.ts', '];', `, ${migration}];`);
-    }
+    await release.edit(
+      'src/migrations/index.ts',
+      'import',
+      "import * as nest from '@microcluster/nest';\nimport",
+    );
+    await release.edit('src/migrations/index.ts', '];', `, ${migrations.join()}];`);
     const { code, output } = await release.run('npm run bundle');
     expect(code, output).toBe(0);
     return release.path;
@@ -59,14 +64,15 @@ describe.skipIf(!canRun)('a generated project', () => {
     directory = await mkdtemp(join(tmpdir(), 'microcluster-containers-'));
     plane = new ControlPlane(tools, join(directory, 'control-plane'));
     project = await buildRelease();
-    const [built, second, broken] = await Promise.all([
+    const [built, second, online, broken] = await Promise.all([
       buildImage(tools.buildah, project, join(directory, 'image')),
-      buildRelease('ALTER TABLE notes ADD COLUMN author text'),
-      buildRelease('ALTER TABLE missing ADD COLUMN author text'),
+      buildRelease(addColumn('notes', 'author')),
+      buildRelease(addColumn('notes', 'author'), `nest.expand(${addColumn('notes', 'due')})`),
+      buildRelease(addColumn('missing', 'author')),
       plane.start(),
     ]);
     image = built;
-    releases = { '0.1.0': project, second, broken };
+    releases = { '0.1.0': project, second, online, broken };
   });
 
   afterAll(async () => {
@@ -275,7 +281,7 @@ describe.skipIf(!canRun)('a generated project', () => {
       expect((await notesOn('notes-2')).json).toEqual([NOTE]);
     });
 
-    it.sequential('a pod with a new schema gets no clients while the next pod is down', async () => {
+    it.sequential('a pod with an unmarked migration gets no clients while the next pod is down', async () => {
       await deploy('second');
       await untilEvent('notes-1 created');
       await untilReady(['notes-0']);
@@ -298,6 +304,23 @@ describe.skipIf(!canRun)('a generated project', () => {
       ).toEqual(PODS.toReversed().flatMap((pod) => [`${pod} deleted`, `${pod} ready`]));
       expect(await kubelet.exec('notes-0', 'notesctl', 'sql', 'SELECT * FROM notes')).toMatch(
         /author/i,
+      );
+    });
+
+    it.sequential.for([
+      ['an online upgrade', () => deploy('online')],
+      ['its rollback', () => plane.kubectl(['rollout', 'undo', 'statefulset/notes'])],
+    ] as const)('each pod serves as soon as it is ready during %s', async ([, begin]) => {
+      kubelet.events.length = 0;
+      await begin();
+      for (const pod of PODS.toReversed()) {
+        await untilEvent(`${pod} created`);
+        await untilEvent(`${pod} ready`);
+        expect((await notesOn(pod)).json).toHaveLength(2);
+      }
+      await untilReady(PODS);
+      expect(await kubelet.exec('notes-0', 'notesctl', 'sql', 'SELECT * FROM notes')).toMatch(
+        /due/i,
       );
     });
 

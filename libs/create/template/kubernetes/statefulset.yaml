@@ -76,7 +76,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # With /readyz, the first pod with a new schema would wait for the others, and the rollout for that pod.
+          # A pod with an unmarked migration waits for the others. It fails /readyz, which would halt the rollout.
           readinessProbe:
             httpGet:
               path: /rolloutz
