@@ -178,7 +178,8 @@ describe('contract()', () => {
   it('stops no member if it fails, and is retried', async () => {
     const broken = release(5, { BREAK_UPDATE: '5' });
     for (const member of [n1, n2, n3]) await serve(member, broken);
-    await logged([n1, n2, n3], 'schema-contract-failed');
+    const leader = await logged([n1, n2, n3], 'schema-contract-failed');
+    expect(await leader.log(100)).toContain('no such table: missing');
     await expectSchema(4);
     await n2.control('sql', 'CREATE TABLE missing (id INTEGER)');
     await serve(n1, broken);

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
+import { ENGINES } from '../engine/engines.fixture.js';
 import { guardedIfRowsChange, withoutForeignKeys } from './foreign-keys.js';
 import { sessionsOf } from './typeorm-session.js';
 
