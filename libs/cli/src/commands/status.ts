@@ -46,6 +46,8 @@ export async function showStatus(settings: Settings, format: string): Promise<vo
   if (format !== 'table' && format !== 'compact') return terminal.out(listing);
   terminal.out(initialized ? listing : 'The daemon is not a member of a cluster.\n');
   if (releases) terminal.out(releaseLines(releases));
+  else if (initialized && releases === null)
+    terminal.out('Upgrade: Unknown, because the database did not respond in time\n');
   if (problems.some(({ severity }) => severity !== 'info')) {
     terminal.err('There are problems. To list them, run: microctl doctor\n');
   }
