@@ -39,7 +39,7 @@ async function writeUntilCheckpoint(): Promise<void> {
   for (const isAbove of [true, false]) {
     await eventually('the log to cross the limit', async () => {
       await writer.exec(UPDATE);
-      return (await retainedBytes()) > 2 * LIMIT_BYTES === isAbove;
+      return (await retainedBytes()) > LIMIT_BYTES === isAbove;
     });
   }
 }
