@@ -34,7 +34,6 @@ import { takeBackup } from './take-backup.js';
 import { writeTextBackup } from './legacy/text-backup.fixture.js';
 import { isBackup, verifyBackup } from './verify-backup.js';
 
-const signal = AbortSignal.timeout(120_000);
 const versions = { internal: INTERNAL_VERSION, external: 2 };
 
 const external: readonly SchemaUpdate[] = [
@@ -86,7 +85,9 @@ async function namesIn({ engine }: OpenDatabase, table: string): Promise<unknown
 
 let directory: string;
 let file: string;
+let signal: AbortSignal;
 beforeEach(async () => {
+  signal = AbortSignal.timeout(120_000);
   directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
   file = path.join(directory, 'backup');
 });
