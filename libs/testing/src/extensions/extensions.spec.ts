@@ -61,13 +61,13 @@ describe('forFeature', () => {
     expect(await sql('SELECT * FROM audit')).toEqual([{ entry: 'a', actor: 'unknown' }]);
   });
 
-  it('creates no table in an application without features', async () => {
+  it('creates only the table of releases in an application without features', async () => {
     const { sql } = await start([]);
     expect(
       await sql(
         `SELECT name FROM sqlite_master WHERE name LIKE 'core_feature%' OR name LIKE '%epoch'`,
       ),
-    ).toEqual([]);
+    ).toEqual([{ name: 'core_feature_releases' }]);
   });
 
   it('rejects invalid and conflicting declarations, and names a migration that fails', async () => {

@@ -353,7 +353,8 @@ export class SchemaGate implements MarkedRelease {
   }
 
   private announce(executor: SqlExecutor, memberId: number): Promise<void> {
-    return announceRelease(executor, memberId, this.featureVersions, this.compatibility);
+    const { featureVersions, versions, compatibility } = this;
+    return announceRelease(executor, memberId, featureVersions, versions.external, compatibility);
   }
 
   private read<T>(work: (executor: SqlExecutor) => Promise<T>, signal?: AbortSignal): Promise<T> {

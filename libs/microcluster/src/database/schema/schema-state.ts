@@ -35,6 +35,8 @@ export interface SchemaState {
  * an earlier framework release, that release deletes them as features that it lacks.
  */
 const RESERVED = 'core:';
+/** Releases without features leave the rows behind, so they count only while this version matches the member's. */
+const SCHEMA = `${RESERVED}schema`;
 const REQUIRED_SCHEMA = `${RESERVED}required-schema`;
 const OPTIONAL_EXTENSION = `${RESERVED}optional-extension:`;
 
@@ -43,9 +45,10 @@ export function announceRelease(
   executor: SqlExecutor,
   memberId: number,
   features: FeatureVersions,
+  schema: number,
   { requiredSchema, optionalExtensions }: Compatibility,
 ): Promise<void> {
-  const entries = new Map(features).set(REQUIRED_SCHEMA, requiredSchema);
+  const entries = new Map(features).set(SCHEMA, schema).set(REQUIRED_SCHEMA, requiredSchema);
   for (const name of optionalExtensions) entries.set(OPTIONAL_EXTENSION + name, 1);
   return new FeaturesTable(executor).announce(memberId, entries);
 }
@@ -110,13 +113,14 @@ function memberState(row: MemberRelease, releases: readonly FeatureRelease[]): M
   const versions = new Map([[APPLICATION, row.schemaExternal]]);
   const optionalExtensions: string[] = [];
   let compatibility: Compatibility | undefined;
-  for (const { feature, version } of releases.filter(({ member }) => member === row.name)) {
+  const own = releases.filter(({ member }) => member === row.name);
+  const isCurrent = own.find(({ feature }) => feature === SCHEMA)?.version === row.schemaExternal;
+  for (const { feature, version } of own) {
     if (!feature.startsWith(RESERVED)) {
       versions.set(feature, version);
     } else if (feature.startsWith(OPTIONAL_EXTENSION)) {
       optionalExtensions.push(feature.slice(OPTIONAL_EXTENSION.length));
-    } else if (feature === REQUIRED_SCHEMA && version <= row.schemaExternal) {
-      // A higher version is left over from a rollback to a release that does not know features.
+    } else if (feature === REQUIRED_SCHEMA && isCurrent) {
       compatibility = { requiredSchema: version, optionalExtensions };
     }
   }
