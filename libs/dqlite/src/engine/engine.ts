@@ -30,6 +30,11 @@ export interface SqlCallOptions {
    * The embedded engine ignores it.
    */
   readonly sharedCommit?: boolean;
+  /**
+   * Whether a write outside a transaction uses a group commit even if it is alone, so that the client can find out its
+   * outcome after a lost response. That costs two more round trips. Default false.
+   */
+  readonly resolveOutcome?: boolean;
 }
 
 export interface SqlRunOptions extends SqlCallOptions {

@@ -13,6 +13,7 @@ interface Scope {
   readonly consistency: SqlCallOptions['consistency'];
   readonly internal: boolean | undefined;
   readonly sharedCommit: boolean | undefined;
+  readonly resolveOutcome: boolean | undefined;
 }
 
 const scopes = new OnDemandAsyncStorage<Scope>();
@@ -28,8 +29,12 @@ const UNLIMITED: SqlCallOptions = {};
  * a transaction, and to transactions that begin within `fn`.
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
-  const { signal, deadlineMs, consistency, internal, sharedCommit } = options;
-  if ((signal ?? deadlineMs ?? consistency ?? internal ?? sharedCommit) === undefined) return fn();
+  const { signal, deadlineMs, consistency, internal, sharedCommit, resolveOutcome } = options;
+  if (
+    (signal ?? deadlineMs ?? consistency ?? internal ?? sharedCommit ?? resolveOutcome) ===
+    undefined
+  )
+    return fn();
   const outer = scopes.get();
   return scopes.run(
     {
@@ -41,6 +46,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
       consistency: consistency ?? outer?.consistency,
       internal: internal ?? outer?.internal,
       sharedCommit: sharedCommit ?? outer?.sharedCommit,
+      resolveOutcome: resolveOutcome ?? outer?.resolveOutcome,
     },
     fn,
   );
@@ -50,13 +56,14 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency, internal, sharedCommit } = scope;
+  const { signal, endsAt, consistency, internal, sharedCommit, resolveOutcome } = scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
     ...(consistency && { consistency }),
     ...(internal && { internal }),
     ...(sharedCommit !== undefined && { sharedCommit }),
+    ...(resolveOutcome && { resolveOutcome }),
   };
 }
 

@@ -364,6 +364,26 @@ describe('when a COMMIT is interrupted', () => {
     },
   );
 
+  it.each(['request', 'response'] as const)(
+    'and the %s is lost, a single write with resolveOutcome is applied once, prepared or not',
+    async (loss) => {
+      const write = { sql: 'INSERT INTO t (v) VALUES (?)', parameters: ['v'] };
+      const read = { sql: "SELECT count(v) FROM t WHERE v = 'v'", parameters: [] };
+      const send = () => client.sequence(write, [read], { resolveOutcome: true });
+      for (const total of [1, 4]) {
+        const lost = link.lose(loss);
+        expect(await send()).toMatchObject({ rowsAffected: 1, following: [{ rows: [[total]] }] });
+        await lost;
+        await send();
+        await send();
+      }
+      expect(await count("v = 'v'")).toBe(6);
+      await expect(client.exec(INSERT, [], { resolveOutcome: true })).rejects.toMatchObject({
+        code: 'PARAMETER_COUNT',
+      });
+    },
+  );
+
   it('repeatedly, each write is still applied once', async () => {
     await client.exec('CREATE TABLE counter (n)');
     await client.exec('INSERT INTO counter VALUES (0)');

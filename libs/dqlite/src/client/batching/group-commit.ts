@@ -167,19 +167,28 @@ export class GroupCommit {
     let batch: Batch | undefined;
     const send = (session: SqlSession, receiver: Receiver<WriteResult>): void => {
       const ownWrite = this.#batchableWrite(pending, session);
-      if (ownWrite === undefined) return this.#sendUnbatched(pending.write, session, receiver);
+      const { write, isUnbatchable } = pending;
+      const needsMarker = write.options?.resolveOutcome === true && !isUnbatchable;
+      if (ownWrite === undefined && !needsMarker)
+        return this.#sendUnbatched(write, session, receiver);
       if (!this.#markers.isRegistered) {
         const registered = this.#register(pending, session);
         return void registered.then(() => send(session, receiver)).catch(receiver.failed);
       }
-      batch = new Batch(session.address);
-      return void this.#runBatch(batch, pending, ownWrite, session, receiver);
+      const run = (encoded: PreparedWrite): void => {
+        batch = new Batch(session.address);
+        void this.#runBatch(batch, pending, encoded, session, receiver);
+      };
+      if (ownWrite !== undefined) return run(ownWrite);
+      return void session
+        .encodeForBatch(write, write.reads ?? [], write.deadline)
+        .then(run, receiver.failed);
     };
     this.#host.run(pending.write, send, pending.caller, () => {
       const batchSize = batch?.entries.length ?? 0;
       // The callers that just got their results may write again in this turn of the event loop, and can then be
       // batched.
-      if (batchSize > 0 || this.#waiting.size > 0)
+      if (batchSize > 1 || this.#waiting.size > 0)
         setImmediate(() => this.#waitForWriters(batchSize));
       else this.#host.writers.release();
     });

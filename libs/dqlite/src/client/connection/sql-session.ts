@@ -235,6 +235,22 @@ export class SqlSession {
       : undefined;
   }
 
+  /** Like {@link batchable}, but also for statements that are not prepared yet. Executes nothing. */
+  encodeForBatch(write: Step, reads: readonly Step[], deadline: Deadline): Promise<PreparedWrite> {
+    const encode = async (
+      type: 'exec' | 'query',
+      { statement, parameters }: Step,
+    ): Promise<Buffer> => {
+      await this.#frames.check(statement, parameters, deadline);
+      return this.#frames.build(type, statement, parameters, 'none', deadline);
+    };
+    return this.#lock.run(deadline, async () => {
+      const frames: Buffer[] = [];
+      for (const read of reads) frames.push(await encode('query', read));
+      return { statement: write.statement, frame: await encode('exec', write), reads: frames };
+    });
+  }
+
   /**
    * Runs a batch of writes in one transaction, and returns an outcome for each.
    *

@@ -24,4 +24,9 @@ export interface StatementOptions {
    * their writes before a quorum has stored them. Default false.
    */
   readonly sharedCommit?: boolean | undefined;
+  /**
+   * Whether a write outside a transaction uses a group commit even if it is alone, so that the client can find out its
+   * outcome after a lost response. That costs two more round trips. Needs the client's `groupCommit`. Default false.
+   */
+  readonly resolveOutcome?: boolean | undefined;
 }
