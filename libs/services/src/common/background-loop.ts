@@ -91,3 +91,11 @@ export class BackgroundLoop {
     });
   }
 }
+
+/** Like `Promise.all()`, but rejects only after all have settled, so that nothing overlaps the next step. */
+export async function allOrFirstError<const Work extends readonly unknown[]>(
+  work: Work,
+): Promise<{ -readonly [Index in keyof Work]: Awaited<Work[Index]> }> {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}

@@ -10,6 +10,10 @@ export const NOW = `CAST(round((julianday('now') - 2440587.5) * 86400000) AS INT
 
 export type Parameter = string | number | Buffer | null;
 
+export type Statement = [sql: string, parameters: Parameter[]];
+
+type Runner = ReturnType<DqliteDataSource['driver']['createQueryRunner']>;
+
 interface RetryOptions {
   readonly manager?: EntityManager | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -58,6 +62,21 @@ export class ServiceDatabase implements OnApplicationShutdown {
     }
   }
 
+  /** Runs a write, and a read that sees the database exactly as the write has left it. */
+  async executeAndRead<Row>(
+    write: Statement,
+    read: Statement,
+    manager?: EntityManager,
+  ): Promise<Row[]> {
+    const runner = (manager?.queryRunner ?? this.dataSource.createQueryRunner()) as Runner;
+    try {
+      const { following } = await runner.query(...write, true, [read]);
+      return (following?.[0]?.records ?? []) as Row[];
+    } finally {
+      if (runner !== manager?.queryRunner) await runner.release();
+    }
+  }
+
   /** Inside another transaction, this is a savepoint. */
   transaction<T>(
     work: (manager: EntityManager) => Promise<T>,
@@ -81,6 +100,11 @@ export class ServiceDatabase implements OnApplicationShutdown {
   /** Like {@link retrying}, but also retries if the outcome is unknown. */
   idempotent<T>(work: () => Promise<T>, options: RetryOptions = {}): Promise<T> {
     return this.retrying(work, { ...options, idempotent: true });
+  }
+
+  /** Applies each single-statement write of `work` exactly once, and returns its result even if the leader fails. */
+  once<T>(work: () => Promise<T>): Promise<T> {
+    return this.dataSource.withOptions({ resolveOutcome: true }, work);
   }
 
   /** Gives background work a deadline, and ends it at shutdown. */

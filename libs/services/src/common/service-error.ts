@@ -55,10 +55,15 @@ const MAX_DESCRIPTION_LENGTH = 1_000;
 
 /** A short description of anything that was thrown, for a log line or a history row. */
 export function describeFailure(error: unknown): string {
-  const text = error instanceof Error ? error.message || error.name : inspect(error);
-  return text.slice(0, MAX_DESCRIPTION_LENGTH).replaceAll(/[\0\p{Cs}]/gu, '\uFFFD');
+  const text = error instanceof Error ? String(error.message || error.name) : inspect(error);
+  return storableText(text, MAX_DESCRIPTION_LENGTH);
+}
+
+/** Truncates `text`, and replaces the characters that SQLite cannot store. */
+export function storableText(text: string, maxLength: number): string {
+  return text.slice(0, maxLength).replaceAll(/[\0\p{Cs}]/gu, '\uFFFD');
 }
 
 export function stackOf(error: unknown): string | undefined {
-  return error instanceof Error ? error.stack : undefined;
+  return error instanceof Error && typeof error.stack === 'string' ? error.stack : undefined;
 }

@@ -17,7 +17,7 @@ export function sharedController(): AbortController {
  * @returns a function that removes the listeners
  */
 export function forwardAbort(
-  controller: AbortController,
+  controller: Pick<AbortController, 'abort'>,
   ...signals: (AbortSignal | undefined)[]
 ): () => void {
   const removals = signals.map((signal) => {

@@ -18,7 +18,8 @@ export const createLeases: SchemaUpdate = async (sql) => {
 };
 
 /** Each epoch leaves room for at least 3.6 billion tokens, and the highest token stays below 2^53. */
-const NEXT_TOKEN = `max(${DATABASE_EPOCH_SQL} * 1000000,
+export const FIRST_TOKEN_OF_EPOCH = `(${DATABASE_EPOCH_SQL} * 1000000)`;
+const NEXT_TOKEN = `max(${FIRST_TOKEN_OF_EPOCH},
   coalesce((SELECT seq FROM sqlite_sequence WHERE name = 'cluster_leases'), 0) + 1)`;
 
 export interface LeaseRequest {

@@ -1,150 +1,192 @@
 /**
- * The statements of a worker. Each is atomic and safe to repeat. None needs a transaction or returns rows from a write,
- * so that they can share a group commit.
+ * The statements that start and end attempts. Each is atomic and safe to repeat. None needs a transaction or returns rows
+ * from a write, so that they can share a group commit.
  */
 import { Injectable } from '@nestjs/common';
+import type { EntityManager } from 'typeorm';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
+import { IS_KEY_BUSY, IS_STARTABLE, JOBS_BY_KEY, runningCount } from './concurrency-limits.js';
+import { inStartOrder, jsonRows, READY_STATE } from './job-schema.js';
 import type { HandlerSettings } from './queue-options.js';
 
-/** What there is to do. */
-export interface Backlog {
-  /** The names that have a waiting job and are not paused. */
-  readonly ready: readonly string[];
-  /** The time until the next delay ends. Zero or negative if one has ended. */
-  readonly nextDelayMs: number;
-  /** Whether a job is active under a lease that no longer exists. */
-  readonly hasAbandoned: boolean;
-}
-
-export interface ClaimedJob {
+/** The row of an active job. `id`, `lease` and `attempt` together identify the attempt. */
+export interface ActiveJob {
   readonly id: string;
   readonly name: string;
-  readonly data: string | null;
+  readonly lease: number;
   readonly attempt: number;
   readonly maxAttempts: number;
+  /** Set if the previous attempt ended in a crash. */
+  readonly suspect: 1 | null;
+  readonly canceled: 1 | null;
 }
 
-export interface FailedAttempt {
-  readonly error: string;
-  /** `undefined` if the job has failed for good. */
-  readonly retryInMs: number | undefined;
+export interface ClaimedJob extends ActiveJob {
+  readonly data: string | null;
+  readonly concurrencyKey: string | null;
 }
 
-const ABANDONED = `state = 'active' AND lease NOT IN (SELECT token FROM cluster_leases)`;
-const DELAYED_JOBS = `cluster_jobs INDEXED BY cluster_jobs_delayed`;
+export interface AbandonedJob extends ActiveJob {
+  readonly member: string;
+  /** The handler's options, which the recovering member may not have. An older release does not store them. */
+  readonly backoffMs: number | null;
+  readonly maxBackoffMs: number | null;
+}
+
+/** How an attempt has ended. `result`, `resultError` and `progress` are JSON. */
+export interface Outcome {
+  readonly kind: 'completed' | 'retried' | 'failed' | 'canceled';
+  readonly result?: string | null;
+  readonly resultError?: string;
+  readonly progress?: string | null;
+  readonly error?: string;
+  readonly stack?: string | undefined;
+  readonly retryInMs?: number;
+  readonly isCrash?: true;
+}
+
+export interface EndedAttempt {
+  readonly job: ActiveJob;
+  readonly outcome: Outcome;
+}
+
+/** Up to `count` jobs of one name, or the suspect with the given number. */
+export interface Claim {
+  readonly handler: HandlerSettings;
+  readonly count: number;
+  readonly suspect?: number;
+}
+
+/** A restore keeps the leases but replaces the jobs, so it invalidates every earlier claim. */
+const IS_OF_EPOCH = `job.lease >= ${FIRST_TOKEN_OF_EPOCH}`;
+const LIVE_LEASES = `SELECT token FROM cluster_leases WHERE token >= ${FIRST_TOKEN_OF_EPOCH}`;
+export const IS_ABANDONED = `state = 'active' AND (lease < ${FIRST_TOKEN_OF_EPOCH} OR lease NOT IN (SELECT token FROM cluster_leases))`;
+
+const ACTIVE_COLUMNS =
+  'id, name, lease, attempts AS attempt, max_attempts AS maxAttempts, suspect, canceled';
+const IS_SAME_ATTEMPT = 'job.id = it.id AND job.lease = it.lease AND job.attempts = it.attempt';
+
+/** The parameters are the name, the count, the cluster's limit, the lease, and the values to store. */
+function claimOf(candidates: string): string {
+  return `UPDATE cluster_jobs
+    SET state = 'active', lease = ?4, member = ?5, attempts = attempts + 1, max_attempts = coalesce(max_attempts, ?6),
+        backoff_ms = ?7, max_backoff_ms = ?8, progress = NULL
+    WHERE number IN (${candidates} LIMIT iif(?3 IS NULL, ?2, max(0, min(?2, ?3 - ${runningCount('?1')}))))
+      AND EXISTS (${LIVE_LEASES} AND token = ?4)
+      AND NOT EXISTS (SELECT 1 FROM cluster_paused_queues WHERE name = ?1)`;
+}
+
+const BLOCKED_JOBS = `${JOBS_BY_KEY} WHERE state = 'blocked'`;
+/** The candidates are the first waiting jobs, and the first blocked job of each key. */
+const CLAIM = claimOf(`WITH RECURSIVE blocked (key) AS (
+    SELECT '' UNION ALL
+    SELECT (SELECT min(concurrency_key) FROM ${BLOCKED_JOBS} AND concurrency_key > key) FROM blocked WHERE key IS NOT NULL)
+  SELECT number FROM cluster_jobs AS job
+    WHERE number IN (
+      SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1')} LIMIT ?2) UNION ALL
+      SELECT (SELECT number FROM ${BLOCKED_JOBS} AND concurrency_key = key AND name = ?1 ORDER BY priority DESC, number) FROM blocked)
+    AND ${IS_STARTABLE} ORDER BY priority DESC, number`);
+const CLAIM_SUSPECT = claimOf(
+  `SELECT number FROM ${inStartOrder('suspect', '?1', `number = ?9 AND NOT ${IS_KEY_BUSY}`)}`,
+);
+
+const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey FROM cluster_jobs AS job
+  WHERE state = 'active' AND lease = ? AND ${IS_OF_EPOCH} AND id NOT IN (SELECT value FROM json_each(?))
+  ORDER BY priority DESC, number`;
+
+/** A canceled job accepts no other outcome. It stays active, and its worker finds it again. */
+const END = `UPDATE cluster_jobs AS job
+  SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
+      finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${NOW} + retryInMs, run_at),
+      data = iif(kind = 'completed', NULL, data), lease = NULL, suspect = isCrash, error = it.error, stack = it.stack,
+      result = it.result, result_error = resultError, progress = coalesce(it.progress, job.progress)
+  FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
+  WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;
 
 @Injectable()
 export class JobClaims {
   constructor(private readonly database: ServiceDatabase) {}
 
-  /** @param names the names that this member has handlers for */
-  async backlog(names: readonly string[]): Promise<Backlog> {
-    const [row] = await this.database.query<{
-      ready: string;
-      nextDelayMs: number | null;
-      hasAbandoned: number;
-    }>(
-      `SELECT
-         (SELECT json_group_array(value) FROM json_each(?)
-            WHERE value NOT IN (SELECT name FROM cluster_paused_queues)
-              AND EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'waiting' AND name = value)) AS ready,
-         (SELECT min(run_at) FROM ${DELAYED_JOBS} WHERE state = 'delayed') - ${NOW} AS nextDelayMs,
-         EXISTS (SELECT 1 FROM cluster_jobs WHERE ${ABANDONED}) AS hasAbandoned`,
-      [JSON.stringify(names)],
-    );
-    return {
-      ready: JSON.parse(row?.ready ?? '[]'),
-      nextDelayMs: row?.nextDelayMs ?? Infinity,
-      hasAbandoned: row?.hasAbandoned === 1,
-    };
-  }
-
   /** Counts the attempt now, so that a job which crashes its member does not run forever. @returns how many it claimed */
-  async claim(
-    handler: HandlerSettings,
-    count: number,
-    lease: number,
-    member: string,
-  ): Promise<number> {
-    const { name, attempts, clusterConcurrency = Number.MAX_SAFE_INTEGER } = handler;
-    const { affected } = await this.database.execute(
-      `UPDATE cluster_jobs
-         SET state = 'active', lease = ?, member = ?, attempts = attempts + 1, max_attempts = coalesce(max_attempts, ?)
-         WHERE number IN (
-           SELECT number FROM cluster_jobs WHERE state = 'waiting' AND name = ? ORDER BY priority DESC, number
-             LIMIT max(0, min(?, ? - (SELECT count(*) FROM cluster_jobs WHERE state = 'active' AND name = ?))))
-           AND EXISTS (SELECT 1 FROM cluster_leases WHERE token = ?)
-           AND NOT EXISTS (SELECT 1 FROM cluster_paused_queues WHERE name = ?)`,
-      [lease, member, attempts, name, count, clusterConcurrency, name, lease, name],
-    );
+  async claim({ handler, count, suspect }: Claim, lease: number, member: string): Promise<number> {
+    const { name, attempts, clusterConcurrency = null, backoffMs, maxBackoffMs } = handler;
+    const values = [
+      name,
+      count,
+      clusterConcurrency,
+      lease,
+      member,
+      attempts,
+      backoffMs,
+      maxBackoffMs,
+    ];
+    const { affected } = await (suspect === undefined
+      ? this.database.execute(CLAIM, values)
+      : this.database.execute(CLAIM_SUSPECT, [...values, suspect]));
     return affected;
   }
 
   /** The jobs that are active under `lease`, other than `known`. */
   claimed(lease: number, known: readonly string[]): Promise<ClaimedJob[]> {
+    return this.database.query(CLAIMED, [lease, JSON.stringify(known)]);
+  }
+
+  /** The jobs of one lease that has ended, or is older than the last restore. */
+  abandoned(): Promise<AbandonedJob[]> {
     return this.database.query(
-      `SELECT id, name, data, attempts AS attempt, max_attempts AS maxAttempts FROM cluster_jobs
-         WHERE state = 'active' AND lease = ? AND id NOT IN (SELECT value FROM json_each(?))
-         ORDER BY priority DESC, number`,
-      [lease, JSON.stringify(known)],
+      `SELECT ${ACTIVE_COLUMNS}, member, backoff_ms AS backoffMs, max_backoff_ms AS maxBackoffMs FROM cluster_jobs
+         WHERE state = 'active' AND lease = (SELECT lease FROM cluster_jobs WHERE ${IS_ABANDONED})`,
     );
   }
 
-  async complete(ids: readonly string[], lease: number): Promise<void> {
-    await this.database.execute(
-      `UPDATE cluster_jobs SET state = 'completed', lease = NULL, data = NULL, error = NULL, finished_at = ${NOW}
-         WHERE id IN (SELECT value FROM json_each(?)) AND lease = ?`,
-      [JSON.stringify(ids), lease],
+  /** @returns `undefined` if the attempt is no longer the job's current one */
+  async current(
+    { id, lease, attempt }: ActiveJob,
+    manager?: EntityManager,
+  ): Promise<ActiveJob | undefined> {
+    const [row] = await this.database.query<ActiveJob>(
+      `SELECT ${ACTIVE_COLUMNS} FROM cluster_jobs AS job WHERE id = ? AND lease = ? AND attempts = ? AND ${IS_OF_EPOCH}`,
+      [id, lease, attempt],
+      manager,
     );
+    return row;
   }
 
-  /** Does nothing if the attempt is no longer the job's current one. */
-  async fail(
-    { id, attempt }: ClaimedJob,
-    lease: number,
-    { error, retryInMs }: FailedAttempt,
+  /** Skips the attempts that are no longer current. @returns the number of the others */
+  async end(attempts: readonly EndedAttempt[]): Promise<number> {
+    const rows = attempts.map(({ job: { id, lease, attempt }, outcome }) => ({
+      id,
+      lease,
+      attempt,
+      ...outcome,
+    }));
+    const { affected } = await this.database.execute(END, [JSON.stringify(rows)]);
+    return affected;
+  }
+
+  async storeProgress(
+    attempts: readonly { readonly job: ActiveJob; readonly progress: string | null }[],
   ): Promise<void> {
-    const [change, ...values] =
-      retryInMs === undefined
-        ? [`state = 'failed', finished_at = ${NOW}`]
-        : [`state = 'delayed', run_at = ${NOW} + ?`, retryInMs];
+    const rows = attempts.map(({ job: { id, lease, attempt }, progress }) => ({
+      id,
+      lease,
+      attempt,
+      progress,
+    }));
     await this.database.execute(
-      `UPDATE cluster_jobs SET ${change}, lease = NULL, error = ? WHERE id = ? AND lease = ? AND attempts = ?`,
-      [...values, error, id, lease, attempt],
+      `UPDATE cluster_jobs AS job SET progress = it.progress
+         FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'progress')} AS it WHERE ${IS_SAME_ATTEMPT} AND ${IS_OF_EPOCH}`,
+      [JSON.stringify(rows)],
     );
   }
 
-  /** Gives up the jobs of a lease at shutdown, without using up an attempt. */
+  /** Makes the jobs of a lease wait again, without using up an attempt. Canceled jobs stay, and end with the lease. */
   async handBack(lease: number): Promise<void> {
     await this.database.execute(
-      `UPDATE cluster_jobs SET state = 'waiting', lease = NULL, attempts = attempts - 1 WHERE state = 'active' AND lease = ?`,
+      `UPDATE cluster_jobs SET state = ${READY_STATE}, lease = NULL, attempts = attempts - 1
+         WHERE state = 'active' AND lease = ? AND canceled IS NULL`,
       [lease],
-    );
-  }
-
-  async endDueDelays(): Promise<void> {
-    await this.database.execute(
-      `UPDATE ${DELAYED_JOBS} SET state = 'waiting' WHERE state = 'delayed' AND run_at <= ${NOW}`,
-    );
-  }
-
-  /** Retries or fails the jobs of members that have crashed or are cut off. */
-  async recoverAbandoned(): Promise<void> {
-    await this.database.execute(
-      `UPDATE cluster_jobs
-         SET state = iif(attempts < max_attempts, 'waiting', 'failed'),
-             finished_at = iif(attempts < max_attempts, NULL, ${NOW}),
-             run_at = ${NOW}, lease = NULL, error = 'The attempt was interrupted, because ' || member || ' lost its lease'
-         WHERE ${ABANDONED}`,
-    );
-  }
-
-  /** Deletes all but the last `keep` jobs of one name and state. */
-  async prune(name: string, state: 'completed' | 'failed', keep: number): Promise<void> {
-    await this.database.execute(
-      `DELETE FROM cluster_jobs WHERE number IN (
-         SELECT number FROM cluster_jobs WHERE state = ? AND name = ? ORDER BY finished_at DESC, number DESC LIMIT -1 OFFSET ?)`,
-      [state, name, keep],
     );
   }
 }

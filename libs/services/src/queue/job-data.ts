@@ -1,47 +1,92 @@
-/** Converts a job's data to JSON, and rejects values that JSON would silently change into something else. */
-import { describeFailure, ServiceError } from '../common/service-error.js';
+/** Converts a job's data, result and progress to JSON, and rejects values that JSON would silently lose. */
+import { Stream } from 'node:stream';
+import { types } from 'node:util';
+import { describeFailure, isServiceError, ServiceError } from '../common/service-error.js';
 
 /**
+ * @param subject names the value in the error message
  * @returns `null` for `undefined`
  * @throws ServiceError `INVALID_ARGUMENT` or `TOO_LARGE`
  */
-export function serializeData(name: string, data: unknown, maxBytes: number): string | null {
+export function serialize(subject: string, data: unknown, maxBytes: number): string | null {
   if (data === undefined) return null;
-  let json: string;
+  const requireSize = (bytes: number): void => {
+    if (bytes <= maxBytes) return;
+    throw new ServiceError(
+      'TOO_LARGE',
+      `${subject} exceeds the limit of ${maxBytes} bytes. Store it elsewhere, and use its key`,
+    );
+  };
+  // A lower bound, which stops the conversion of a huge value early.
+  let bytes = 0;
+  const check = (key: string, value: unknown): unknown => {
+    if (value === undefined) return value;
+    requireSize((bytes += typeof value === 'string' || Array.isArray(value) ? value.length : 1));
+    reject(key, lostByJson(value));
+    // A replacer gets each property only after its `toJSON()` has run.
+    if (typeof value === 'object' && value !== null) {
+      for (const [name, property] of Object.entries(value)) reject(name, lostByToJson(property));
+    }
+    return value;
+  };
   try {
-    json = JSON.stringify(data, rejectLossyValue);
+    reject('', lostByToJson(data));
+    const json: string | undefined = JSON.stringify(data, check);
+    requireSize(Buffer.byteLength(json ?? ''));
+    return json ?? null;
   } catch (cause) {
+    if (isServiceError(cause)) throw cause;
     const [reason] = describeFailure(cause).split('\n');
     throw new ServiceError(
       'INVALID_ARGUMENT',
-      `The data of the job "${name}" cannot be stored as JSON: ${reason}. Pass plain data, such as the id of a row`,
+      `${subject} cannot be stored as JSON: ${reason}. Use plain data, such as the id of a row`,
       cause,
     );
   }
-  const bytes = Buffer.byteLength(json);
-  if (bytes <= maxBytes) return json;
-  throw new ServiceError(
-    'TOO_LARGE',
-    `The data of the job "${name}" has ${bytes} bytes, but the limit is ${maxBytes}. Store the data, and pass its key`,
-  );
 }
 
 export function parseData(json: string | null): unknown {
   return json === null ? undefined : JSON.parse(json);
 }
 
-const LOSSY_CLASSES = [Map, Set, Promise, RegExp, Error, ArrayBuffer];
-
-function rejectLossyValue(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // `value` is the result of `toJSON()`, which turns a buffer into an array of numbers.
-  const kind = ArrayBuffer.isView(this[key]) ? 'binary data' : lossyKind(value);
-  if (kind === undefined) return value;
-  throw new TypeError(`${key === '' ? 'it' : `"${key}"`} is ${kind}`);
+function reject(key: string, kind: string | undefined): void {
+  if (kind !== undefined) throw new TypeError(`${key === '' ? 'it' : `"${key}"`} is ${kind}`);
 }
 
-function lossyKind(value: unknown): string | undefined {
+function lostByToJson(value: unknown): string | undefined {
+  if (ArrayBuffer.isView(value)) return 'binary data';
+  return types.isDate(value) && Number.isNaN(value.getTime()) ? 'an invalid date' : undefined;
+}
+
+function lostByJson(value: unknown): string | undefined {
   if (['function', 'symbol', 'bigint'].includes(typeof value)) return `a ${typeof value}`;
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
-  const type = LOSSY_CLASSES.find((candidate) => value instanceof candidate);
-  return type && `an instance of ${type.name}`;
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  if (types.isBoxedPrimitive(value)) return lostByJson(value.valueOf());
+  return hasHiddenContent(value)
+    ? `an instance of ${value.constructor?.name || tagOf(value)}`
+    : undefined;
+}
+
+/** The properties of these objects are not their content. */
+const CONTAINERS = [Map, Set, Promise, RegExp, Error, Stream];
+
+/** JSON has only an object's enumerable properties. An object without any must have no other way to hold data. */
+function hasHiddenContent(value: object): boolean {
+  if (CONTAINERS.some((type) => value instanceof type)) return true;
+  if (Object.keys(value).length > 0) return false;
+  return tagOf(value) !== 'Object' || Symbol.iterator in value || hasGetters(value);
+}
+
+function hasGetters(value: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === null) return false;
+  return (
+    Object.values(Object.getOwnPropertyDescriptors(value)).some((it) => 'get' in it) ||
+    hasGetters(prototype)
+  );
+}
+
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

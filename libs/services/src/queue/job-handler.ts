@@ -17,7 +17,10 @@ export interface Job<Data = unknown> {
   readonly data: Data;
   /** Counts from 1. */
   readonly attempt: number;
-  /** Aborts if another member may have taken over, after `timeoutMs`, or at the end of a shutdown's grace period. */
+  /**
+   * Aborts if the job is canceled, if another member may have taken over, after a restore, after `timeoutMs`, or at the
+   * end of a shutdown's grace period.
+   */
   readonly signal: AbortSignal;
   /**
    * Call this in a transaction. If it resolves, no other member can retry the job before that transaction ends.
@@ -25,11 +28,34 @@ export interface Job<Data = unknown> {
    * @throws the reason of `signal`; ServiceError `LEASE_LOST`, or `MISUSE` outside a transaction
    */
   assertHeld(manager?: EntityManager): Promise<void>;
+  /**
+   * `progress(value: unknown): void` reports up to 4 KiB of JSON. All members see the latest value within about a
+   * second. It is always present: this type lets a handler call it, and lets a test build a `Job` without it.
+   *
+   * @throws ServiceError `INVALID_ARGUMENT` or `TOO_LARGE`
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any
+  readonly progress?: any;
 }
 
 /** Throw this from a handler to fail the job without further attempts. */
 export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError';
+}
+
+export const CANCELED = 'The job was canceled';
+
+/** `waitFor()` rejects with this if the job has failed. It is also the `reason` of a canceled job's signal. */
+export class JobFailedError extends Error {
+  override readonly name = 'JobFailedError';
+
+  constructor(
+    readonly jobId: string,
+    message: string,
+    readonly canceled: boolean,
+  ) {
+    super(message);
+  }
 }
 
 export const JOB_HANDLERS = new MethodKind<HandlerSettings, Job>(
@@ -38,7 +64,7 @@ export const JOB_HANDLERS = new MethodKind<HandlerSettings, Job>(
 );
 
 /**
- * Calls the method for each job of this name. The job is complete when the method returns, and is retried if it throws.
+ * Calls the method for each job of this name. Its return value is the job's result. If it throws, the job is retried.
  *
  * @example
  * \@JobHandler('send-invoice', { concurrency: 4 })

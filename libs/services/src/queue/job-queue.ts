@@ -1,36 +1,45 @@
 /** Adds, inspects and manages jobs. */
 import { Inject, Injectable } from '@nestjs/common';
+import type { EntityManager } from 'typeorm';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { nameSchema, parse } from '../common/validation.js';
-import { serializeData } from './job-data.js';
+import { serialize } from './job-data.js';
+import { JobFailedError } from './job-handler.js';
+import { JobHistory } from './job-history.js';
 import { newJobId } from './job-id.js';
+import type { JobDetails, JobInfo, JobState, QueueSummary } from './job-info.js';
+import { JobInserts, type NewJob } from './job-inserts.js';
 import { JobRunner } from './job-runner.js';
-import {
-  JobTable,
-  type JobInfo,
-  type JobState,
-  type NewJob,
-  type QueueSummary,
-} from './job-table.js';
+import { JobTable } from './job-table.js';
+import { JobWaiters } from './job-waiters.js';
 import { QueueNotices } from './queue-notices.js';
 import {
+  addManyOptionsSchema,
   addOptionsSchema,
   jobNameSchema,
+  jobToAddSchema,
   listOptionsSchema,
   QUEUE_SETTINGS,
+  waitForOptionsSchema,
   type AddJobOptions,
+  type JobSettings,
+  type JobToAdd,
   type ListJobsOptions,
   type QueueSettings,
+  type WaitForOptions,
 } from './queue-options.js';
 
 export interface AddedJob {
   readonly id: string;
-  /** True if nothing was added. `id` is then the unfinished job that has the same `uniqueKey`. */
+  /** True if no new job was added. `id` is then the unfinished job with the same `uniqueKey`, which was kept or replaced. */
   readonly isDuplicate: boolean;
 }
 
 const idSchema = nameSchema(100);
+/** The limits of one `addMany()`, which holds the write lock until it has inserted all jobs. */
+const MAX_JOBS = 10_000;
+const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 
 /**
  * @example
@@ -48,6 +57,9 @@ export class JobQueue {
     private readonly database: ServiceDatabase,
     private readonly notices: QueueNotices,
     private readonly runner: JobRunner,
+    private readonly inserts: JobInserts,
+    private readonly waiters: JobWaiters,
+    private readonly history: JobHistory,
   ) {}
 
   /**
@@ -57,35 +69,92 @@ export class JobQueue {
    * @throws ServiceError `INVALID_ARGUMENT` or `TOO_LARGE`; the database's error
    */
   async add(name: string, data?: unknown, options: AddJobOptions = {}): Promise<AddedJob> {
-    const { manager, attempts, uniqueKey, ...rest } = parse(
-      addOptionsSchema,
-      options,
-      'options of add()',
-    );
-    const job: NewJob = {
-      ...rest,
-      id: newJobId(),
-      name: parseName(name),
-      data: serializeData(name, data, this.settings.maxDataBytes),
-      uniqueKey: uniqueKey ?? null,
-      maxAttempts: attempts ?? null,
-    };
-    const insert = async (): Promise<string> => {
-      // The job that has the key may finish between the two statements.
-      for (;;) {
-        if (await this.table.insert(job, manager)) return job.id;
-        const other = await this.table.conflictingId(job, manager);
-        if (other !== undefined) return other;
-      }
-    };
-    const id = await this.database.idempotent(insert, { manager });
-    if (this.database.isInTransaction(manager)) this.notices.announceAfterCommit();
-    else this.notices.announce();
-    return { id, isDuplicate: id !== job.id };
+    const { manager, ...settings } = parse(addOptionsSchema, options, 'options of add()');
+    const job = this.newJob(parseName(name), data, settings);
+    const duplicates = await this.inserts.insert([job], manager);
+    this.announce(manager);
+    return toAddedJob(job, duplicates);
   }
 
-  /** Returns `undefined` if the job does not exist or has left the history. A completed job has no data. */
-  async get(id: string): Promise<(JobInfo & { readonly data: unknown }) | undefined> {
+  /**
+   * Adds up to 10,000 jobs with up to 16 MiB of data in one commit, or none of them.
+   *
+   * @returns the result of each job, in order
+   * @throws the errors of {@link add}
+   */
+  async addMany(
+    jobs: readonly JobToAdd[],
+    options: Pick<AddJobOptions, 'manager'> = {},
+  ): Promise<AddedJob[]> {
+    if (!Array.isArray(jobs))
+      throw new ServiceError(
+        'INVALID_ARGUMENT',
+        'addMany() needs an array of { name, data, options }',
+      );
+    const { manager } = parse(addManyOptionsSchema, options, 'options of addMany()');
+    let bytes = 0;
+    const newJobs = Array.from(jobs, (entry, at) => {
+      const { name, data, options: settings } = parse(jobToAddSchema, entry, `job at index ${at}`);
+      const job = this.newJob(name, data, settings);
+      bytes += Buffer.byteLength(job.data ?? '');
+      if (jobs.length <= MAX_JOBS && bytes <= MAX_TOTAL_BYTES) return job;
+      throw new ServiceError(
+        'TOO_LARGE',
+        `addMany() accepts up to ${MAX_JOBS} jobs with ${MAX_TOTAL_BYTES} bytes of data. Call it several times, in a transaction if necessary`,
+      );
+    });
+    const duplicates = await this.inserts.insert(newJobs, manager);
+    this.announce(manager);
+    return newJobs.map((job) => toAddedJob(job, duplicates));
+  }
+
+  /**
+   * Returns the job's result when it has completed, on whichever member. The wait continues through retries and
+   * failovers, and keeps the job from leaving the history.
+   *
+   * @throws JobFailedError; the reason of `signal`; ServiceError `NOT_FOUND`, `SHUTTING_DOWN`, `MISUSE` in a
+   * transaction, and `TOO_LARGE` or `INVALID_ARGUMENT` if the job has completed but its result could not be stored
+   */
+  async waitFor<Result = unknown>(id: string, options: WaitForOptions = {}): Promise<Result> {
+    const { signal } = parse(waitForOptionsSchema, options, 'options of waitFor()');
+    if (this.database.isInTransaction()) {
+      throw new ServiceError(
+        'MISUSE',
+        'No job can finish while this transaction is open. Call waitFor() after the commit',
+      );
+    }
+    const job = await this.waiters.wait(parseId(id), signal);
+    if (job === undefined) throw notFound(id);
+    const { state, error, canceled = false, result, resultError } = job;
+    if (state === 'failed') throw new JobFailedError(id, error ?? '', canceled);
+    if (resultError)
+      throw new ServiceError(
+        resultError.code,
+        `The job ${id} has completed without a result. ${resultError.message}`,
+      );
+    return result as Result;
+  }
+
+  /**
+   * Ends a job as `failed`, without a retry. If it is running, its signal aborts, and it ends when its handler returns.
+   * Canceling a job twice is harmless.
+   *
+   * @throws ServiceError `NOT_FOUND`, or `CONFLICT` if the job has finished
+   */
+  async cancel(id: string): Promise<void> {
+    const job = await this.table.cancel(parseId(id));
+    if (job === undefined) throw notFound(id);
+    if (!job.canceled)
+      throw new ServiceError(
+        'CONFLICT',
+        `The job ${id} has ${job.state}. Only an unfinished job can be canceled`,
+      );
+    this.history.pruneSoon(job.name, 'failed');
+    this.announceEnded([id]);
+  }
+
+  /** Returns `undefined` if the job does not exist or has left the history. */
+  async get(id: string): Promise<JobDetails | undefined> {
     return this.table.get(parseId(id));
   }
 
@@ -107,12 +176,12 @@ export class JobQueue {
 
   async resume(name: string): Promise<void> {
     await this.table.setPaused(parseName(name), false);
-    this.notices.announce();
+    this.announce();
   }
 
   /** Gives a failed job all its attempts again. @throws ServiceError `NOT_FOUND` or `CONFLICT` */
   async retry(id: string): Promise<void> {
-    if ((await this.table.retry('id', parseId(id))) === 0) {
+    if (!(await this.table.retry(parseId(id)))) {
       const { state, uniqueKey } = await this.require(id);
       throw new ServiceError(
         'CONFLICT',
@@ -121,13 +190,13 @@ export class JobQueue {
           : `The job ${id} is ${state}. Only a failed job can be retried`,
       );
     }
-    this.notices.announce();
+    this.announce();
   }
 
-  /** Retries all failed jobs of a name, except those whose unique key is taken. @returns their number */
+  /** Retries all failed jobs of a name, except canceled jobs and those whose unique key is taken. @returns their number */
   async retryFailed(name: string): Promise<number> {
-    const count = await this.table.retry('name', parseName(name));
-    this.notices.announce();
+    const count = await this.table.retryFailed(parseName(name));
+    this.announce();
     return count;
   }
 
@@ -140,17 +209,14 @@ export class JobQueue {
         `The job ${id} is ${state}. Only a delayed job can be started early`,
       );
     }
-    this.notices.announce();
+    this.announce();
   }
 
   /** Deletes a job that is not running. @throws ServiceError `NOT_FOUND` or `CONFLICT` */
   async remove(id: string): Promise<void> {
-    if ((await this.table.remove({ id: parseId(id) })) > 0) return;
+    if (await this.table.remove(parseId(id))) return this.announceEnded([id]);
     await this.require(id);
-    throw new ServiceError(
-      'CONFLICT',
-      `The job ${id} is running. Pause its queue, and wait for the attempt to end`,
-    );
+    throw new ServiceError('CONFLICT', `The job ${id} is running. Cancel it first`);
   }
 
   /** Deletes all jobs of one name and state. @returns their number */
@@ -158,14 +224,43 @@ export class JobQueue {
     const states = listOptionsSchema.shape.state
       .unwrap()
       .exclude(['active'], 'must be delayed, waiting, completed or failed');
-    return this.table.remove({ name: parseName(name), state: parse(states, state, 'state') });
+    const count = await this.table.clear(parseName(name), parse(states, state, 'state'));
+    this.announceEnded();
+    return count;
+  }
+
+  private newJob(name: string, data: unknown, settings: JobSettings): NewJob {
+    const json = serialize(`The data of the job "${name}"`, data, this.settings.maxDataBytes);
+    return { ...settings, id: newJobId(), name, data: json };
+  }
+
+  private announce(manager?: EntityManager): void {
+    this.afterCommit(() => this.notices.announce(), manager);
+  }
+
+  private announceEnded(ids?: readonly string[]): void {
+    this.announce();
+    this.afterCommit(() => this.notices.announceEnded(ids));
+  }
+
+  private afterCommit(announce: () => void, manager?: EntityManager): void {
+    if (this.database.isInTransaction(manager)) this.notices.announceAfterCommit(announce);
+    else announce();
   }
 
   private async require(id: string): Promise<JobInfo> {
     const job = await this.table.get(id);
-    if (job === undefined) throw new ServiceError('NOT_FOUND', `The job ${id} does not exist`);
+    if (job === undefined) throw notFound(id);
     return job;
   }
+}
+
+function toAddedJob({ id }: NewJob, duplicates: ReadonlyMap<string, string>): AddedJob {
+  return { id: duplicates.get(id) ?? id, isDuplicate: duplicates.has(id) };
+}
+
+function notFound(id: string): ServiceError {
+  return new ServiceError('NOT_FOUND', `The job ${id} does not exist, or has left the history`);
 }
 
 function parseName(name: string): string {

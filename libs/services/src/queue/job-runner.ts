@@ -1,43 +1,48 @@
-/** Calls the handler for one attempt, and reports how the attempt ended. */
-import { ClusterEvents } from '@microcluster/nest';
+/** Calls the handler for one attempt, and decides how the attempt has ended. */
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
-import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
+import { Inject, Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import type { Counter } from 'prom-client';
+import type { EntityManager } from 'typeorm';
 import type { DecoratedMethod } from '../common/decorated-methods.js';
-import { describeFailure, isServiceError, ServiceError, stackOf } from '../common/service-error.js';
-import { ServiceMetrics } from '../common/service-metrics.js';
-import { forwardAbort } from '../common/signals.js';
-import type { Lease } from '../leases/lease.js';
+import {
+  describeFailure,
+  isServiceError,
+  ServiceError,
+  stackOf,
+  storableText,
+} from '../common/service-error.js';
+import { ServiceRuntime } from '../common/service-runtime.js';
 import { Leases } from '../leases/leases.js';
-import type { ClaimedJob, FailedAttempt } from './job-claims.js';
-import { parseData } from './job-data.js';
-import { JOB_HANDLERS, retryDelayMs, UnrecoverableError, type Job } from './job-handler.js';
-import type { HandlerSettings } from './queue-options.js';
+import type { Attempt } from './attempt.js';
+import { JobClaims, type Outcome } from './job-claims.js';
+import { parseData, serialize } from './job-data.js';
+import {
+  CANCELED,
+  JOB_HANDLERS,
+  retryDelayMs,
+  UnrecoverableError,
+  type Job,
+} from './job-handler.js';
+import { QUEUE_SETTINGS, type HandlerSettings, type QueueSettings } from './queue-options.js';
 
 export type Handler = DecoratedMethod<HandlerSettings, Job>;
 
-/** `interrupted` means that the shutdown has aborted the attempt, which does not count against the job. */
-export type AttemptResult = 'completed' | 'interrupted' | FailedAttempt;
+const MAX_PROGRESS_BYTES = 4 * 1024;
+const MAX_STACK_LENGTH = 4_000;
 
 @Injectable()
 export class JobRunner implements OnModuleInit {
   handlers: ReadonlyMap<string, Handler> = new Map();
   private readonly logger = new Logger('ClusterQueue');
-  private readonly attempts: Counter<'name' | 'outcome'>;
+  private readonly namesWithLostResults = new Set<string>();
 
   constructor(
+    @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
     private readonly discovery: DiscoveryService,
     private readonly leases: Leases,
-    private readonly events: ClusterEvents,
-    metrics: ServiceMetrics,
-  ) {
-    this.attempts = metrics.counter({
-      name: 'microcluster_queue_attempts_total',
-      help: 'Attempts at jobs on this member, by outcome: completed, retried, failed or interrupted.',
-      labelNames: ['name', 'outcome'],
-    });
-  }
+    private readonly claims: JobClaims,
+    private readonly runtime: ServiceRuntime,
+  ) {}
 
   get names(): string[] {
     return [...this.handlers.keys()];
@@ -47,82 +52,125 @@ export class JobRunner implements OnModuleInit {
     this.handlers = JOB_HANDLERS.find(this.discovery, ({ options }) => options.name);
   }
 
-  /** Never rejects. */
+  /**
+   * Never rejects.
+   *
+   * @param onReturn called when the handler has returned, which can be long after a timeout
+   */
   async run(
     handler: Handler,
-    job: ClaimedJob,
-    lease: Lease,
-    signal: AbortSignal,
-  ): Promise<AttemptResult> {
-    const { id, name, attempt, maxAttempts } = job;
-    try {
-      await this.call(handler, job, lease, signal);
-      this.attempts.inc({ name, outcome: 'completed' });
-      return 'completed';
-    } catch (thrown) {
-      if (isServiceError(signal.reason, 'SHUTTING_DOWN')) {
-        this.attempts.inc({ name, outcome: 'interrupted' });
-        return 'interrupted';
-      }
-      const error = describeFailure(thrown);
-      if (attempt < maxAttempts && !(thrown instanceof UnrecoverableError)) {
-        const retryInMs = retryDelayMs(handler.options, attempt, Math.random());
-        this.attempts.inc({ name, outcome: 'retried' });
-        this.logger.warn(
-          `Attempt ${attempt} of ${maxAttempts} at the job "${name}" (${id}) failed: ${error}`,
+    attempt: Attempt,
+    onReturn: () => void,
+  ): Promise<Outcome | 'interrupted'> {
+    const outcome = await this.call(handler, attempt, onReturn).then(
+      (value) => this.completion(handler, value),
+      (thrown: unknown) => this.failure(handler, attempt, thrown),
+    );
+    const { isCanceled, progress } = attempt;
+    if (isCanceled) return { kind: 'canceled', error: CANCELED, progress };
+    return outcome === 'interrupted' || progress === null ? outcome : { ...outcome, progress };
+  }
+
+  /** Rejects at the timeout even if the handler ignores its signal. */
+  private call(
+    { call, options: { timeoutMs } }: Handler,
+    attempt: Attempt,
+    onReturn: () => void,
+  ): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      attempt.signal.throwIfAborted();
+      const job = this.jobOf(attempt);
+      const timeOut = (): void => {
+        const error = new ServiceError(
+          'JOB_TIMEOUT',
+          `The attempt took longer than ${timeoutMs} ms`,
         );
-        return { error, retryInMs };
-      }
-      const message = `The job "${name}" (${id}) has failed in attempt ${attempt}, and is not retried: ${error}`;
-      this.attempts.inc({ name, outcome: 'failed' });
-      this.logger.error(message, stackOf(thrown));
-      this.events.publish({
-        feature: 'queue',
-        name: 'job-failed',
-        message,
-        data: { queue: name, id },
-      });
-      return { error, retryInMs: undefined };
+        attempt.abort(error);
+        reject(error);
+      };
+      const timer = timeoutMs === undefined ? undefined : setTimeout(timeOut, timeoutMs);
+      attempt.isHandlerRunning = true;
+      void call(job)
+        .then(resolve, reject)
+        .finally(() => {
+          clearTimeout(timer);
+          attempt.isHandlerRunning = false;
+          onReturn();
+        });
+    });
+  }
+
+  private jobOf(attempt: Attempt): Job {
+    const { id, name, data } = attempt.job;
+    return {
+      id,
+      name,
+      attempt: attempt.job.attempt,
+      data: parseData(data),
+      signal: attempt.signal,
+      assertHeld: (manager) => this.assertHeld(attempt, manager),
+      progress: (value: unknown): void => {
+        attempt.progress = serialize(
+          `The progress of the job "${name}"`,
+          value,
+          MAX_PROGRESS_BYTES,
+        );
+      },
+    };
+  }
+
+  /** The first check takes the write lock, so the job's row cannot change before the commit. */
+  private async assertHeld(attempt: Attempt, manager?: EntityManager): Promise<void> {
+    await this.leases.assertHeld(attempt.lease, manager);
+    const current = await this.claims.current(attempt.job, manager);
+    if (current === undefined) {
+      attempt.abort(
+        new ServiceError('LEASE_LOST', 'This attempt has ended, or a restore has replaced its job'),
+      );
+    } else if (current.canceled) {
+      attempt.cancel();
+    }
+    attempt.signal.throwIfAborted();
+  }
+
+  /** The work is done even if its result cannot be stored, so the job must neither fail nor run again. */
+  private completion({ options: { name } }: Handler, value: unknown): Outcome {
+    if (value === undefined) return { kind: 'completed' };
+    try {
+      return {
+        kind: 'completed',
+        result: serialize(`The result of the job "${name}"`, value, this.settings.maxResultBytes),
+      };
+    } catch (error) {
+      const { code, message } = error as ServiceError;
+      if (!this.namesWithLostResults.has(name))
+        this.logger.warn(`${message}. Such jobs complete without a result`);
+      this.namesWithLostResults.add(name);
+      return { kind: 'completed', resultError: JSON.stringify({ code, message }) };
     }
   }
 
-  /** Rejects at the timeout even if the handler ignores its signal, so that a hanging job frees its slot. */
-  private async call(
-    { call, options }: Handler,
-    job: ClaimedJob,
-    lease: Lease,
-    outer: AbortSignal,
-  ): Promise<void> {
-    const { id, name, attempt } = job;
-    const controller = new AbortController();
-    const { signal } = controller;
-    const unlink = forwardAbort(controller, outer);
-    const assertHeld: Job['assertHeld'] = async (manager) => {
-      await this.leases.assertHeld(lease, manager);
-      signal.throwIfAborted();
+  private failure(
+    { options }: Handler,
+    { job, lease, signal }: Attempt,
+    thrown: unknown,
+  ): Outcome | 'interrupted' {
+    const isShutdown =
+      this.runtime.session === undefined &&
+      isServiceError(signal.reason ?? thrown, 'SHUTTING_DOWN');
+    // Another job may have blocked the renewals, so a lost lease is recovered like a crash.
+    if (isShutdown || !lease.isHeld) return 'interrupted';
+    const stack = stackOf(thrown);
+    const details = {
+      error: describeFailure(thrown),
+      stack: stack && storableText(stack, MAX_STACK_LENGTH),
     };
-    let timer: NodeJS.Timeout | undefined;
-    try {
-      await new Promise((resolve, reject) => {
-        const { timeoutMs } = options;
-        if (timeoutMs !== undefined) {
-          timer = setTimeout(() => {
-            const error = new ServiceError(
-              'JOB_TIMEOUT',
-              `The attempt took longer than ${timeoutMs} ms`,
-            );
-            controller.abort(error);
-            reject(error);
-          }, timeoutMs);
+    return job.attempt < job.maxAttempts && !(thrown instanceof UnrecoverableError)
+      ? {
+          kind: 'retried',
+          retryInMs: retryDelayMs(options, job.attempt, Math.random()),
+          ...details,
         }
-        call({ id, name, attempt, data: parseData(job.data), signal, assertHeld }).then(
-          resolve,
-          reject,
-        );
-      });
-    } finally {
-      clearTimeout(timer);
-      unlink();
-    }
+      : { kind: 'failed', ...details };
   }
 }

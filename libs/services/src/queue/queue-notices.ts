@@ -1,4 +1,4 @@
-/** Wakes the workers of all members when a job may have become ready. A lost notice only delays them. */
+/** Wakes the workers and the waiters of all members when jobs have changed. A lost notice only delays them. */
 import { ClusterBus } from '@microcluster/nest';
 import { inRootContext, nextTurn } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
@@ -8,11 +8,14 @@ import { LeaseNotices } from '../leases/lease-notices.js';
 import { JobTable } from './job-table.js';
 
 const TOPIC = 'services.queue-changed';
+const ENDED = 'services.jobs-ended';
+/** A longer list is left out of the notice. */
+const MAX_IDS = 10_000;
 
 @Injectable()
 export class QueueNotices {
   private isScheduled = false;
-  private hasUncommitted = false;
+  private readonly uncommitted: (() => void)[] = [];
   private readonly afterCommit: BackgroundLoop;
 
   constructor(
@@ -37,23 +40,37 @@ export class QueueNotices {
     });
   }
 
-  /** Announces a change when the transaction that has made it ends. Workers would not see it earlier. */
-  announceAfterCommit(): void {
-    this.hasUncommitted = true;
+  /** Calls `announce` when the transaction that has made a change ends. Other members would not see it earlier. */
+  announceAfterCommit(announce: () => void): void {
+    this.uncommitted.push(announce);
     this.afterCommit.wake();
   }
 
   onChange(listener: () => void): void {
     this.bus.on(TOPIC, listener);
+  }
+
+  /** @param ids jobs that may have finished or been deleted. Default: any job. */
+  announceEnded(ids?: readonly string[]): void {
+    this.bus.emit(ENDED, ids !== undefined && ids.length <= MAX_IDS ? { ids } : {});
+  }
+
+  onEnded(listener: (ids?: readonly string[]) => void): void {
+    this.bus.on<{ ids?: string[] }>(ENDED, ({ ids }) => listener(ids));
+    this.onMemberLost(() => listener());
+  }
+
+  /** Calls `listener` if a member may have crashed, or a notice may have been lost. */
+  onMemberLost(listener: () => void): void {
     this.bus.on('gap', listener);
     this.leases.onEnded(({ reason }) => reason !== 'released' && listener());
   }
 
   private async announceCommitted(): Promise<number> {
-    if (this.hasUncommitted) {
-      this.hasUncommitted = false;
+    const announcements = this.uncommitted.splice(0);
+    if (announcements.length > 0) {
       await this.table.waitForWriters();
-      this.announce();
+      for (const announce of announcements) announce();
     }
     return Infinity;
   }

@@ -7,9 +7,10 @@ import {
   MAX_TIMER_MS,
   nameSchema,
   shutdownGraceSchema,
+  signalSchema,
   ttlSchema,
 } from '../common/validation.js';
-import type { JobState } from './job-table.js';
+import type { JobState } from './job-info.js';
 
 export interface ClusterQueueOptions {
   /** How long the jobs of a crashed or frozen member wait before another member retries them. Default 60,000. */
@@ -18,7 +19,9 @@ export interface ClusterQueueOptions {
   readonly shutdownGraceMs?: number;
   /** The size limit of a job's data as JSON, in bytes, up to 4 MiB. Default 256 KiB. */
   readonly maxDataBytes?: number;
-  /** How many completed jobs of each name are kept, without their data. Default 100. */
+  /** The size limit of a job's result as JSON, in bytes, up to 4 MiB. Default 64 KiB. */
+  readonly maxResultBytes?: number;
+  /** How many completed jobs of each name are kept, with their results and without their data. Default 100. */
   readonly keepCompleted?: number;
   /** How many failed jobs of each name are kept. Default 10,000. */
   readonly keepFailed?: number;
@@ -35,7 +38,10 @@ export interface JobHandlerOptions {
   readonly backoffMs?: number;
   /** The longest delay before a retry. Default 3,600,000. */
   readonly maxBackoffMs?: number;
-  /** An attempt that takes longer fails, and its signal aborts. Default: no limit. */
+  /**
+   * An attempt that takes longer fails, and its signal aborts. The handler counts toward the concurrency limits until it
+   * returns. Default: no limit.
+   */
   readonly timeoutMs?: number;
 }
 
@@ -46,10 +52,32 @@ export interface AddJobOptions {
   readonly priority?: number;
   /** The job is not added while an unfinished job of this name has the same key. */
   readonly uniqueKey?: string;
+  /**
+   * What happens if the `uniqueKey` is taken. Default `ignore`.
+   *
+   * - `ignore`: nothing is added.
+   * - `rerun`: if the other job is active, this job waits behind it. At most one job waits for each key.
+   * - `replace`: like `rerun`, but a job that is waiting or delayed gets the new data and options.
+   */
+  readonly onDuplicate?: 'ignore' | 'rerun' | 'replace';
+  /** At most one job with this key runs in the cluster, whatever its name. */
+  readonly concurrencyKey?: string;
   /** Overrides the handler's `attempts`. */
   readonly attempts?: number;
   /** The manager of a transaction that was started on a query runner. A `transaction()` callback does not need it. */
   readonly manager?: EntityManager;
+}
+
+/** The arguments of one `add()`. */
+export interface JobToAdd {
+  readonly name: string;
+  readonly data?: unknown;
+  readonly options?: Omit<AddJobOptions, 'manager'>;
+}
+
+export interface WaitForOptions {
+  /** Ends the wait, but not the job. */
+  readonly signal?: AbortSignal;
 }
 
 export interface ListJobsOptions {
@@ -71,6 +99,7 @@ export const queueSettingsSchema = z.strictObject({
   leaseTtlMs: ttlSchema,
   shutdownGraceMs: shutdownGraceSchema,
   maxDataBytes: integer(1, 4 * 1024 * 1024).default(256 * 1024),
+  maxResultBytes: integer(1, 4 * 1024 * 1024).default(64 * 1024),
   keepCompleted: integer(0, 100_000).default(100),
   keepFailed: integer(1, 1_000_000).default(10_000),
 });
@@ -85,18 +114,36 @@ export const handlerOptionsSchema = z.strictObject({
 });
 export type HandlerSettings = z.output<typeof handlerOptionsSchema> & { readonly name: string };
 
-export const addOptionsSchema = z.strictObject({
-  delayMs: z
-    .number('must be a number')
-    .min(0, 'must not be negative')
-    .max(TEN_YEARS_MS, 'must be at most ten years')
-    .transform(Math.ceil)
-    .default(0),
-  priority: integer(-1_000_000, 1_000_000).default(0),
-  uniqueKey: nameSchema(500).optional(),
-  attempts: attemptsSchema.optional(),
-  manager: managerSchema,
+const jobOptionsSchema = z
+  .strictObject({
+    delayMs: z
+      .number('must be a number')
+      .min(0, 'must not be negative')
+      .max(TEN_YEARS_MS, 'must be at most ten years')
+      .transform(Math.ceil)
+      .default(0),
+    priority: integer(-1_000_000, 1_000_000).default(0),
+    uniqueKey: nameSchema(500).optional(),
+    attempts: attemptsSchema.optional(),
+    onDuplicate: z
+      .enum(['ignore', 'rerun', 'replace'], 'must be ignore, rerun or replace')
+      .optional(),
+    concurrencyKey: nameSchema(500).optional(),
+  })
+  .refine(
+    ({ onDuplicate, uniqueKey }) => onDuplicate === undefined || uniqueKey !== undefined,
+    'onDuplicate needs a uniqueKey',
+  );
+export type JobSettings = z.output<typeof jobOptionsSchema>;
+
+export const addOptionsSchema = jobOptionsSchema.safeExtend({ manager: managerSchema });
+export const addManyOptionsSchema = z.strictObject({ manager: managerSchema });
+export const jobToAddSchema = z.strictObject({
+  name: jobNameSchema,
+  data: z.unknown().optional(),
+  options: jobOptionsSchema.prefault({}),
 });
+export const waitForOptionsSchema = z.strictObject({ signal: signalSchema });
 
 export const listOptionsSchema = z.strictObject({
   state: z

@@ -1,44 +1,48 @@
-/** Claims jobs for this member's handlers, and records their results. See ../DESIGN.md. */
+/** The loop that claims jobs for this member's handlers, and does the queue's other due work. See DESIGN.md. */
 import { ClusterState } from '@microcluster/nest';
-import { inRootContext, nextTurn, performance } from '@microcluster/nest/timers';
+import { nextTurn, performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import {
+  allOrFirstError,
   BackgroundLoops,
   POLL_INTERVAL_MS,
   type BackgroundLoop,
 } from '../common/background-loop.js';
-import { CLEANUP_TIMEOUT_MS, RunningTasks } from '../common/running-tasks.js';
+import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import type { Lease } from '../leases/lease.js';
 import { Leases } from '../leases/leases.js';
-import { JobClaims, type ClaimedJob } from './job-claims.js';
-import { JobRunner, type AttemptResult, type Handler } from './job-runner.js';
+import { Attempt } from './attempt.js';
+import { decideClaims } from './decide-claims.js';
+import { JobBacklog, type Backlog } from './job-backlog.js';
+import { JobClaims } from './job-claims.js';
+import { JobOutcomes } from './job-outcomes.js';
+import { JobRunner } from './job-runner.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
+import { RunningJobs } from './running-jobs.js';
 
 /** An idle worker keeps its lease this long, so that a steady trickle of jobs does not acquire one each. */
 const IDLE_LEASE_MS = 2_000;
-
-/** An attempt, from its start until the database has its result. */
-interface Attempt {
-  readonly job: ClaimedJob;
-  readonly lease: Lease;
-  result?: AttemptResult;
-}
+/** How often a worker with running jobs stores their progress, and checks for a restore or a missed cancellation. */
+const BUSY_POLL_MS = 500;
 
 @Injectable()
 export class QueueWorker {
-  private readonly tasks = new RunningTasks();
-  private readonly attempts = new Set<Attempt>();
   private readonly loop: BackgroundLoop;
   /** Covers all jobs that this member has claimed. */
   private lease: Lease | undefined;
   private lastBusyAt = 0;
+  /** The jobs whose attempts the previous step has recorded. */
+  private recorded: string[] = [];
 
   constructor(
     @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
+    private readonly backlog: JobBacklog,
     private readonly claims: JobClaims,
+    private readonly running: RunningJobs,
+    private readonly outcomes: JobOutcomes,
     private readonly runner: JobRunner,
     private readonly leases: Leases,
     private readonly notices: QueueNotices,
@@ -48,46 +52,46 @@ export class QueueWorker {
     loops: BackgroundLoops,
   ) {
     this.loop = loops.create(() => this.step());
-    notices.onChange(() => this.loop.wake());
+    notices.onChange(() => runner.handlers.size > 0 && this.loop.wake());
+    // A member without handlers still recovers jobs, because the crashed member may have been the only worker.
+    notices.onMemberLost(() => this.loop.wake());
     runtime.register((session) => this.work(session));
   }
 
   private async work(session: Session): Promise<void> {
-    if (this.runner.handlers.size === 0) return;
     const drained = new AbortController();
-    const running = this.loop.run(drained.signal);
-    await this.tasks.drain(session, this.settings.shutdownGraceMs);
+    const looping = this.loop.run(drained.signal);
+    await this.running.tasks.drain(session, this.settings.shutdownGraceMs);
     drained.abort();
-    await running;
+    await looping;
     // If this fails, the lease ends, and other members recover the jobs.
     await this.database
       .bounded(() => this.handBack(), session.closed, CLEANUP_TIMEOUT_MS)
       .catch(() => undefined);
-    this.attempts.clear();
+    this.running.clear();
   }
 
   private async step(): Promise<number> {
-    if (this.runtime.session === undefined) {
-      await this.recordResults();
-      return Infinity;
-    }
     const [backlog] = await allOrFirstError([
-      this.claims.backlog(this.runner.names),
+      this.backlog.read(this.runner.names),
       this.startClaimed(),
     ]);
-    // Short jobs finish now, so that this step records their results and claims their successors.
+    this.abortRevoked(backlog);
+    // A waiter that registers after this read finds the finished job by itself.
+    if (backlog.hasWaiters && this.recorded.length > 0) this.notices.announceEnded(this.recorded);
+    // Short jobs finish now, so that this step records their outcomes and claims the next jobs.
     await nextTurn();
-    const isDelayOver = backlog.nextDelayMs <= 0;
-    const hasResults = [...this.attempts].some(({ result }) => result !== undefined);
-    const [, claimed] = await allOrFirstError([
-      this.recordResults(),
-      this.claim(backlog.ready),
-      isDelayOver && this.claims.endDueDelays(),
-      backlog.hasAbandoned && this.claims.recoverAbandoned(),
+    const [recorded, hasAdvanced, hasClaimed] = await allOrFirstError([
+      this.running.record(),
+      this.advance(backlog),
+      this.claim(backlog),
     ]);
-    if (isDelayOver || backlog.hasAbandoned) this.notices.announce();
-    if (claimed > 0 || hasResults) return 0;
-    return Math.min(backlog.nextDelayMs, await this.releaseIfIdle(), POLL_INTERVAL_MS);
+    this.recorded = recorded.map(({ job }) => job.id);
+    if (recorded.length > 0) this.lastBusyAt = performance.now();
+    if (recorded.length > 0 || hasAdvanced || hasClaimed) return 0;
+    const nextCheckMs =
+      this.running.unrecorded.length > 0 ? BUSY_POLL_MS : await this.releaseIfIdle();
+    return Math.min(backlog.nextDelayMs ?? Infinity, nextCheckMs, POLL_INTERVAL_MS);
   }
 
   /**
@@ -97,89 +101,74 @@ export class QueueWorker {
   private async startClaimed(): Promise<void> {
     const { lease } = this;
     if (lease?.isHeld !== true) return;
-    const known = [...this.attempts]
+    const known = this.running.unrecorded
       .filter((attempt) => attempt.lease === lease)
       .map(({ job }) => job.id);
     const jobs = await this.claims.claimed(lease.token, known);
     for (const handler of this.runner.handlers.values()) {
-      const own = jobs.filter(({ name }) => name === handler.options.name);
-      for (const job of own.slice(0, this.freeSlots(handler))) {
-        if (lease.isHeld && this.runtime.session !== undefined) this.start(handler, job, lease);
+      let freeSlots = this.running.freeSlots(handler);
+      for (const job of jobs.filter(({ name }) => name === handler.options.name)) {
+        if (!lease.isHeld || this.runtime.session === undefined) return;
+        // A canceled job ends without a call of its handler.
+        if (job.canceled || freeSlots-- > 0)
+          this.running.start(handler, new Attempt(job, lease), () => this.loop.wake());
       }
     }
   }
 
-  private start(handler: Handler, job: ClaimedJob, lease: Lease): void {
-    const attempt: Attempt = { job, lease };
-    this.attempts.add(attempt);
-    void inRootContext(() =>
-      this.tasks.run([lease.signal], async (signal) => {
-        attempt.result = await this.runner.run(handler, job, lease, signal);
-        this.loop.wake();
-      }),
-    );
+  /** Aborts the attempts that a cancellation or a restore has ended. */
+  private abortRevoked({ canceled, firstToken }: Backlog): void {
+    const ids = new Set(canceled);
+    for (const attempt of this.running.unrecorded) if (ids.has(attempt.job.id)) attempt.cancel();
+    if (this.lease?.isHeld && this.lease.token < firstToken) {
+      this.lease.end('has ended, because a restore has replaced the jobs');
+      void this.leases.release(this.lease);
+      this.notices.announce();
+      this.notices.announceEnded();
+    }
   }
 
-  private freeSlots({ options: { name, concurrency } }: Handler): number {
-    let running = 0;
-    for (const { job, result } of this.attempts)
-      if (job.name === name && result === undefined) running += 1;
-    return Math.max(0, concurrency - running);
+  /** @returns whether any job was due to change its state */
+  private async advance(backlog: Backlog): Promise<boolean> {
+    const writes = this.backlog.advance(backlog);
+    if (backlog.hasAbandoned) writes.push(this.outcomes.recoverAbandoned(backlog.firstToken));
+    if (writes.length === 0) return false;
+    await allOrFirstError(writes);
+    this.notices.announce();
+    return true;
   }
 
-  /** @returns the number of jobs that were claimed */
-  private async claim(ready: readonly string[]): Promise<number> {
-    const wanting = [...this.runner.handlers.values()].filter(
-      (handler) => ready.includes(handler.options.name) && this.freeSlots(handler) > 0,
-    );
-    if (wanting.length === 0) return 0;
+  /** @returns whether the backlog has changed */
+  private async claim({ ready, hasSuspects }: Backlog): Promise<boolean> {
+    const { unrecorded } = this.running;
+    const running = unrecorded.filter(({ outcome }) => outcome === undefined);
+    // A suspect may be waiting for a key or a slot that this step frees. The next step's backlog shows that.
+    if (this.runtime.session === undefined || (hasSuspects && running.length < unrecorded.length))
+      return false;
+    const candidates = ready.flatMap((queue) => {
+      const handler = this.runner.handlers.get(queue.name);
+      return handler
+        ? [{ ...queue, handler: handler.options, freeSlots: this.running.freeSlots(handler) }]
+        : [];
+    });
+    const claims = decideClaims(candidates, running, performance.now());
+    if (claims.length === 0) return false;
     if (this.lease?.isHeld !== true)
       this.lease = await this.leases.acquireAnonymous('queue', this.settings.leaseTtlMs);
     const { lease } = this;
-    if (lease === undefined || this.runtime.session === undefined) return 0;
+    if (lease === undefined || this.runtime.session === undefined) return false;
     this.lastBusyAt = performance.now();
     const counts = await allOrFirstError(
-      wanting.map((handler) =>
-        this.claims.claim(handler.options, this.freeSlots(handler), lease.token, this.cluster.name),
-      ),
+      claims.map((claim) => this.claims.claim(claim, lease.token, this.cluster.name)),
     );
-    return counts.reduce((sum, count) => sum + count, 0);
-  }
-
-  /** An attempt stays in `attempts` until this succeeds, so a failed write is retried and the job is not started again. */
-  private async recordResults(): Promise<void> {
-    const ended = [...this.attempts].filter(({ result }) => result !== undefined);
-    if (ended.length === 0) return;
-    const completed = ended.filter(({ result }) => result === 'completed');
-    const failed = ended.flatMap(({ job, lease, result }) =>
-      typeof result === 'object' ? [{ job, lease, result }] : [],
-    );
-    const exhausted = failed.filter(({ result }) => result.retryInMs === undefined);
-    const namesOf = (attempts: readonly Attempt[]) => [
-      ...new Set(attempts.map(({ job }) => job.name)),
-    ];
-    await allOrFirstError([
-      ...[...new Set(completed.map(({ lease }) => lease))].map((lease) =>
-        this.claims.complete(
-          completed.filter((it) => it.lease === lease).map(({ job }) => job.id),
-          lease.token,
-        ),
-      ),
-      ...failed.map(({ job, lease, result }) => this.claims.fail(job, lease.token, result)),
-      ...namesOf(completed).map((name) =>
-        this.claims.prune(name, 'completed', this.settings.keepCompleted),
-      ),
-      ...namesOf(exhausted).map((name) =>
-        this.claims.prune(name, 'failed', this.settings.keepFailed),
-      ),
-    ]);
-    for (const attempt of ended) this.attempts.delete(attempt);
-    this.lastBusyAt = performance.now();
+    // If another member was first to claim a suspect, other jobs are still waiting.
+    return counts.some((count) => count > 0) || claims[0]?.suspect !== undefined;
   }
 
   /** @returns when to check again */
   private async releaseIfIdle(): Promise<number> {
-    if (this.lease === undefined || this.attempts.size > 0) return Infinity;
+    // At shutdown, the lease still covers the jobs to hand back.
+    if (this.lease === undefined || this.runtime.session === undefined) return Infinity;
     const remainingMs = this.lastBusyAt + IDLE_LEASE_MS - performance.now();
     if (remainingMs > 0) return remainingMs;
     const { lease } = this;
@@ -189,17 +178,10 @@ export class QueueWorker {
   }
 
   private async handBack(): Promise<void> {
-    await this.recordResults();
+    await this.running.record();
     if (this.lease === undefined) return;
     await this.claims.handBack(this.lease.token);
     this.notices.announce();
+    this.notices.announceEnded();
   }
-}
-
-/** Like `Promise.all()`, but rejects only after all have settled, so that nothing overlaps the next step. */
-async function allOrFirstError<const Work extends readonly unknown[]>(
-  work: Work,
-): Promise<{ -readonly [Index in keyof Work]: Awaited<Work[Index]> }> {
-  await Promise.allSettled(work);
-  return Promise.all(work);
 }

@@ -7,21 +7,27 @@ import {
   type CliCall,
 } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
-import { ServiceError } from '../common/service-error.js';
+import { describeFailure, ServiceError } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { shellWord } from '../common/validation.js';
+import type { Attempt } from './attempt.js';
+import { JOB_STATES, type JobInfo, type JobState, type QueueSummary } from './job-info.js';
 import { JobQueue } from './job-queue.js';
-import type { JobInfo, JobState, QueueSummary } from './job-table.js';
+import { JobTable } from './job-table.js';
+import { RunningJobs } from './running-jobs.js';
 
-const STATES = ['delayed', 'waiting', 'active', 'completed', 'failed'] as const;
+/** The doctor reports a handler that is still running this long after its signal has aborted. */
+const UNRESPONSIVE_MS = 5_000;
 /** The doctor reports jobs that have waited this long while none is running. */
 const STALLED_MS = 60_000;
 
 @Injectable()
-@CliGroup('queue', 'Inspect, pause and retry queued jobs')
+@CliGroup('queue', 'Inspect, pause, cancel and retry queued jobs')
 export class QueueOperations {
   constructor(
     private readonly queue: JobQueue,
+    private readonly table: JobTable,
+    private readonly running: RunningJobs,
     metrics: ServiceMetrics,
   ) {
     metrics.databaseGauge(
@@ -32,7 +38,7 @@ export class QueueOperations {
       },
       async () =>
         (await queue.summaries()).flatMap((summary) =>
-          STATES.map((state) => [{ name: summary.name, state }, summary[state]] as const),
+          JOB_STATES.map((state) => [{ name: summary.name, state }, summary[state]] as const),
         ),
     );
     metrics.databaseGauge(
@@ -53,7 +59,7 @@ export class QueueOperations {
     scope: 'jobs:read',
     readOnly: true,
     options: {
-      '--state <state>': `list only jobs in this state: ${STATES.join('|')}`,
+      '--state <state>': `list only jobs in this state: ${JOB_STATES.join('|')}`,
       '--limit <count>': 'list at most this many jobs (default: 100)',
     },
     columns: [],
@@ -77,7 +83,7 @@ export class QueueOperations {
   }
 
   @CliCommand('show <id>', {
-    description: 'Print a job with its data',
+    description: 'Print a job with its data, result and stack',
     scope: 'data:read',
     readOnly: true,
   })
@@ -113,6 +119,15 @@ export class QueueOperations {
     return `The job ${id} is ready to start`;
   }
 
+  @CliCommand('cancel <id>', {
+    description: 'Cancel a waiting or running job',
+    scope: 'jobs:write',
+  })
+  async cancel({ args: [id = ''] }: CliCall): Promise<string> {
+    await this.queue.cancel(id);
+    return `Canceled the job ${id}`;
+  }
+
   @CliCommand('retry <id-or-name>', {
     description: 'Retry a failed job, or all failed jobs of a name',
     scope: 'jobs:write',
@@ -145,7 +160,13 @@ export class QueueOperations {
 
   @DoctorCheck('queue')
   async check(): Promise<CheckFinding[]> {
-    return (await this.queue.summaries()).flatMap(diagnoseQueue);
+    const summaries = await this.queue.summaries();
+    const canceled = await this.table.canceledCounts();
+    const unresponsive = this.running.unresponsive(UNRESPONSIVE_MS);
+    return summaries.flatMap((summary) => [
+      ...diagnoseQueue({ ...summary, failed: summary.failed - (canceled.get(summary.name) ?? 0) }),
+      ...diagnoseHandlers(unresponsive.filter(({ job }) => job.name === summary.name)),
+    ]);
   }
 
   private async find(name: string): Promise<QueueSummary | undefined> {
@@ -198,8 +219,25 @@ export function diagnoseQueue({
   return findings.map((finding) => ({ ...finding, scope: 'cluster' }));
 }
 
-function rowOf({ id, state, attempts, priority, member, runAt, error }: JobInfo): object {
-  return { id, state, attempts, priority, member, runAt, error };
+/** @param unresponsive attempts of one name */
+function diagnoseHandlers([first, ...others]: readonly Attempt[]): CheckFinding[] {
+  if (first === undefined) return [];
+  const summary = `A handler of the queue "${first.job.name}" has not returned after its signal aborted`;
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  return [
+    {
+      severity: 'warning',
+      summary,
+      problem: `${summary}, and counts toward the concurrency limits: job ${first.job.id} (${describeFailure(first.signal.reason)})${more}`,
+      repair:
+        'Restart this member to end the handler. Make the handler return when job.signal aborts',
+    },
+  ];
+}
+
+function rowOf(job: JobInfo): object {
+  const { id, state, attempts, priority, member, runAt, error, progress = null } = job;
+  return { id, state, attempts, priority, member, runAt, error, progress };
 }
 
 function jobs(count: number): string {

@@ -1,31 +1,11 @@
-import { ClusterEvents } from '@microcluster/nest';
+import { Readable } from 'node:stream';
 import { Injectable, Scope } from '@nestjs/common';
 import { describe, expect, it } from 'vitest';
-import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
-import { ClusterQueueModule, JobHandler, JobQueue, UnrecoverableError } from './index.js';
+import { captureLog, deferred, startMember } from '../services.fixture.js';
+import { ClusterQueueModule, JobHandler, UnrecoverableError } from './index.js';
 import { retryDelayMs } from './job-handler.js';
+import { start } from './queue.fixture.js';
 import { diagnoseQueue } from './queue.operations.js';
-
-/** Starts a member whose handler for `work` records each attempt and then calls `handle`. */
-async function start(handle = (_job) => undefined, handlerOptions = {}, options = {}) {
-  const seen = [];
-  @Injectable()
-  class Worker {
-    @JobHandler('work', { backoffMs: 1, ...handlerOptions })
-    work(job) {
-      seen.push(job);
-      return handle(job);
-    }
-  }
-  const member = await startMember({
-    imports: [ClusterQueueModule.forRoot(options)],
-    providers: [Worker],
-  });
-  const queue = member.get(JobQueue);
-  const until = (id, state) =>
-    expect.poll(async () => (await queue.get(id))?.state, { interval: 10 }).toBe(state);
-  return Object.assign(member, { queue, seen, until, data: () => seen.map(({ data }) => data) });
-}
 
 describe('add', () => {
   it('passes the data to the handler, and keeps the job without its data', async () => {
@@ -105,6 +85,14 @@ describe('add', () => {
     expect((await queue.add('work', 3, { uniqueKey: 'k' })).isDuplicate).toBe(false);
   });
 
+  it('accepts instances whose JSON has their content', async () => {
+    const { queue } = await start();
+    class Empty {}
+    const data = [new Empty(), Object.create(null), new URL('http://a/'), { a: undefined }];
+    const { id } = await queue.add('other', data);
+    expect((await queue.get(id)).data).toEqual([{}, {}, 'http://a/', {}]);
+  });
+
   it('rejects data that is too large or would change, and invalid options', async () => {
     const { queue } = await start(undefined, {}, { maxDataBytes: 100 });
     const circular = {};
@@ -117,6 +105,24 @@ describe('add', () => {
       [NaN],
       { file: Buffer.from('x') },
       Symbol('s'),
+      new Date(NaN),
+      [new Date(NaN)],
+      new Blob(['x']),
+      new Headers({ a: 'b' }),
+      new URLSearchParams('a=b'),
+      new FormData(),
+      new Response('x'),
+      new WeakMap(),
+      new SharedArrayBuffer(1),
+      [1].values(),
+      Readable.from([]),
+      new ReadableStream(),
+      new (class {
+        #cents = 5;
+        get cents() {
+          return this.#cents;
+        }
+      })(),
     ]) {
       await expect(queue.add('work', data)).rejects.toThrow(
         'The data of the job "work" cannot be stored as JSON',
@@ -133,6 +139,9 @@ describe('add', () => {
       { priority: 0.5 },
       { uniqueKey: '' },
       { attempts: 0 },
+      { concurrencyKey: '' },
+      { onDuplicate: 'replace' },
+      { uniqueKey: 'k', onDuplicate: 'merge' },
     ]) {
       await expect(queue.add('work', 1, options)).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
@@ -165,17 +174,19 @@ describe('a handler', () => {
   it('is retried, then fails visibly, and can be retried by an operator', async () => {
     const log = captureLog();
     let isBroken = true;
-    const { queue, seen, until, command, findings, get } = await start(
+    const { queue, seen, until, command, findings, events } = await start(
       () => isBroken && Promise.reject(new Error('no route')),
       { attempts: 3 },
     );
-    const events = [];
-    get(ClusterEvents).on('feature', ({ name }) => events.push(name));
     const { id } = await queue.add('work', 'x');
     await until(id, 'failed');
     expect(seen.map(({ attempt }) => attempt)).toEqual([1, 2, 3]);
-    expect(await queue.get(id)).toMatchObject({ error: 'no route', data: 'x' });
-    expect([log.length, events]).toEqual([3, ['job-failed']]);
+    expect(await queue.get(id)).toMatchObject({
+      error: 'no route',
+      stack: expect.stringContaining('queue.spec.ts'),
+      data: 'x',
+    });
+    await expect.poll(() => [log.length, events]).toEqual([3, ['job-failed']]);
     expect(await findings()).toMatchObject([
       { check: 'queue', problem: 'The queue "work" has 1 job that failed' },
     ]);
@@ -195,38 +206,16 @@ describe('a handler', () => {
         data === 'hang'
           ? new Promise(() => undefined)
           : Promise.reject(new UnrecoverableError('bad')),
-      { timeoutMs: 20 },
+      { timeoutMs: 20, concurrency: 2 },
     );
     const hanging = await queue.add('work', 'hang', { attempts: 1 });
     await until((await queue.add('work', 'bad')).id, 'failed');
+    await until(hanging.id, 'failed');
     expect(await queue.get(hanging.id)).toMatchObject({
       state: 'failed',
       error: 'The attempt took longer than 20 ms',
     });
     expect(seen.map(({ signal }) => signal.aborted)).toEqual([true, false]);
-  });
-
-  it('uses up an attempt each time its member dies, so a job that crashes members ends', async () => {
-    captureLog();
-    const { queue, seen, until, sql } = await start(
-      ({ signal }) => untilAborted(signal),
-      { attempts: 2 },
-      { leaseTtlMs: 3_000 },
-    );
-    await queue.pause('work');
-    const [fresh, exhausted] = [await queue.add('work', 1), await queue.add('work', 2)];
-    await sql(
-      `UPDATE cluster_jobs SET state = 'active', lease = 999, member = 'n9', max_attempts = 2, attempts = data`,
-    );
-    await queue.resume('work');
-    await until(exhausted.id, 'failed');
-    expect((await queue.get(exhausted.id)).error).toBe(
-      'The attempt was interrupted, because n9 lost its lease',
-    );
-    await expect.poll(() => seen).toMatchObject([{ id: fresh.id, attempt: 2 }]);
-    await sql('DELETE FROM cluster_leases');
-    await until(fresh.id, 'failed');
-    await expect.poll(() => seen[0].signal.reason).toMatchObject({ code: 'LEASE_LOST' });
   });
 
   it('is not called again while the write of its result keeps failing, which is logged once', async () => {

@@ -1,0 +1,42 @@
+/** Decides which jobs a member asks for. Pure. See "Crashes" in DESIGN.md. */
+import type { ReadyQueue } from './job-backlog.js';
+import type { ActiveJob, Claim } from './job-claims.js';
+import type { HandlerSettings } from './queue-options.js';
+
+/** A suspect's last attempt waits until the member's other jobs have ended, or have run this long without a crash. */
+export const DRAIN_MS = 10_000;
+
+export interface Candidate extends ReadyQueue {
+  readonly handler: HandlerSettings;
+  /** How many more handlers of this name the member may run. */
+  readonly freeSlots: number;
+}
+
+/**
+ * @param running the member's attempts that have not ended
+ * @returns the claims in the order in which to send them
+ */
+export function decideClaims(
+  candidates: readonly Candidate[],
+  running: readonly { readonly job: ActiveJob; readonly startedAt: number }[],
+  now: number,
+): Claim[] {
+  const suspects = running.filter(({ job }) => job.suspect);
+  if (suspects.some(({ job }) => job.attempt >= job.maxAttempts)) return [];
+  const open = candidates.filter(({ freeSlots }) => freeSlots > 0);
+  for (const { suspect, handler } of suspects.length === 0 ? open : []) {
+    if (suspect === null || suspect.running >= (handler.clusterConcurrency ?? Infinity)) continue;
+    const mustDrain =
+      suspect.isLastAttempt && running.some(({ startedAt }) => now - startedAt < DRAIN_MS);
+    return mustDrain ? [] : [{ handler, count: 1, suspect: suspect.number }];
+  }
+  // The name with the oldest job goes first, so that one name cannot keep a concurrency key from the others.
+  return open
+    .filter((queue) => firstNumber(queue) < Infinity)
+    .toSorted((a, b) => firstNumber(a) - firstNumber(b))
+    .map(({ handler, freeSlots }) => ({ handler, count: freeSlots }));
+}
+
+function firstNumber({ waiting, blocked }: ReadyQueue): number {
+  return Math.min(waiting ?? Infinity, blocked ?? Infinity);
+}

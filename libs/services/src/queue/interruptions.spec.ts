@@ -1,0 +1,138 @@
+/** Crashes, timeouts and restores. */
+import { Injectable } from '@nestjs/common';
+import { describe, expect, it } from 'vitest';
+import { LeaseNotices } from '../leases/lease-notices.js';
+import { captureLog, untilAborted } from '../services.fixture.js';
+import { decideClaims, DRAIN_MS } from './decide-claims.js';
+import { JobHandler } from './index.js';
+import { manualHandler, start } from './queue.fixture.js';
+
+/** Does what another member does when this one has stopped renewing its lease. */
+async function expireLease({ sql, get }) {
+  const [{ token }] = await sql('SELECT token FROM cluster_leases');
+  await sql('DELETE FROM cluster_leases');
+  get(LeaseNotices).announce({ token, reason: 'expired' });
+}
+
+describe('a crash', () => {
+  it('is a failed attempt, with backoff, an event, a log line and a metric', async () => {
+    const log = captureLog();
+    const member = await start(({ signal }) => untilAborted(signal), {
+      attempts: 2,
+      backoffMs: 3_600_000,
+    });
+    const { queue, seen, until, events, metrics } = member;
+    const { id } = await queue.add('work');
+    await expect.poll(() => seen).toHaveLength(1);
+    await expireLease(member);
+    await until(id, 'delayed');
+    const { runAt, createdAt } = await queue.get(id);
+    expect(runAt - createdAt).toBeGreaterThanOrEqual(3_600_000);
+    await queue.runNow(id);
+    await expect.poll(() => seen).toHaveLength(2);
+    await expireLease(member);
+    await expect(queue.waitFor(id)).rejects.toThrow(
+      'The attempt was interrupted, because n1 lost its lease',
+    );
+    await expect.poll(() => events).toEqual(['job-interrupted', 'job-failed']);
+    expect(log).toEqual([expect.stringContaining(id), expect.stringContaining(id)]);
+    expect(seen[0].signal.reason).toMatchObject({ code: 'LEASE_LOST' });
+    expect((await metrics()).match(/name="work",outcome=.*/g)).toEqual([
+      'name="work",outcome="retried"} 1',
+      'name="work",outcome="failed"} 1',
+    ]);
+  });
+
+  it.each([1, 2, 5])('fails only the jobs that cause it, with %i attempts', async (attempts) => {
+    captureLog();
+    let crash;
+    const member = await start(
+      async ({ data, signal }) => {
+        if (data === 'poison') crash ??= expireLease(member).finally(() => (crash = undefined));
+        await member.sql('SELECT 1');
+        if (crash) await untilAborted(signal);
+        signal.throwIfAborted();
+      },
+      { attempts, concurrency: 5 },
+    );
+    const kinds = Array.from({ length: 20 }, (_, at) => (at % 7 === 2 ? 'poison' : 'healthy'));
+    const added = await member.queue.addMany(kinds.map((data) => ({ name: 'work', data })));
+    const outcomes = added.map(({ id }) =>
+      member.queue.waitFor(id).then(
+        () => 'healthy',
+        () => 'poison',
+      ),
+    );
+    expect(await Promise.all(outcomes)).toEqual(kinds);
+  });
+
+  it('delays other jobs only for the last attempt of a suspect', () => {
+    const handler = { clusterConcurrency: 9 };
+    const decide = (suspect, job, now = 0) =>
+      decideClaims(
+        [
+          {
+            handler,
+            freeSlots: 3,
+            waiting: 1,
+            blocked: null,
+            suspect: { number: 7, running: 1, ...suspect },
+          },
+        ],
+        [{ job, startedAt: 0 }],
+        now,
+      );
+    const [theSuspect, others] = [[{ handler, count: 1, suspect: 7 }], [{ handler, count: 3 }]];
+    expect(decide({}, {})).toEqual(theSuspect);
+    expect(decide({}, { suspect: 1, attempt: 2, maxAttempts: 3 })).toEqual(others);
+    expect(decide({}, { suspect: 1, attempt: 3, maxAttempts: 3 })).toEqual([]);
+    expect(decide({ isLastAttempt: 1 }, {})).toEqual([]);
+    expect(decide({ isLastAttempt: 1 }, {}, DRAIN_MS)).toEqual(theSuspect);
+    expect(decide({ isLastAttempt: 1, running: 9 }, {})).toEqual(others);
+  });
+});
+
+it.each([
+  [{ concurrency: 1 }, {}],
+  [{ concurrency: 5, clusterConcurrency: 1 }, {}],
+  [{ concurrency: 5 }, { concurrencyKey: 'k' }],
+])('counts a timed-out handler toward %o and %o until it returns', async (limits, options) => {
+  captureLog();
+  @Injectable()
+  class Probe {
+    @JobHandler('probe')
+    probe() {}
+  }
+  const { handle, finish, untilRunning } = manualHandler();
+  const { queue, data } = await start(handle, { ...limits, timeoutMs: 10, attempts: 1 }, {}, [
+    Probe,
+  ]);
+  const [{ id }] = await queue.addMany(
+    [1, 2].map((value) => ({ name: 'work', data: value, options })),
+  );
+  await expect(queue.waitFor(id)).rejects.toThrow('took longer than 10 ms');
+  await queue.remove(id);
+  await queue.waitFor((await queue.add('probe')).id);
+  expect(data()).toEqual([1]);
+  finish(1);
+  await untilRunning(2);
+});
+
+it('fences the jobs that run during a restore, and uses up no attempt', async () => {
+  const { queue, seen, db, backUp, admin, events } = await start(
+    ({ signal }) => untilAborted(signal),
+    { concurrency: 2, attempts: 1 },
+    { shutdownGraceMs: 0 },
+  );
+  await queue.add('work', 'in the backup');
+  await expect.poll(() => seen).toHaveLength(1);
+  const backup = await backUp();
+  const waiting = queue.waitFor((await queue.add('work', 'later')).id).catch((error) => error);
+  await expect.poll(() => seen).toHaveLength(2);
+  await admin().restore(backup);
+  await expect(db.transaction(seen[0].assertHeld)).rejects.toMatchObject({ code: 'LEASE_LOST' });
+  await expect.poll(() => seen.map(({ signal }) => signal.aborted)).toEqual([true, true, false]);
+  expect(seen[2]).toMatchObject({ data: 'in the backup', attempt: 1 });
+  await db.transaction(seen[2].assertHeld);
+  expect([await waiting, events]).toMatchObject([{ code: 'NOT_FOUND' }, []]);
+});

@@ -1,0 +1,100 @@
+/** Reads what there is to do, and moves jobs between the states in which they wait. */
+import { Injectable } from '@nestjs/common';
+import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
+import { IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
+import { IS_ABANDONED } from './job-claims.js';
+import { BATCH_SIZE, inStartOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+
+type Flag = 0 | 1;
+
+/** A name that has jobs to start, and is not paused. */
+export interface ReadyQueue {
+  readonly name: string;
+  /** The numbers of its first waiting and its first blocked job. */
+  readonly waiting: number | null;
+  readonly blocked: number | null;
+  /** The concurrency key that keeps the first waiting job from starting. */
+  readonly blockingKey: string | null;
+  /** Its first suspect whose key is free. `running` counts the handlers of the name in the cluster. */
+  readonly suspect: {
+    readonly number: number;
+    readonly isLastAttempt: Flag;
+    readonly running: number;
+  } | null;
+}
+
+export interface Backlog {
+  readonly ready: readonly ReadyQueue[];
+  /** The time until the next delay ends. Zero or negative if one has ended. */
+  readonly nextDelayMs: number | null;
+  /** The ids of the active jobs that were canceled. */
+  readonly canceled: readonly string[];
+  /** A lease with a lower token is older than the last restore. */
+  readonly firstToken: number;
+  readonly hasAbandoned: Flag;
+  readonly hasSuspects: Flag;
+  readonly hasDueSuccessors: Flag;
+  readonly hasWaiters: Flag;
+}
+
+const DELAYED_JOBS = `cluster_jobs INDEXED BY cluster_jobs_delayed WHERE state = 'delayed'`;
+const DUE_SUCCESSORS = `SELECT number FROM cluster_jobs AS job WHERE state = 'successor'
+  AND NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE name = job.name AND unique_key = ${UNIQUE_KEY} AND finished_at IS NULL)`;
+
+const READY = `SELECT json_group_array(json_object(
+    'name', value,
+    'waiting', (SELECT number FROM ${inStartOrder('waiting', 'value')}),
+    'blocked', (SELECT number FROM ${inStartOrder('blocked', 'value')}),
+    'blockingKey', (SELECT iif(${IS_STARTABLE}, NULL, concurrency_key) FROM ${inStartOrder('waiting', 'value')}),
+    'suspect', json((
+      SELECT json_object('number', number, 'isLastAttempt', attempts + 1 >= coalesce(max_attempts, 1), 'running', ${runningCount('value')})
+        FROM ${inStartOrder('suspect', 'value', `NOT ${IS_KEY_BUSY}`)}))))
+  FROM json_each(?)
+  WHERE value NOT IN (SELECT name FROM cluster_paused_queues)
+    AND EXISTS (SELECT 1 FROM cluster_jobs WHERE state IN ('waiting', 'blocked', 'suspect') AND name = value)`;
+
+const BACKLOG = `SELECT json_object(
+  'ready', json((${READY})),
+  'nextDelayMs', (SELECT min(run_at) FROM ${DELAYED_JOBS}) - ${NOW},
+  'canceled', json((SELECT json_group_array(id) FROM cluster_jobs INDEXED BY cluster_jobs_canceled
+    WHERE state = 'active' AND canceled IS NOT NULL)),
+  'firstToken', ${FIRST_TOKEN_OF_EPOCH},
+  'hasAbandoned', EXISTS (SELECT 1 FROM cluster_jobs WHERE ${IS_ABANDONED}),
+  'hasSuspects', EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'suspect'),
+  'hasDueSuccessors', EXISTS (${DUE_SUCCESSORS}),
+  'hasWaiters', EXISTS (SELECT 1 FROM cluster_job_waiters)) AS json`;
+
+const END_DELAYS = `UPDATE cluster_jobs SET state = ${READY_STATE}
+  WHERE number IN (SELECT number FROM ${DELAYED_JOBS} AND run_at <= ${NOW} ORDER BY run_at LIMIT ${BATCH_SIZE})`;
+
+const PROMOTE_SUCCESSORS = `UPDATE cluster_jobs AS job
+  SET state = iif(run_at > created_at AND run_at > ${NOW}, 'delayed', 'waiting'), run_at = max(run_at, ${NOW}),
+      unique_key = ${UNIQUE_KEY}, next_key = NULL
+  WHERE number IN (${DUE_SUCCESSORS} LIMIT ${BATCH_SIZE})`;
+
+const BLOCK = `UPDATE cluster_jobs AS job SET state = 'blocked'
+  WHERE number IN (SELECT number FROM ${inStartOrder('waiting', '?')} LIMIT ${BATCH_SIZE})
+    AND (concurrency_key = ? OR ${IS_KEY_BUSY})`;
+
+@Injectable()
+export class JobBacklog {
+  constructor(private readonly database: ServiceDatabase) {}
+
+  /** @param names the names that this member has handlers for */
+  async read(names: readonly string[]): Promise<Backlog> {
+    const [row] = await this.database.query<{ json: string }>(BACKLOG, [JSON.stringify(names)]);
+    return JSON.parse(row?.json ?? '');
+  }
+
+  /** Moves one batch of each kind that is due. @returns the writes, or none if nothing is due */
+  advance({ nextDelayMs, hasDueSuccessors, ready }: Backlog): Promise<unknown>[] {
+    const writes: Promise<unknown>[] = [];
+    if (nextDelayMs !== null && nextDelayMs <= 0) writes.push(this.database.execute(END_DELAYS));
+    if (hasDueSuccessors) writes.push(this.database.execute(PROMOTE_SUCCESSORS));
+    for (const { name, blockingKey } of ready) {
+      if (blockingKey !== null) writes.push(this.database.execute(BLOCK, [name, blockingKey]));
+    }
+    return writes;
+  }
+}

@@ -1,0 +1,90 @@
+/** Deletes the finished jobs beyond `keepCompleted` and `keepFailed`, except those that a member waits for. */
+import { ClusterState } from '@microcluster/nest';
+import { performance } from '@microcluster/nest/timers';
+import { Inject, Injectable } from '@nestjs/common';
+import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { ServiceRuntime } from '../common/service-runtime.js';
+import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
+
+/** How long {@link JobHistory.retain} lasts, by the leader's clock. It ends the protection if a member has crashed. */
+export const RETENTION_MS = 600_000;
+/** A pass reads the index entries of all kept jobs. The pause grows with their number, which keeps the load constant. */
+const PAUSE_MS_PER_JOB = 0.01;
+const MIN_PAUSE_MS = 100;
+const MAX_DELETED = 5_000;
+
+const PRUNE = `DELETE FROM cluster_jobs WHERE number IN (
+  SELECT number FROM (
+    SELECT number, id FROM cluster_jobs INDEXED BY cluster_jobs_history
+      WHERE state = ? AND name = ? AND finished_at IS NOT NULL ORDER BY finished_at DESC, number DESC LIMIT -1 OFFSET ?)
+    WHERE NOT EXISTS (SELECT 1 FROM cluster_job_waiters WHERE job = id AND expires_at > ${NOW}) LIMIT ${MAX_DELETED})`;
+
+interface Pass {
+  readonly name: string;
+  readonly state: 'completed' | 'failed';
+  readonly keep: number;
+  readonly dueAt: number;
+}
+
+@Injectable()
+export class JobHistory {
+  private readonly passes = new Map<string, Pass>();
+  private readonly loop: BackgroundLoop;
+
+  constructor(
+    @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
+    private readonly database: ServiceDatabase,
+    private readonly cluster: ClusterState,
+    runtime: ServiceRuntime,
+    loops: BackgroundLoops,
+  ) {
+    this.loop = loops.create(() => this.prune());
+    runtime.register(({ closing }) => this.loop.run(closing));
+  }
+
+  pruneSoon(name: string, state: Pass['state']): void {
+    const key = `${state} ${name}`;
+    if (this.passes.has(key)) return;
+    const keep = state === 'completed' ? this.settings.keepCompleted : this.settings.keepFailed;
+    const dueAt = performance.now() + Math.max(MIN_PAUSE_MS, keep * PAUSE_MS_PER_JOB);
+    this.passes.set(key, { name, state, keep, dueAt });
+    this.loop.wake();
+  }
+
+  /** Keeps these jobs in the history for this member. */
+  async retain(ids: readonly string[]): Promise<void> {
+    await this.database.execute(
+      `INSERT OR REPLACE INTO cluster_job_waiters (job, member, expires_at) SELECT value, ?, ${NOW} + ? FROM json_each(?)`,
+      [this.cluster.name, RETENTION_MS, JSON.stringify(ids)],
+    );
+  }
+
+  async release(ids: readonly string[]): Promise<void> {
+    await this.database.execute(
+      'DELETE FROM cluster_job_waiters WHERE member = ? AND job IN (SELECT value FROM json_each(?))',
+      [this.cluster.name, JSON.stringify(ids)],
+    );
+  }
+
+  async releaseExpired(): Promise<void> {
+    await this.database.execute(`DELETE FROM cluster_job_waiters WHERE expires_at <= ${NOW}`);
+  }
+
+  private async prune(): Promise<number> {
+    const [next] = [...this.passes].toSorted(([, a], [, b]) => a.dueAt - b.dueAt);
+    if (next === undefined) return Infinity;
+    const [key, pass] = next;
+    if (pass.dueAt > performance.now()) return pass.dueAt - performance.now();
+    // A job that finishes during the statement needs a new pass.
+    this.passes.delete(key);
+    let isDone = false;
+    try {
+      const { affected } = await this.database.execute(PRUNE, [pass.state, pass.name, pass.keep]);
+      isDone = affected < MAX_DELETED;
+    } finally {
+      if (!isDone) this.passes.set(key, { ...pass, dueAt: performance.now() });
+    }
+    return 0;
+  }
+}

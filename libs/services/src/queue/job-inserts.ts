@@ -1,0 +1,84 @@
+/** The statements of a producer. Each call is one write, so a failover can neither repeat it nor apply a part of it. */
+import { Injectable } from '@nestjs/common';
+import type { EntityManager } from 'typeorm';
+import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { jsonRows, nextKey, READY_STATE } from './job-schema.js';
+import type { JobSettings } from './queue-options.js';
+
+export interface NewJob extends JobSettings {
+  readonly id: string;
+  readonly name: string;
+  readonly data: string | null;
+}
+
+const COLUMNS =
+  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, state';
+
+const INSERT_ONE = `INSERT INTO cluster_jobs (${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ${NOW}, ${NOW} + ?, ?)`;
+
+const NEXT_KEY = nextKey('added.name', 'added.uniqueKey');
+/** The job that has the unique key, and the job that waits for it. */
+const HOLDER = `SELECT id FROM cluster_jobs WHERE name = added.name AND unique_key = added.uniqueKey AND finished_at IS NULL`;
+const SUCCESSOR = `SELECT id FROM cluster_jobs WHERE next_key = ${NEXT_KEY}`;
+
+/** A job takes the place of the holder or of the successor. A unique index detects if that place is occupied. */
+const UPSERT = `WITH placed AS MATERIALIZED (
+    SELECT id, name, priority, attempts, concurrencyKey, data, delayMs, uniqueKey,
+        iif(EXISTS (${SUCCESSOR}) OR EXISTS (${HOLDER} AND state = 'active' AND (added.onDuplicate <> 'ignore' OR canceled)),
+          ${NEXT_KEY}, NULL) AS nextKey
+      FROM ${jsonRows('?', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
+  INSERT INTO cluster_jobs (${COLUMNS}, unique_key, next_key)
+    SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs,
+        CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END,
+        iif(nextKey IS NULL, uniqueKey, NULL), nextKey
+      FROM placed WHERE true
+  ON CONFLICT DO UPDATE
+    SET data = excluded.data, priority = excluded.priority, max_attempts = excluded.max_attempts,
+        concurrency_key = excluded.concurrency_key, run_at = excluded.run_at,
+        state = iif(excluded.state = 'waiting', ${READY_STATE}, excluded.state),
+        attempts = 0, error = NULL, stack = NULL, progress = NULL
+    WHERE excluded.id IN (SELECT value FROM json_each(?))`;
+
+const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER})) AS other
+  FROM ${jsonRows('?', 'id', 'name', 'uniqueKey')} AS added
+  WHERE NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE id = added.id)`;
+
+@Injectable()
+export class JobInserts {
+  constructor(private readonly database: ServiceDatabase) {}
+
+  /** @returns for the id of each job that was not inserted, the id of the job that has its unique key */
+  insert(jobs: readonly NewJob[], manager?: EntityManager): Promise<ReadonlyMap<string, string>> {
+    return this.database.once(async () => {
+      const [first] = jobs;
+      if (jobs.length > 1 || first?.uniqueKey !== undefined) return this.upsert(jobs, manager);
+      if (first !== undefined) await this.insertOne(first, manager);
+      return new Map();
+    });
+  }
+
+  /** The usual case needs neither JSON nor a read, which would take longer than the insert. */
+  private async insertOne(job: NewJob, manager?: EntityManager): Promise<void> {
+    const { id, name, priority, attempts = null, concurrencyKey = null, data, delayMs } = job;
+    const state = delayMs > 0 ? 'delayed' : 'waiting';
+    await this.database.execute(
+      INSERT_ONE,
+      [id, name, priority, attempts, concurrencyKey, data, delayMs, state],
+      manager,
+    );
+  }
+
+  private async upsert(
+    jobs: readonly NewJob[],
+    manager?: EntityManager,
+  ): Promise<Map<string, string>> {
+    const keyed = jobs.filter(({ uniqueKey }) => uniqueKey !== undefined);
+    const replacing = keyed.filter(({ onDuplicate }) => onDuplicate === 'replace');
+    const rows = await this.database.executeAndRead<{ id: string; other: string }>(
+      [UPSERT, [JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]],
+      [DUPLICATES, [JSON.stringify(keyed, ['id', 'name', 'uniqueKey'])]],
+      manager,
+    );
+    return new Map(rows.map(({ id, other }) => [id, other]));
+  }
+}

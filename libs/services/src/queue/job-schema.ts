@@ -1,0 +1,88 @@
+/** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
+import { expand, type SchemaUpdate } from '@microcluster/nest';
+
+const createJobs: SchemaUpdate = async (sql) => {
+  await sql.execute(`CREATE TABLE cluster_jobs (
+  number       INTEGER PRIMARY KEY,
+  id           TEXT    NOT NULL UNIQUE,
+  name         TEXT    NOT NULL,
+  state        TEXT    NOT NULL,
+  priority     INTEGER NOT NULL,
+  attempts     INTEGER NOT NULL DEFAULT 0,
+  max_attempts INTEGER,
+  unique_key   TEXT,
+  lease        INTEGER,
+  member       TEXT,
+  error        TEXT,
+  created_at   INTEGER NOT NULL,
+  run_at       INTEGER NOT NULL,
+  finished_at  INTEGER,
+  data         TEXT
+)`);
+  await sql.execute('CREATE INDEX cluster_jobs_state ON cluster_jobs (state, name, priority DESC)');
+  await sql.execute(
+    `CREATE INDEX cluster_jobs_delayed ON cluster_jobs (run_at) WHERE state = 'delayed'`,
+  );
+  await sql.execute(`CREATE UNIQUE INDEX cluster_jobs_unique_key ON cluster_jobs (name, unique_key)
+  WHERE unique_key IS NOT NULL AND finished_at IS NULL`);
+  await sql.execute('CREATE TABLE cluster_paused_queues (name TEXT PRIMARY KEY NOT NULL)');
+};
+
+const addLongOperations: SchemaUpdate = async (sql) => {
+  for (const column of [
+    'concurrency_key TEXT',
+    'next_key TEXT',
+    'backoff_ms INTEGER',
+    'max_backoff_ms INTEGER',
+    'suspect INTEGER',
+    'canceled INTEGER',
+    'progress TEXT',
+    'stack TEXT',
+    'result_error TEXT',
+    'result TEXT',
+  ]) {
+    await sql.execute(`ALTER TABLE cluster_jobs ADD COLUMN ${column}`);
+  }
+  for (const index of [
+    'INDEX cluster_jobs_history ON cluster_jobs (state, name, finished_at) WHERE finished_at IS NOT NULL',
+    'INDEX cluster_jobs_canceled ON cluster_jobs (state, name) WHERE canceled IS NOT NULL',
+    'INDEX cluster_jobs_key ON cluster_jobs (state, concurrency_key, name, priority DESC) WHERE concurrency_key IS NOT NULL',
+    'UNIQUE INDEX cluster_jobs_next_key ON cluster_jobs (next_key) WHERE next_key IS NOT NULL',
+  ]) {
+    await sql.execute(`CREATE ${index}`);
+  }
+  await sql.execute(`CREATE TABLE cluster_job_waiters (
+  job        TEXT    NOT NULL,
+  member     TEXT    NOT NULL,
+  expires_at INTEGER NOT NULL,
+  PRIMARY KEY (job, member)
+) WITHOUT ROWID`);
+};
+
+export const QUEUE_MIGRATIONS = [createJobs, expand(addLongOperations)];
+
+/** The most jobs that one statement moves between states, so that it holds the write lock only briefly. */
+export const BATCH_SIZE = 1_000;
+
+/** The state of a job that becomes ready for an attempt. */
+export const READY_STATE = `iif(suspect IS NULL, 'waiting', 'suspect')`;
+
+/** The value of `next_key`. It includes the name, because the unique index of an `expand` covers only new columns. */
+export function nextKey(name: string, uniqueKey: string): string {
+  return `(${name} || char(31) || ${uniqueKey})`;
+}
+
+/** The unique key of the row `job`, even if it still waits for that key. */
+export const UNIQUE_KEY = `coalesce(job.unique_key, substr(job.next_key, length(job.name) + 2))`;
+
+/** A subquery for a parameter that holds a JSON array of objects. A missing property is NULL. */
+export function jsonRows(parameter: string, ...properties: string[]): string {
+  const columns = properties.map((name) => `json_extract(value, '$.${name}') AS ${name}`);
+  return `(SELECT ${columns.join(', ')} FROM json_each(${parameter}))`;
+}
+
+/** The jobs of one state and name, as `job`, in the order in which they start. */
+export function inStartOrder(state: string, name: string, condition = 'true'): string {
+  return `cluster_jobs AS job INDEXED BY cluster_jobs_state
+    WHERE state = '${state}' AND name = ${name} AND ${condition} ORDER BY priority DESC, number`;
+}
