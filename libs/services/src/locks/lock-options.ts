@@ -53,7 +53,31 @@ export const lockOptionsSchema = z.strictObject({
   signal: signalSchema,
 });
 
+/** Nest's `LockStore` takes any string. The length is limited, because every member polls the lease table. */
+const STORE_TEXT_RULE = 'must be a string of at most 4096 characters';
+const storeTextSchema = z.string(STORE_TEXT_RULE).max(4_096, STORE_TEXT_RULE);
+
+/**
+ * Escapes control characters and lone surrogates, because SQLite's text does not preserve all of them. The escape
+ * starts with a control character, so a name that `lockNameSchema` accepts is stored as it is.
+ *
+ * @throws ServiceError `INVALID_ARGUMENT`
+ */
+export function storedText(text: string, what: string): string {
+  return parse(storeTextSchema, text, what).replaceAll(
+    /[\p{Cc}\p{Cs}]/gu,
+    (character) => `\t${character.charCodeAt(0)};`,
+  );
+}
+
 /** @throws ServiceError `INVALID_ARGUMENT` */
 export function lockKey(name: string): string {
-  return LOCK_PREFIX + parse(lockNameSchema, name, 'lock name');
+  return LOCK_PREFIX + storedText(name, 'lock name');
+}
+
+/** The inverse of {@link lockKey}. */
+export function lockName(key: string): string {
+  return key
+    .slice(LOCK_PREFIX.length)
+    .replaceAll(/\t(\d+);/g, (_, code: string) => String.fromCharCode(Number(code)));
 }

@@ -2,18 +2,18 @@
 import { ClusterState } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { ServiceDatabase } from '../common/service-database.js';
-import { integer, MAX_TIMER_MS, nameSchema, parse } from '../common/validation.js';
+import { integer, parse } from '../common/validation.js';
 import { LeaseExpiry } from '../leases/lease-expiry.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { LeaseTable } from '../leases/lease-table.js';
-import { lockKey } from './lock-options.js';
+import { lockKey, storedText } from './lock-options.js';
 
 export type LockAcquisition =
   | { readonly acquired: true; readonly fencingToken: number }
   | { readonly acquired: false };
 
-const ownerSchema = nameSchema(500);
-const ttlSchema = integer(1, MAX_TIMER_MS);
+/** No timer waits for a whole TTL, so it can exceed a timer's limit. */
+const ttlSchema = integer(1, Number.MAX_SAFE_INTEGER);
 
 /** It shares its names with `Locks`. All TTLs are in milliseconds. */
 @Injectable()
@@ -63,5 +63,5 @@ export class ClusterLockStore {
 }
 
 function parseLock(key: string, owner: string): { readonly key: string; readonly owner: string } {
-  return { key: lockKey(key), owner: parse(ownerSchema, owner, 'lock owner') };
+  return { key: lockKey(key), owner: storedText(owner, 'lock owner') };
 }

@@ -20,6 +20,8 @@ import { KeyedMutex } from './keyed-mutex.js';
 import {
   LOCK_PREFIX,
   lockKey,
+  lockName,
+  lockNameSchema,
   lockOptionsSchema,
   LOCKS_SETTINGS,
   type LockOptions,
@@ -111,7 +113,7 @@ export class Locks {
       | [LockOptions, (lock: HeldLock) => T | Promise<T>]
   ): Promise<T> {
     const [options, fn] = rest.length === 1 ? [{}, rest[0]] : rest;
-    const key = lockKey(name);
+    const key = lockKey(parse(lockNameSchema, name, 'lock name'));
     const {
       waitMs,
       ttlMs = this.settings.ttlMs,
@@ -145,7 +147,7 @@ export class Locks {
     return (await this.table.all())
       .filter(({ key }) => key.startsWith(LOCK_PREFIX))
       .map(({ key, member, token, acquiredAt, ttlMs }) => ({
-        name: key.slice(LOCK_PREFIX.length),
+        name: lockName(key),
         member,
         fencingToken: token,
         acquiredAt: new Date(acquiredAt),
@@ -165,7 +167,7 @@ export class Locks {
     const { fencingToken: token, member } = lock;
     await this.database.idempotent(() => this.table.remove(token));
     this.notices.announce({ key, token, reason: 'broken' });
-    const message = `The lock "${name}" was taken from ${member}`;
+    const message = `The lock ${JSON.stringify(name)} was taken from ${member}`;
     this.events.publish({
       feature: 'locks',
       name: 'lock-broken',
