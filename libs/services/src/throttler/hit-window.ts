@@ -18,56 +18,82 @@ export interface HitRule {
 /** What a hit has changed, which the other members must apply too. */
 export interface HitChange {
   readonly isCounted: boolean;
-  readonly startsBlock: boolean;
+  /** The duration of the block that the hit has started, 0 if it has started none, or -1 if its rule ignores blocks. */
+  readonly blockMs: number;
+  readonly startsPeriod: boolean;
 }
 
 /** How much later a block can end on one member than on another, because of the delay of its message. */
 const BLOCK_TOLERANCE_MS = 50;
 
+/** What named throttlers share if a custom `generateKey` gives them the same key. */
+export class KeyState {
+  blockedUntil: number | undefined;
+  /** The end of the period that `X-RateLimit-Reset` reports. It affects no decision. */
+  resetAt = -Infinity;
+
+  /** @returns false if the current period has not ended */
+  startPeriod(ttlMs: number, now: number): boolean {
+    if (this.resetAt > now) return false;
+    this.resetAt = now + ttlMs;
+    return true;
+  }
+}
+
 export class HitWindow {
-  /** When each hit stops counting, oldest first. */
+  state = new KeyState();
+  /** When each hit stops counting, in ascending order. */
   private expiries: number[] = [];
-  private blockedUntil: number | undefined;
 
   hit({ ttlMs, limit, blockMs }: HitRule, now: number): { record: HitRecord; change: HitChange } {
-    this.expire(now);
+    const { state } = this;
+    const startsPeriod = state.startPeriod(ttlMs, now);
     // Without a block duration, a client is rejected only while it is at the limit.
-    const isRejected =
-      this.blockedUntil !== undefined || (blockMs <= 0 && this.expiries.length >= limit);
-    if (!isRejected) this.expiries.push(now + ttlMs);
-    const startsBlock = !isRejected && this.expiries.length > limit;
-    if (startsBlock) this.blockedUntil = now + blockMs;
-    const secondsUntil = (time: number): number => Math.ceil((time - now) / 1_000);
-    const timeToExpire = secondsUntil(this.expiries[0] ?? now + ttlMs);
+    const usesBlocks = blockMs > 0;
+    if (usesBlocks) this.endBlock(now);
+    this.expire(now);
+    const isRejected = usesBlocks
+      ? state.blockedUntil !== undefined
+      : this.expiries.length >= limit;
+    if (!isRejected) this.count(now + ttlMs);
+    const startsBlock = usesBlocks && !isRejected && this.expiries.length > limit;
+    if (startsBlock) state.blockedUntil = now + blockMs;
     const isBlocked = isRejected || startsBlock;
-    const timeToBlockExpire =
-      this.blockedUntil === undefined ? timeToExpire : secondsUntil(this.blockedUntil);
+    const retryAt = (usesBlocks ? state.blockedUntil : this.expiries[0]) ?? state.resetAt;
+    const secondsUntil = (time: number): number => Math.ceil((time - now) / 1_000);
+    const startedMs = startsBlock ? blockMs : 0;
     return {
       record: {
-        totalHits: this.expiries.length + Number(isRejected && this.blockedUntil === undefined),
-        timeToExpire,
+        totalHits: this.expiries.length + Number(isRejected && !usesBlocks),
+        timeToExpire: secondsUntil(state.resetAt),
         isBlocked,
-        timeToBlockExpire: isBlocked ? timeToBlockExpire : 0,
+        timeToBlockExpire: isBlocked ? secondsUntil(retryAt) : 0,
       },
-      change: { isCounted: !isRejected, startsBlock },
+      change: { isCounted: !isRejected, blockMs: usesBlocks ? startedMs : -1, startsPeriod },
     };
   }
 
   /** Applies another member's hit. Its durations count from now, so no clocks are compared. */
-  addRemote(ttlMs: number, blockMs: number, now: number): void {
+  addRemote(ttlMs: number, blockMs: HitChange['blockMs'], now: number): void {
+    this.state.startPeriod(ttlMs, now);
     // The other member counted this hit, so its block has ended. This member's copy of that block ends a moment later.
-    if (this.blockedUntil !== undefined && this.blockedUntil - now < BLOCK_TOLERANCE_MS)
-      this.blockedUntil = now;
+    if (blockMs >= 0) this.endBlock(now + BLOCK_TOLERANCE_MS);
     this.expire(now);
-    this.expiries.push(now + ttlMs);
-    if (blockMs > 0) this.blockedUntil ??= now + blockMs;
+    this.count(now + ttlMs);
+    if (blockMs > 0) this.state.blockedUntil ??= now + blockMs;
+  }
+
+  private count(expiry: number): void {
+    this.expiries.splice(this.expiries.findLastIndex((other) => other <= expiry) + 1, 0, expiry);
+  }
+
+  private endBlock(now: number): void {
+    if ((this.state.blockedUntil ?? Infinity) > now) return;
+    this.state.blockedUntil = undefined;
+    this.expiries = [];
   }
 
   private expire(now: number): void {
-    if (this.blockedUntil !== undefined && this.blockedUntil <= now) {
-      this.blockedUntil = undefined;
-      this.expiries = [];
-    }
     while ((this.expiries[0] ?? Infinity) <= now) this.expiries.shift();
   }
 }

@@ -8,7 +8,7 @@ import { LRUCache } from 'lru-cache';
 import type { Counter } from 'prom-client';
 import { BusFindings } from '../common/bus-findings.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
-import { HitWindow, type HitRecord } from './hit-window.js';
+import { HitWindow, type HitRecord, type KeyState } from './hit-window.js';
 
 export interface ClusterThrottlerOptions {
   /** How many pairs of a client and a route are tracked. The least recently used one is forgotten. Default 100,000. */
@@ -17,20 +17,23 @@ export interface ClusterThrottlerOptions {
 
 export const THROTTLER_SETTINGS = Symbol('throttler settings');
 
-const TOPIC = 'services.throttler-hits';
+const HITS = 'services.throttler-hits';
+/** Rejected requests that have started a period. Release 28e2d7c2 would count them if they were among the hits. */
+const PERIODS = 'services.throttler-periods';
 /** Keeps a message well below the size limit of the bus. */
 const MAX_BATCH = 1_000;
 /** Longer keys are hashed, because a custom `generateKey` may include text from the client. */
 const MAX_KEY_LENGTH = 200;
 
-/** The key, the TTL, and the duration of the block that the hit has started, or 0. */
-type Hit = readonly [string, number, number];
+/** `id` identifies the throttler and the key. Release 28e2d7c2 sends and reads only the first three values. */
+type Hit = readonly [id: string, ttlMs: number, blockMs: number, key?: string];
 
 @Injectable()
 export class ClusterThrottlerStorage implements ThrottlerStorage {
   private readonly windows: LRUCache<string, HitWindow>;
+  private readonly states: LRUCache<string, KeyState>;
   private readonly requests: Counter<'outcome'>;
-  private unsent: Hit[] = [];
+  private readonly unsent = { [HITS]: [] as Hit[], [PERIODS]: [] as Hit[] };
 
   /** @internal */
   constructor(
@@ -40,9 +43,13 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
     metrics: ServiceMetrics,
   ) {
     this.windows = new LRUCache({ maxSize: maxKeys, sizeCalculation: () => 1 });
-    bus.on<Hit[]>(TOPIC, (hits) => {
-      const now = performance.now();
-      for (const [key, ttlMs, blockMs] of hits) this.windowOf(key).addRemote(ttlMs, blockMs, now);
+    this.states = new LRUCache({ maxSize: maxKeys, sizeCalculation: () => 1 });
+    bus.on<Hit[]>(HITS, (hits) => {
+      for (const [id, ttlMs, blockMs, key] of hits)
+        this.windowOf(id, key).addRemote(duration(ttlMs), duration(blockMs), now());
+    });
+    bus.on<Hit[]>(PERIODS, (hits) => {
+      for (const [id, ttlMs, , key] of hits) this.windowOf(id, key).state.startPeriod(ttlMs, now());
     });
     this.requests = metrics.counter({
       name: 'microcluster_throttler_requests_total',
@@ -66,16 +73,17 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
     blockDuration: number,
     throttlerName: string,
   ): Promise<HitRecord> {
-    const full = `${throttlerName}\n${key}`;
-    const id =
-      full.length > MAX_KEY_LENGTH ? createHash('sha256').update(full).digest('base64') : full;
-    const { record, change } = this.windowOf(id).hit(
-      { ttlMs: ttl, limit, blockMs: blockDuration },
-      performance.now(),
+    const [id, shortKey] = [shorten(`${throttlerName}\n${key}`), shorten(String(key))];
+    const ttlMs = duration(ttl);
+    const { record, change } = this.windowOf(id, shortKey).hit(
+      { ttlMs, limit: Number(limit), blockMs: duration(blockDuration) },
+      now(),
     );
     this.requests.inc({ outcome: record.isBlocked ? 'blocked' : 'allowed' });
-    // Rejected requests are not sent, so a flood causes no traffic between the members.
-    if (change.isCounted) this.send([id, ttl, change.startsBlock ? blockDuration : 0]);
+    const hit: Hit = [id, ttlMs, change.blockMs, shortKey];
+    if (change.isCounted) this.send(HITS, hit);
+    // A flood of rejected requests causes only one message per TTL.
+    else if (change.startsPeriod && ttlMs > 0) this.send(PERIODS, hit);
     return record;
   }
 
@@ -85,21 +93,38 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
     return this.findings.describe('rate limits are counted separately there');
   }
 
-  private windowOf(key: string): HitWindow {
-    let window = this.windows.get(key);
-    if (window === undefined) this.windows.set(key, (window = new HitWindow()));
+  private windowOf(id: string, key: string | undefined): HitWindow {
+    let window = this.windows.get(id);
+    if (window === undefined) this.windows.set(id, (window = new HitWindow()));
+    if (key === undefined) return window;
+    const shared = this.states.get(key);
+    if (shared === undefined) this.states.set(key, window.state);
+    else window.state = shared;
     return window;
   }
 
   /** The hits of one turn of the event loop share a message. */
-  private send(hit: Hit): void {
-    const count = this.unsent.push(hit);
-    if (count >= MAX_BATCH) this.flush();
-    else if (count === 1) void inRootContext(() => nextTurn().then(() => this.flush()));
+  private send(topic: typeof HITS | typeof PERIODS, hit: Hit): void {
+    const batch = this.unsent[topic];
+    const flush = (): void => {
+      if (batch.length > 0) this.bus.emit(topic, batch.splice(0), { to: 'others' });
+    };
+    const count = batch.push(hit);
+    if (count >= MAX_BATCH) flush();
+    else if (count === 1) void inRootContext(() => nextTurn().then(flush));
   }
+}
 
-  private flush(): void {
-    if (this.unsent.length > 0) this.bus.emit(TOPIC, this.unsent, { to: 'others' });
-    this.unsent = [];
-  }
+function shorten(key: string): string {
+  return key.length > MAX_KEY_LENGTH ? createHash('sha256').update(key).digest('base64') : key;
+}
+
+/** Older guards and custom guards pass on text from an environment variable. `NaN` would never expire. */
+function duration(ms: number | string): number {
+  return Number(ms) || 0;
+}
+
+/** In whole milliseconds, because a rounding error in `now + ttl - now` would add a second to a header. */
+function now(): number {
+  return Math.floor(performance.now());
 }
