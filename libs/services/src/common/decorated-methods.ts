@@ -1,7 +1,8 @@
 /** Declares and finds the methods that a service calls. */
 import 'reflect-metadata';
-import { Inject } from '@nestjs/common';
+import { Inject, Logger } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
+import { hasNestSchedule } from './compat/nest-schedule.js';
 import { ServiceError } from './service-error.js';
 
 /** A decorator that accepts only methods that can be called with a `Context`. */
@@ -21,6 +22,16 @@ export interface DecoratedMethod<Options, Context> {
   readonly call: (context: Context) => Promise<unknown>;
 }
 
+/** A subclass's version of a decorated method. */
+export interface Override {
+  readonly method: object;
+  /** Whether it has a decorator that makes a service or Nest's scheduler call it. */
+  readonly hasTrigger: boolean;
+}
+
+/** Marks the methods of all kinds. */
+const DECORATED = Symbol.for('@microcluster/services:decorated');
+
 /** One kind of decorated method. */
 export class MethodKind<Options, Context> {
   /**
@@ -30,9 +41,12 @@ export class MethodKind<Options, Context> {
   readonly token: string;
   private readonly metadataKey: symbol;
 
+  /** @param isReplacedBy whether a method's overrides, the most derived one first, cancel its decorator */
   constructor(
     private readonly decorator: string,
     module: string,
+    private readonly isReplacedBy = (overrides: readonly Override[]): boolean =>
+      overrides.some(({ hasTrigger }) => hasTrigger),
   ) {
     this.token = `${module}.forRoot(), which @${decorator}() needs`;
     this.metadataKey = Symbol.for(`@microcluster/services:${decorator}`);
@@ -44,7 +58,13 @@ export class MethodKind<Options, Context> {
       if (declared.length === 0) Inject(this.token)(target, this.metadataKey);
       const others = declared.filter((entry) => entry.key !== key || entry.target === target);
       Reflect.defineMetadata(this.metadataKey, [...others, { target, key, options }], target);
+      Reflect.defineMetadata(DECORATED, true, target, key);
     };
+  }
+
+  /** Whether the method has the decorator in the instance's class or in a base class. */
+  isDeclared(instance: object, key: string): boolean {
+    return this.declaredOn(instance).some((entry) => entry.key === key);
   }
 
   /**
@@ -57,9 +77,15 @@ export class MethodKind<Options, Context> {
   ): Map<string, DecoratedMethod<Options, Context>> {
     const found = new Map<string, DecoratedMethod<Options, Context>>();
     for (const instance of this.instances(discovery)) {
-      for (const { key, options } of this.declaredOn(instance)) {
+      for (const { target, key, options } of this.declaredOn(instance)) {
         const method: (context: Context) => unknown = Reflect.get(instance, key);
         const label = `${instance.constructor.name}.${key}`;
+        if (this.isReplacedBy(overridesOf(instance, target, key))) {
+          new Logger('ClusterServices').warn(
+            `The decorators of ${target.constructor.name}.${key}(), such as @${this.decorator}(), do not apply to its override ${label}(). To keep them, repeat them on the override`,
+          );
+          continue;
+        }
         const entry = {
           options,
           label,
@@ -102,4 +128,15 @@ export class MethodKind<Options, Context> {
   ): readonly { readonly target: object; readonly key: string; readonly options: Options }[] {
     return Reflect.getMetadata(this.metadataKey, object) ?? [];
   }
+}
+
+/** The overrides of `base[key]` that `object` inherits, the most derived one first. */
+function overridesOf(object: object, base: object, key: string): Override[] {
+  const prototype: object = Object.getPrototypeOf(object);
+  if (!Object.prototype.isPrototypeOf.call(base, prototype)) return [];
+  const earlier = overridesOf(prototype, base, key);
+  const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
+  if (typeof method !== 'function') return earlier;
+  const hasTrigger = Reflect.hasOwnMetadata(DECORATED, prototype, key) || hasNestSchedule(method);
+  return [{ method, hasTrigger }, ...earlier];
 }

@@ -3,7 +3,7 @@ import type { EntityManager } from 'typeorm';
 import { z } from 'zod';
 import { MethodKind, type ContextDecorator } from '../common/decorated-methods.js';
 import { integer, nameSchema, parse } from '../common/validation.js';
-import { hideFromNest } from './compat/nest-schedule.js';
+import { hasNestSchedule } from '../common/compat/nest-schedule.js';
 
 /** What a scheduled method receives. */
 export interface ScheduledRun {
@@ -42,10 +42,9 @@ export type JobSettings = z.output<typeof optionsSchema>;
 export const SCHEDULED_METHODS = new MethodKind<JobSettings, ScheduledRun>(
   'OncePerCluster',
   'ClusterScheduleModule',
+  // As in Nest, an override without a schedule of its own is not scheduled.
+  ([override]) => override !== undefined && !hasNestSchedule(override.method),
 );
-
-/** The methods are looked up later, because another decorator may still replace them or add Nest's metadata. */
-const decorated: { readonly target: object; readonly key: string }[] = [];
 
 /**
  * Starts a `@Cron()` or `@Interval()` method at most once for each planned time, on any member.
@@ -58,16 +57,5 @@ const decorated: { readonly target: object; readonly key: string }[] = [];
 export function OncePerCluster(
   options: OncePerClusterOptions = {},
 ): ContextDecorator<ScheduledRun> {
-  const declare = SCHEDULED_METHODS.declare(
-    parse(optionsSchema, options, 'options of @OncePerCluster()'),
-  );
-  return (target, key) => {
-    declare(target, key);
-    decorated.push({ target, key });
-  };
-}
-
-/** Call this before Nest's `onModuleInit` hooks, in which `ScheduleModule` looks for methods. */
-export function takeOverFromNest(): void {
-  for (const { target, key } of decorated.splice(0)) hideFromNest(Reflect.get(target, key));
+  return SCHEDULED_METHODS.declare(parse(optionsSchema, options, 'options of @OncePerCluster()'));
 }

@@ -20,8 +20,8 @@ import type { ScheduledJob } from './scheduled-jobs.js';
 export class ScheduleRunner {
   private readonly logger = new Logger('ClusterSchedule');
   private readonly tasks = new RunningTasks();
-  /** The leases of the runs whose outcome is not recorded yet. */
-  private readonly unrecorded = new Set<Lease>();
+  /** The lease and the job's name of each run whose outcome is not recorded yet. */
+  private readonly unrecorded = new Map<Lease, string>();
   private readonly runs: Counter<'name' | 'outcome'>;
 
   constructor(
@@ -113,8 +113,8 @@ export class ScheduleRunner {
     await this.tasks.drain(session, this.settings.shutdownGraceMs);
     const record = () =>
       Promise.all(
-        [...this.unrecorded].map(({ token }) =>
-          this.table.finishRun(token, 'interrupted', 'The member shut down'),
+        [...this.unrecorded].map(([lease, name]) =>
+          this.finish(name, lease, 'interrupted', 'The member shut down'),
         ),
       );
     await this.database.bounded(record, session.closed, CLEANUP_TIMEOUT_MS).catch(() => undefined);
@@ -125,13 +125,13 @@ export class ScheduleRunner {
   }
 
   private start(job: ScheduledJob, time: number, lease: Lease): void {
-    this.unrecorded.add(lease);
+    this.unrecorded.set(lease, job.name);
     void inRootContext(() =>
       this.tasks.run([lease.signal], async (signal) => {
         const [outcome, detail] = await this.call(job, time, lease, signal);
         // The lease stays until the outcome is stored. Without it, other members would record an interruption.
         await this.loops.untilDone(
-          () => this.table.finishRun(lease.token, outcome, detail),
+          () => this.finish(job.name, lease, outcome, detail),
           lease.signal,
         );
         this.unrecorded.delete(lease);
@@ -154,17 +154,28 @@ export class ScheduleRunner {
         fencingToken: lease.token,
         assertHeld: (manager) => this.leases.assertHeld(lease, manager),
       });
-      this.runs.inc({ name, outcome: 'finished' });
+      // A run whose lease was lost is counted by the member that finds it.
+      if (lease.isHeld) this.runs.inc({ name, outcome: 'finished' });
       return ['finished', null];
     } catch (error) {
       if (!signal.aborted) {
         this.report(name, 'failed', `failed: ${describeFailure(error)}`, 1, stackOf(error));
         return ['failed', describeFailure(error)];
       }
-      // A run whose lease was lost is reported by the member that finds it.
-      if (lease.isHeld) this.report(name, 'interrupted', 'was interrupted by the shutdown');
       return ['interrupted', describeFailure(signal.reason)];
     }
+  }
+
+  /** The member that records an interruption reports it, so it is reported once. */
+  private async finish(
+    name: string,
+    lease: Lease,
+    outcome: RunOutcome,
+    detail: string | null,
+  ): Promise<void> {
+    const isRecorded = await this.table.finishRun(lease.token, outcome, detail);
+    if (isRecorded && outcome === 'interrupted')
+      this.report(name, outcome, 'was interrupted by the shutdown');
   }
 
   private report(name: string, outcome: RunOutcome, what: string, count = 1, stack?: string): void {

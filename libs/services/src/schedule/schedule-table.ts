@@ -4,7 +4,7 @@
  */
 import type { SchemaUpdate } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
-import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
 
 /** `skipped` means that the previous run was still running. */
 export type RunOutcome = 'running' | 'finished' | 'failed' | 'interrupted' | 'missed' | 'skipped';
@@ -73,6 +73,9 @@ export const createSchedules: SchemaUpdate = async (sql) => {
   );
 };
 
+/** The most history entries that a statement deletes, and that pruning reads per run on average. */
+const BATCH_ROWS = 1_000;
+
 const LEASES = '(SELECT token FROM cluster_leases)';
 const ABANDONED = `outcome = 'running' AND lease NOT IN ${LEASES}`;
 
@@ -82,6 +85,9 @@ type RunRow = Pick<RunInfo, 'outcome' | 'member' | 'detail'> &
 
 @Injectable()
 export class ScheduleTable {
+  /** For each job, how often this member has called `prune()`. */
+  private readonly pruneCalls = new Map<string, number>();
+
   constructor(private readonly database: ServiceDatabase) {}
 
   async read(): Promise<ScheduleState> {
@@ -124,7 +130,8 @@ export class ScheduleTable {
 
   async isRunning(name: string): Promise<boolean> {
     const rows = await this.database.query(
-      `SELECT 1 FROM cluster_schedule_runs WHERE outcome = 'running' AND lease IN ${LEASES} AND name = ?`,
+      `SELECT 1 FROM cluster_schedule_runs INDEXED BY cluster_schedule_runs_running
+         WHERE outcome = 'running' AND lease IN ${LEASES} AND name = ?`,
       [name],
     );
     return rows.length > 0;
@@ -146,20 +153,25 @@ export class ScheduleTable {
     );
   }
 
+  /** Finding the oldest entry to keep reads `keep` index entries, so a long history is pruned less often. */
   async prune(name: string, keep: number): Promise<void> {
-    await this.database.execute(
-      `DELETE FROM cluster_schedule_runs WHERE outcome <> 'running'
-         AND id IN (SELECT id FROM cluster_schedule_runs WHERE name = ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
-      [name, keep],
+    const calls = this.pruneCalls.get(name) ?? 0;
+    this.pruneCalls.set(name, calls + 1);
+    if (calls % Math.ceil(keep / BATCH_ROWS) !== 0) return;
+    await this.deleteOldest(
+      `name = ? AND outcome <> 'running'
+         AND id <= (SELECT id FROM cluster_schedule_runs WHERE name = ? ORDER BY id DESC LIMIT 1 OFFSET ?)`,
+      [name, name, keep],
     );
   }
 
-  /** Does nothing if the run already counts as interrupted. */
-  async finishRun(lease: number, outcome: RunOutcome, detail: string | null): Promise<void> {
-    await this.database.execute(
+  /** @returns false if the run already has an outcome */
+  async finishRun(lease: number, outcome: RunOutcome, detail: string | null): Promise<boolean> {
+    const { affected } = await this.database.execute(
       `UPDATE cluster_schedule_runs SET outcome = ?, detail = ?, finished_at = ${NOW} WHERE outcome = 'running' AND lease = ?`,
       [outcome, detail, lease],
     );
+    return affected === 1;
   }
 
   /** @returns the runs that this call has marked */
@@ -212,10 +224,19 @@ export class ScheduleTable {
     return affected === 1;
   }
 
+  /** The job's row is deleted last, so that the operator can repeat an interrupted removal. */
   async remove(name: string): Promise<void> {
-    await this.database.transaction(async () => {
-      await this.database.execute('DELETE FROM cluster_schedules WHERE name = ?', [name]);
-      await this.database.execute('DELETE FROM cluster_schedule_runs WHERE name = ?', [name]);
-    });
+    let deleted = BATCH_ROWS;
+    while (deleted === BATCH_ROWS) deleted = await this.deleteOldest('name = ?', [name]);
+    await this.database.execute('DELETE FROM cluster_schedules WHERE name = ?', [name]);
+  }
+
+  private async deleteOldest(condition: string, parameters: readonly Parameter[]): Promise<number> {
+    const { affected } = await this.database.execute(
+      `DELETE FROM cluster_schedule_runs
+         WHERE id IN (SELECT id FROM cluster_schedule_runs WHERE ${condition} ORDER BY id LIMIT ${BATCH_ROWS})`,
+      parameters,
+    );
+    return affected;
   }
 }

@@ -1,7 +1,7 @@
 /** Waits for the next planned time on every member. All times are the leader's, so a member's own clock is irrelevant. */
 import { ClusterBus } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
-import { Injectable } from '@nestjs/common';
+import { Injectable, Logger } from '@nestjs/common';
 import {
   BackgroundLoops,
   POLL_INTERVAL_MS,
@@ -24,6 +24,7 @@ const YIELD_MS = 2_000;
 
 @Injectable()
 export class ScheduleWorker {
+  private readonly logger = new Logger('ClusterSchedule');
   private readonly loop: BackgroundLoop;
   private readonly registered = new Set<string>();
   /** For each job, the mark that this member is waiting for another member to advance. */
@@ -59,13 +60,14 @@ export class ScheduleWorker {
     if (this.runtime.session === undefined) return Infinity;
     const { now, rows, hasAbandoned } = await this.table.read();
     const readAt = performance.now();
+    // Before the claims, because the next run of a job that has crashed a member may crash this one too.
+    if (hasAbandoned) await this.runner.markAbandoned();
     let nextMs = POLL_INTERVAL_MS;
     for (const job of this.jobs.byName.values()) {
       if (this.runtime.session === undefined) break;
       const row = rows.find(({ name }) => name === job.name);
       nextMs = Math.min(nextMs, await this.advance(job, row, now, readAt - this.startedAt));
     }
-    if (hasAbandoned) await this.runner.markAbandoned();
     return nextMs - (performance.now() - readAt);
   }
 
@@ -85,6 +87,7 @@ export class ScheduleWorker {
       if (row?.expression !== timetable.expression)
         await this.table.register(name, timetable.expression);
       this.registered.add(name);
+      this.warnAboutTimes(job, row?.expression === timetable.expression ? row.mark : now);
       return 0;
     }
     if (row.paused) return Infinity;
@@ -98,6 +101,19 @@ export class ScheduleWorker {
     if (yieldMs > 0) return yieldMs;
     await this.runner.claim(job, row.mark, decision);
     return 0;
+  }
+
+  private warnAboutTimes({ name, timetable, needsZone }: ScheduledJob, mark: number): void {
+    const job = `The scheduled job "${name}"`;
+    if (timetable.next(mark) === Infinity) {
+      this.logger.warn(
+        `${job} will never run, because "${timetable.expression}" has no future time. Correct the schedule, or set disabled: true in @Cron()`,
+      );
+    } else if (needsZone(mark)) {
+      this.logger.warn(
+        `${job} runs in UTC, whereas Nest would use this member's time zone. Set timeZone in @Cron()`,
+      );
+    }
   }
 
   /** If the mark stays where it is, no other member is running, and the planned times were missed in an outage. */

@@ -11,6 +11,8 @@ import { ServiceMetrics } from '../common/service-metrics.js';
 import { shellWord } from '../common/validation.js';
 import { ClusterSchedule, type ScheduledJobInfo } from './cluster-schedule.js';
 import type { RunInfo } from './schedule-table.js';
+import { ScheduledJobs } from './scheduled-jobs.js';
+import type { Timetable } from './timetable.js';
 
 /** Clocks of successive leaders may differ by this much without a finding. */
 const TOLERATED_SKEW_MS = 60_000;
@@ -20,6 +22,7 @@ const TOLERATED_SKEW_MS = 60_000;
 export class ScheduleOperations {
   constructor(
     private readonly schedule: ClusterSchedule,
+    private readonly jobs: ScheduledJobs,
     metrics: ServiceMetrics,
   ) {
     metrics.databaseGauge(
@@ -115,13 +118,16 @@ export class ScheduleOperations {
   @DoctorCheck('schedule')
   async check(): Promise<CheckFinding[]> {
     return (await this.schedule.list()).flatMap((job) => {
-      const finding = diagnoseJob(job);
+      const finding = diagnoseJob(job, this.jobs.byName.get(job.name)?.timetable);
       return finding === undefined ? [] : [{ ...finding, scope: 'cluster' }];
     });
   }
 }
 
-function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFinding | undefined {
+function diagnoseJob(
+  { name, schedule, state, next, aheadMs, last }: ScheduledJobInfo,
+  timetable: Timetable | undefined,
+): CheckFinding | undefined {
   const job = `The scheduled job "${name}"`;
   const word = shellWord(name);
   if (state === 'paused') {
@@ -133,6 +139,15 @@ function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFin
     };
   }
   if (state !== 'active') return undefined;
+  // A schedule that has ended after its last run, such as a single date, is not a problem.
+  if (next === null && (last === null || timetable?.next(0) === Infinity)) {
+    return {
+      severity: 'warning',
+      problem: `${job} will never run, because "${schedule}" has no future time`,
+      summary: `${job} will never run`,
+      repair: 'Correct the schedule, or set disabled: true in @Cron()',
+    };
+  }
   if (aheadMs > TOLERATED_SKEW_MS) {
     return {
       severity: 'warning',

@@ -1,6 +1,7 @@
+import { ClusterEvents } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
 import { ClusterSchedule, ClusterScheduleModule, OncePerCluster } from './index.js';
 
@@ -25,13 +26,25 @@ async function start(decorators, handle = (_run) => undefined, { nest = {}, ...o
   const schedule = member.get(ClusterSchedule);
   const history = () => schedule.runs('Jobs.tick');
   const outcomes = async () => (await history()).map(({ outcome }) => outcome);
+  const events = [];
+  member.get(ClusterEvents).on('feature', ({ name }) => void events.push(name));
   return Object.assign(member, {
+    events,
     runs,
     schedule,
     history,
     outcomes,
     times: () => runs.map(({ scheduledFor }) => +scheduledFor),
   });
+}
+
+/** Adds runs of a member whose lease no longer exists. */
+function addHistory(sql, name, count, outcome = 'finished') {
+  return sql(
+    `INSERT INTO cluster_schedule_runs (name, scheduled_for, outcome, manual, member, lease)
+       SELECT ?, key, ?, 0, 'n9', 99 FROM json_each(?)`,
+    [name, outcome, JSON.stringify(Array.from({ length: count }))],
+  );
 }
 
 describe('@OncePerCluster', () => {
@@ -65,7 +78,7 @@ describe('@OncePerCluster', () => {
   it('records a failure, and goes on', async () => {
     const log = captureLog();
     const { command, history, findings, metrics } = await start(
-      [Cron(YEARLY), OncePerCluster()],
+      [Cron(YEARLY, { timeZone: 'UTC' }), OncePerCluster()],
       () => Promise.reject(new Error('no disk')),
     );
     await command('jobs run', 'Jobs.tick');
@@ -150,6 +163,82 @@ describe('@OncePerCluster', () => {
     await expect(command('jobs remove', 'Jobs.tick')).rejects.toThrow('pause it instead');
     await command('jobs remove', 'other');
     await expect(command('jobs history', 'other')).rejects.toThrow('no scheduled job "other"');
+  });
+
+  it('reports a crashed run before it starts the next one, which may crash too', async () => {
+    const log = captureLog();
+    const { schedule, sql, db, events, metrics } = await start(
+      [Interval(86_400_000), OncePerCluster({ maxLateMs: 86_400_000 })],
+      () => log.push('started'),
+    );
+    await expect.poll(() => sql('SELECT 1 FROM cluster_schedules')).toHaveLength(1);
+    await db.transaction(async () => {
+      await sql('UPDATE cluster_schedules SET mark = mark - 86400000');
+      await addHistory(sql, 'Jobs.tick', 1, 'running');
+    });
+    await schedule.resume('Jobs.tick');
+    await expect.poll(() => log).toEqual([expect.stringContaining('n9 lost its lease'), 'started']);
+    expect(events).toEqual(['run-interrupted']);
+    expect(await metrics()).toContain('{name="Jobs.tick",outcome="interrupted"} 1');
+  });
+
+  it.each([
+    ['obeys', ({ signal }) => untilAborted(signal)],
+    ['ignores', () => deferred()],
+  ])('reports a run that %s its signal at shutdown once', async (_, handle) => {
+    const log = captureLog();
+    const { schedule, close, events } = await start(
+      [Cron(YEARLY, { disabled: true }), OncePerCluster()],
+      handle,
+      { shutdownGraceMs: 10 },
+    );
+    await schedule.runNow('Jobs.tick');
+    await close();
+    expect(log).toEqual(['The scheduled job "Jobs.tick" was interrupted by the shutdown']);
+    expect(events).toEqual(['run-interrupted']);
+  });
+
+  it('prunes a long history less often, and deletes the oldest entries in batches', async () => {
+    const { schedule, sql } = await start([Cron(YEARLY), OncePerCluster()], undefined, {
+      keepRuns: 2_000,
+    });
+    const size = async () =>
+      (await sql('SELECT count(*) AS count, min(id) AS oldest FROM cluster_schedule_runs'))[0];
+    await addHistory(sql, 'Jobs.tick', 3_500);
+    for (const [count, oldest] of [
+      [2_501, 1_001],
+      [2_502, 1_001],
+      [2_000, 1_504],
+    ]) {
+      await schedule.runNow('Jobs.tick');
+      expect(await size()).toEqual({ count, oldest });
+    }
+    await sql(`INSERT INTO cluster_schedules VALUES ('other', 'every 1 ms', 0, 0)`);
+    await addHistory(sql, 'other', 2_500);
+    await schedule.remove('other');
+    expect(await size()).toMatchObject({ count: 2_000 });
+  });
+
+  it.each(['0 0 30 2 *', new Date(5)])(
+    'starts with %s, and reports that it never runs',
+    async (time) => {
+      const log = captureLog();
+      const { findings } = await start([Cron(time), OncePerCluster()]);
+      await expect.poll(() => log).toEqual([expect.stringContaining('"Jobs.tick" will never run')]);
+      expect(await findings()).toMatchObject([
+        { problem: expect.stringContaining('will never run') },
+      ]);
+    },
+  );
+
+  it("warns if Nest's default zone would give other times", async () => {
+    vi.stubEnv('TZ', 'Asia/Tokyo');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const log = captureLog();
+    await start([Cron('*/5 * * * *', { name: 'often' }), OncePerCluster()]);
+    await start([Cron(YEARLY, { name: 'explicit', utcOffset: 0 }), OncePerCluster()]);
+    await start([Cron('* 9-17 * * *'), OncePerCluster()]);
+    await expect.poll(() => log).toEqual([expect.stringContaining('"Jobs.tick" runs in UTC')]);
   });
 
   it('keeps a run that was taken for dead from committing', async () => {

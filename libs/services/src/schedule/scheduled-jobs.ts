@@ -5,19 +5,24 @@ import type { DecoratedMethod } from '../common/decorated-methods.js';
 import { describeFailure, ServiceError } from '../common/service-error.js';
 import { parse } from '../common/validation.js';
 import {
+  hideFromNest,
   NEST_SCHEDULE_OPTIONS,
   nestScheduleOf,
   type NestSchedule,
   type NestScheduleSwitches,
-} from './compat/nest-schedule.js';
+} from '../common/compat/nest-schedule.js';
 import {
   jobNameSchema,
   SCHEDULED_METHODS,
-  takeOverFromNest,
   type JobSettings,
   type ScheduledRun,
 } from './once-per-cluster.js';
-import { cronTimetable, intervalTimetable, type Timetable } from './timetable.js';
+import {
+  cronTimetable,
+  dependsOnDefaultZone,
+  intervalTimetable,
+  type Timetable,
+} from './timetable.js';
 
 export interface ScheduledJob {
   readonly name: string;
@@ -28,6 +33,8 @@ export interface ScheduledJob {
   readonly isDisabled: boolean;
   /** How long after the database opens this member starts to claim the job. */
   readonly initialDelayMs: number;
+  /** Whether Nest would plan other times on this member, because the job has no zone. */
+  readonly needsZone: (now: number) => boolean;
   readonly call: (run: ScheduledRun) => Promise<unknown>;
 }
 
@@ -41,13 +48,13 @@ export class ScheduledJobs implements OnModuleInit {
     private readonly discovery: DiscoveryService,
     private readonly modules: ModuleRef,
   ) {
-    takeOverFromNest();
+    hideFromNest(discovery, isOncePerCluster);
   }
 
   /** @throws ServiceError `MISUSE` if a method has no valid schedule */
   onModuleInit(): void {
     const methods = SCHEDULED_METHODS.find(this.discovery, ({ options, method, label }) =>
-      parse(jobNameSchema, options.name ?? nestScheduleOf(method).name ?? label, 'job name'),
+      parse(jobNameSchema, options.name ?? (nestScheduleOf(method).name || label), 'job name'),
     );
     const switches = this.switches();
     this.byName = new Map(
@@ -60,9 +67,13 @@ export class ScheduledJobs implements OnModuleInit {
     try {
       return this.modules.get<NestScheduleSwitches>(NEST_SCHEDULE_OPTIONS, { strict: false });
     } catch {
-      return {};
+      return { cronJobs: true, intervals: true };
     }
   }
+}
+
+function isOncePerCluster(instance: object, key: string): boolean {
+  return SCHEDULED_METHODS.isDeclared(instance, key);
 }
 
 function jobOf(
@@ -77,13 +88,12 @@ function jobOf(
       name,
       call,
       timetable: timetableOf(schedule),
-      overlap: options.overlap ?? cron?.waitForCompletion !== true,
+      overlap: options.overlap ?? !cron?.waitForCompletion,
       maxLateMs: options.maxLateMs,
       isDisabled:
-        cron === undefined
-          ? switches.intervals === false
-          : switches.cronJobs === false || cron.disabled === true,
-      initialDelayMs: cron?.initialDelay ?? 0,
+        cron === undefined ? !switches.intervals : !switches.cronJobs || Boolean(cron.disabled),
+      initialDelayMs: Number(cron?.initialDelay) || 0,
+      needsZone: (now) => cron !== undefined && dependsOnDefaultZone(cron, now),
     };
   } catch (cause) {
     throw new ServiceError(

@@ -1,5 +1,3 @@
-import { CronExpression } from '@nestjs/schedule';
-import { CronTime } from 'cron';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decideTick, describeMissed } from './decide-tick.js';
@@ -63,6 +61,7 @@ describe('planned times', () => {
       '*/20 * * * *',
       '0 */2 * * *',
       '*/15 2 * * *',
+      '0 2,14 * * *',
       '0,30 0-3 * * *',
     );
     const offset = fc.integer({ min: -7_200_000, max: 7_200_000 });
@@ -85,23 +84,22 @@ describe('planned times', () => {
     );
   });
 
-  it("are those of Nest's own parser, for its presets and other spellings", () => {
-    const others = [
-      '@weekdays',
-      '@WEEKENDS',
-      '@minutely',
-      '@secondly',
-      '@daily',
-      '5/20 * * * *',
-      '0 9 1 * mon',
-      '0 0 * jan-mar 7',
-      ' 0  1 * * * ',
-    ];
-    const from = new Date('2027-02-26T22:58:30Z');
-    for (const cronTime of [...Object.values(CronExpression), ...others]) {
-      const expected = new CronTime(cronTime, 'UTC').getNextDateFrom(from, 'UTC').toMillis();
-      expect(cronTimetable({ cronTime }).next(from.getTime()), cronTime).toBe(expected);
-    }
+  it.each([
+    [{ cronTime: '0 0 L * *' }, '07-31T00:00'],
+    [{ cronTime: '0 0 4W * ?' }, '07-03T00:00'],
+    [{ cronTime: '0 0 * * fri#2' }, '07-10T00:00'],
+    [{ cronTime: '0 0 * * sat-sun' }, '07-04T00:00'],
+    [{ cronTime: '0 0 0 2 8 * 2026' }, '08-02T00:00'],
+    [berlin('@midnight'), '07-01T22:00'],
+    [berlin('2026-08-01T12:00:00'), '08-01T10:00'],
+    [berlin('2026-08-01T12:00:00Z'), '08-01T12:00'],
+    [{ ...berlin('0 12 * * *'), utcOffset: 60 }, '07-01T09:00'],
+  ])('exist for %j, which Nest rejects and release 28e2d7c2 accepts', (options, expected) => {
+    expect(times(options, '2026-07-01T00:00Z', 1)).toEqual([expected]);
+  });
+
+  it('follow setInterval() for text and fractions', () => {
+    expect(['500', 1_000 / 3].map((ms) => intervalTimetable(ms).next(0))).toEqual([500, 333]);
   });
 
   it('are multiples of an interval, and a date is planned once', () => {

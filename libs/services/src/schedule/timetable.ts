@@ -1,7 +1,9 @@
 /** The planned times of a job, in milliseconds since 1970. They are the same on every member. Pure. */
 import { Cron } from 'croner';
 import { integer, parse } from '../common/validation.js';
-import type { NestCron } from './compat/nest-schedule.js';
+import { normalizeExpression, parseTimeZone } from './compat/nest-cron.js';
+import type { NestCron } from '../common/compat/nest-schedule.js';
+import { inZone, type NextTime } from './zoned-times.js';
 
 export interface Timetable {
   /** Describes the times for the operator. It also shows when a release has changed them. */
@@ -10,17 +12,14 @@ export interface Timetable {
   next(time: number): number;
 }
 
-/** The presets of Nest's cron parser that ours lacks. */
-const PRESETS: Readonly<Record<string, string>> = {
-  '@secondly': '* * * * * *',
-  '@minutely': '0 * * * * *',
-  '@weekdays': '0 0 0 * * 1-5',
-  '@weekends': '0 0 0 * * 0,6',
-};
+/** Nest accepts offsets of up to 99:59 hours. */
+const utcOffsetSchema = integer(-5_999, 5_999);
+const HALF_YEAR_MS = 182 * 86_400_000;
 
 /** The times are the multiples of the interval, so all members agree on them. */
-export function intervalTimetable(intervalMs: number): Timetable {
-  parse(integer(1, Number.MAX_SAFE_INTEGER), intervalMs, 'interval');
+export function intervalTimetable(interval: number): Timetable {
+  // Like `setInterval()`, this accepts text and drops a fraction.
+  const intervalMs = parse(integer(1, Number.MAX_SAFE_INTEGER), Math.trunc(interval), 'interval');
   return {
     expression: `every ${intervalMs} ms`,
     next: (time) => (Math.floor(time / intervalMs) + 1) * intervalMs,
@@ -30,24 +29,46 @@ export function intervalTimetable(intervalMs: number): Timetable {
 /** The default zone is UTC, because members may have different local zones. @throws if an argument is invalid */
 export function cronTimetable({ cronTime, timeZone, utcOffset }: NestCron): Timetable {
   if (typeof cronTime !== 'string') return onceTimetable(new Date(cronTime.valueOf()));
-  if (timeZone !== undefined) new Intl.DateTimeFormat('en', { timeZone }).format();
-  // A fixed offset is applied here, because the parser takes an offset of 0 for the local zone.
-  const shiftMs = parse(integer(-1_440, 1_440), utcOffset ?? 0, 'utcOffset') * 60_000;
-  const cron = new Cron(PRESETS[cronTime.toLowerCase()] ?? cronTime, {
-    timezone: timeZone ?? 'UTC',
-    sloppyRanges: true,
-  });
-  const zone = timeZone ?? (utcOffset ? `UTC${utcOffset > 0 ? '+' : ''}${utcOffset} min` : 'UTC');
+  const minutes = parse(utcOffsetSchema, Number(utcOffset ?? 0), 'utcOffset');
+  const shiftMs = minutes * 60_000;
+  const nextTime = parseTimes(cronTime, timeZone || 'UTC');
+  const zone = timeZone || (minutes ? `UTC${minutes > 0 ? '+' : ''}${minutes} min` : 'UTC');
   return {
     expression: `${cronTime} (${zone})`,
     next(time) {
-      const next = (cron.nextRun(new Date(time + shiftMs))?.getTime() ?? Infinity) - shiftMs;
+      const next = nextTime(time + shiftMs) - shiftMs;
       if (next > time) return next;
       throw new RangeError(
         `The schedule "${cronTime}" does not advance after ${new Date(time).toISOString()}`,
       );
     },
   };
+}
+
+/** Whether Nest, whose default is the local zone, would plan other times in this season or the opposite one. */
+export function dependsOnDefaultZone(cron: NestCron, now: number): boolean {
+  if ((cron.timeZone ?? cron.utcOffset ?? undefined) !== undefined) return false;
+  if (typeof cron.cronTime !== 'string' || !normalizeExpression(cron.cronTime)) return false;
+  const seasons = [now, now + HALF_YEAR_MS];
+  if (seasons.every((time) => new Date(time).getTimezoneOffset() === 0)) return false;
+  const [utc, local] = [cronTimetable(cron), cronTimetable({ ...cron, timeZone: 'local' })];
+  // An expression for office hours or weekdays differs only at some times of the week.
+  const week = Array.from({ length: 7 * 24 }, (_, hour) => now + hour * 3_600_000);
+  return [...seasons, ...week].some((time) => utc.next(time) !== local.next(time));
+}
+
+/** Nest's parser decides what an expression means. croner adds its own syntax, such as `L`, and searches the calendar. */
+function parseTimes(expression: string, timeZone: string): NextTime {
+  const offsetAt = parseTimeZone(timeZone);
+  const pattern = normalizeExpression(expression) ?? expression;
+  const calendar = new Cron(pattern, { utcOffset: 0, sloppyRanges: true });
+  // An ISO date can have its own offset, so it is not a wall-clock time.
+  if (calendar.getOnce() !== null) return timesOf(new Cron(pattern, { timezone: timeZone }));
+  return inZone(timesOf(calendar), offsetAt);
+}
+
+function timesOf(cron: Cron): NextTime {
+  return (time) => cron.nextRun(new Date(time))?.getTime() ?? Infinity;
 }
 
 function onceTimetable(date: Date): Timetable {
