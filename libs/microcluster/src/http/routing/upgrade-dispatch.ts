@@ -89,26 +89,25 @@ export class UpgradeDispatch {
     target: RequestTarget,
     fallback: Fallback,
   ): void {
-    const { router } = this.deps;
     if (isCorePath(target.path)) {
       this.serveCore(upgrade, listener, target, fallback);
-    } else if (router.needsLoading) {
-      // The very first request may be an upgrade, and its handler may belong to a plugin.
-      ignoreDisconnect(upgrade.socket);
-      void router.afterLoading(
-        () => this.serveApplication(upgrade, listener, fallback),
-        (error) => reject(upgrade, error),
-      );
-    } else this.serveApplication(upgrade, listener, fallback);
+      return;
+    }
+    this.whenLoaded(
+      upgrade,
+      () => this.serveApplication(upgrade, listener, fallback),
+      (error) => reject(upgrade, error),
+    );
   }
 
   /** Serves an upgrade on a public server. As in plain Nest, any subscriber of the application's server may take it. */
   servePublic(upgrade: Upgrade, listener: ListenerIdentity): void {
-    const status = this.publicRejectionStatus(upgrade.request, listener);
-    if (status === undefined) this.emit(upgrade);
-    else {
-      upgrade.socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
-    }
+    const serve = (): void => {
+      const status = this.publicRejectionStatus(upgrade.request, listener);
+      if (status === undefined) this.emit(upgrade);
+      else rejectWithStatus(upgrade, status);
+    };
+    this.whenLoaded(upgrade, serve, () => rejectWithStatus(upgrade, 503));
   }
 
   /** The HTTP status with which a public server rejects an upgrade, or `undefined` if it accepts it. */
@@ -116,6 +115,15 @@ export class UpgradeDispatch {
     const { gateways, gate, router } = this.deps;
     if (gateways.isOnOtherListener(request, listener)) return 404;
     return router.isReady && gate.isOpenTo(listener.name) ? undefined : 503;
+  }
+
+  /** The very first request may be an upgrade, and its handler may belong to a plugin. */
+  private whenLoaded(upgrade: Upgrade, serve: () => void, onError: (error: unknown) => void): void {
+    const { router } = this.deps;
+    if (router.needsLoading) {
+      ignoreDisconnect(upgrade.socket);
+      void router.afterLoading(serve, onError);
+    } else serve();
   }
 
   /** Serves the database tunnel and Core API WebSockets. The route with the same path decides access. */
@@ -226,6 +234,11 @@ function reject({ request, socket }: Upgrade, error: unknown): void {
   respondDetached(request, socket, (response) => {
     respondWithError(response, error);
   });
+}
+
+function rejectWithStatus({ socket }: Upgrade, status: number): void {
+  ignoreDisconnect(socket);
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
 }
 
 /** Keeps a socket error from crashing the process while the socket has no owner. */
