@@ -119,6 +119,10 @@ export const WARNING_EVENTS = {
       'A certificate was rotated while the database was closed, so the other members were not notified.',
     hint: 'Rotate it again when the member is `ONLINE`.',
   },
+  'cluster-messages-dropped': {
+    description: 'Bus messages for a member were dropped. Further drops are logged once a minute.',
+    hint: 'For `unreachable`, check that member. For `queue-full`, send less at once. For `not-ready`, emit after startup.',
+  },
   'cluster-message-listener-failed': {
     description: 'A listener for a bus message threw an error. The message is not delivered again.',
     hint: 'Fix the listener for the topic that the line names.',

@@ -119,18 +119,25 @@ it('delivers messages in order, reports every loss, and bounds its queues', asyn
   expect(await diagnose(first, 'audit')).toMatchObject([{ member: '' }]);
 
   // Nothing is sent within one turn of the event loop, so these overflow the queue. No later message reveals the loss.
-  for (let at = 0; at < 8; at += 1)
+  for (let at = 0; at < 24; at += 1)
     bus.emit('audit.entry', Buffer.alloc(3 * 1024 * 1024), { to: { member: 'n2' } });
   await expect.poll(() => second.get(Audit).gaps).toEqual(['n1']);
-  expect(received(second).filter(Buffer.isBuffer)).toHaveLength(5);
+  expect(received(second).filter(Buffer.isBuffer)).toHaveLength(21);
   expect(await first.get(Metrics).text()).toContain(
     'microcluster_bus_messages_total{event="dropped"} 3',
   );
 
   await cluster.stop(3);
   await expect.poll(() => bus.unreachableMembers).toEqual(['n3']);
-  bus.emit('audit.entry', 'lost', { to: { member: 'n3' } });
-  await expect.poll(() => first.get(Metrics).text()).toContain('{event="dropped"} 4');
+  const droppedFor = (member) =>
+    new Promise((onSettled) => bus.emit('audit.entry', 'lost', { to: { member }, onSettled }));
+  expect(await Promise.all(['n1', 'n2', 'n3', 'typo'].map(droppedFor))).toEqual([
+    [],
+    [],
+    ['n3'],
+    ['typo'],
+  ]);
+  await expect.poll(() => first.get(Metrics).text()).toContain('{event="dropped"} 5');
   await cluster.start(3);
   await expect.poll(() => third.get(Audit).gaps).toEqual(['n1']);
   expect(received(third)).toEqual([]);

@@ -1,17 +1,19 @@
 /** Keeps the bus's connections in step with the trust store. It opens none until this member first sends a message. */
-import type { OnApplicationShutdown } from '@nestjs/common';
+import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { Peers } from '../peers/peers.js';
+import { DropLog } from './drop-log.js';
 import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';
-import { OutboundLink, type LinkState } from './outbound-link.js';
+import { OutboundLink, type LinkState, type SendOutcome } from './outbound-link.js';
 
 export interface BusTransportDeps {
   readonly trust: Pick<TrustStore, 'onChange'>;
   readonly peers: Pick<Peers, 'others' | 'connect'>;
   readonly life: Pick<DaemonState, 'onTransition'>;
+  readonly logger: Pick<LoggerService, 'warn'>;
 }
 
 export class BusTransport implements OnApplicationShutdown {
@@ -20,11 +22,13 @@ export class BusTransport implements OnApplicationShutdown {
   private readonly outbound = new Map<string, OutboundLink>();
   private readonly closing = new Set<Promise<void>>();
   private readonly inbound: InboundLinks;
+  private readonly drops: DropLog;
   private receiver: InboundLinksDeps | undefined;
   private isMember = false;
   private isUsed = false;
 
   constructor(private readonly deps: BusTransportDeps) {
+    this.drops = new DropLog(deps.logger);
     this.inbound = new InboundLinks({
       onMessage: (...message) => {
         this.totals.received += 1;
@@ -53,16 +57,39 @@ export class BusTransport implements OnApplicationShutdown {
     this.receiver = receiver;
   }
 
-  /** @param member the only recipient. Default: all other members. */
-  send(topic: string, data: Uint8Array, member?: string): void {
+  /**
+   * @param member the only recipient. Default: all other members.
+   * @param onSettled called once, with the members for which the message was dropped
+   */
+  send(
+    topic: string,
+    data: Uint8Array,
+    member: string | undefined,
+    onSettled: (droppedFor: readonly string[]) => void,
+  ): void {
     if (!this.isUsed) {
       this.isUsed = true;
       this.followTrust();
     }
-    for (const [name, link] of this.outbound) {
-      if (member !== undefined && member !== name) continue;
-      this.totals.sent += 1;
-      link.send(topic, data);
+    const recipients =
+      member === undefined ? this.deps.peers.others().map(({ name }) => name) : [member];
+    const droppedFor: string[] = [];
+    let pending = recipients.length;
+    if (pending === 0) onSettled(droppedFor);
+    for (const name of recipients) {
+      const onOutcome = (outcome: SendOutcome): void => {
+        if (outcome === 'sent') this.totals.sent += 1;
+        else if (outcome !== 'skipped') {
+          this.totals.dropped += 1;
+          this.drops.add(name, outcome, topic);
+          droppedFor.push(name);
+        }
+        pending -= 1;
+        if (pending === 0) onSettled(droppedFor);
+      };
+      const link = this.outbound.get(name);
+      if (link === undefined) onOutcome(this.isMember ? 'unknown-member' : 'not-ready');
+      else link.send(topic, data, onOutcome);
     }
   }
 
@@ -84,6 +111,7 @@ export class BusTransport implements OnApplicationShutdown {
     this.followTrust();
     this.inbound.close();
     await Promise.all(this.closing);
+    this.drops.flush();
   }
 
   private followTrust(): void {
@@ -99,7 +127,6 @@ export class BusTransport implements OnApplicationShutdown {
       const link = new OutboundLink({
         address,
         connect: (signal) => peers.connect(address, signal),
-        onDropped: (count) => void (this.totals.dropped += count),
       });
       this.outbound.set(name, link);
     }

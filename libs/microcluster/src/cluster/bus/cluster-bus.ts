@@ -30,6 +30,11 @@ export type ClusterMessageListener<Data = unknown> = (
 export interface EmitOptions {
   /** The recipients. Default: `all`, which includes this member. */
   readonly to?: 'all' | 'others' | { readonly member: string };
+  /**
+   * Called once, after the message was sent or dropped for each other recipient, with the members for which it was
+   * dropped. A sent message can still be lost if the connection breaks.
+   */
+  readonly onSettled?: (droppedFor: readonly string[]) => void;
 }
 
 export interface ClusterBusDeps {
@@ -70,13 +75,15 @@ export class ClusterBus {
    * @param data JSON values, dates and buffers, up to 4 MiB. `undefined` arrives as `null`.
    * @throws TypeError if the topic or the data is invalid; RangeError if the data is too large
    */
-  emit(topic: string, data?: unknown, { to = 'all' }: EmitOptions = {}): void {
+  emit(topic: string, data?: unknown, { to = 'all', onSettled }: EmitOptions = {}): void {
     requireTopic(topic);
     if (topic === GAP) throw new TypeError(`The topic "${GAP}" is reserved; choose another one`);
     const member = recipientOf(to);
     const bytes = encodeData(topic, data);
     const from = this.deps.identity.name;
-    if (member !== from) this.deps.transport.send(topic, bytes, member);
+    const settle = this.settlerOf({ topic, from }, onSettled);
+    if (member === from) settle([]);
+    else this.deps.transport.send(topic, bytes, member, settle);
     if (to === 'all' || member === from) {
       // As on other members, a listener runs after `emit` has returned, and outside the sender's transaction.
       inRootContext(() => queueMicrotask(() => this.deliver({ topic, from }, bytes)));
@@ -100,19 +107,28 @@ export class ClusterBus {
     };
   }
 
+  /** Runs the caller's callback like a listener, so that it cannot interrupt the transport. */
+  private settlerOf(
+    message: ClusterMessageInfo,
+    onSettled: EmitOptions['onSettled'],
+  ): (droppedFor: readonly string[]) => void {
+    return (droppedFor) => {
+      if (onSettled === undefined) return;
+      inRootContext(() =>
+        queueMicrotask(() => void this.call(message, () => onSettled(droppedFor))),
+      );
+    };
+  }
+
   private deliver(message: ClusterMessageInfo, bytes: Uint8Array): void {
     for (const listener of Array.from(this.listeners.get(message.topic) ?? [])) {
-      void this.call(listener, message, bytes);
+      void this.call(message, () => listener(decodeData(bytes), message));
     }
   }
 
-  private async call(
-    listener: ClusterMessageListener,
-    message: ClusterMessageInfo,
-    bytes: Uint8Array,
-  ): Promise<void> {
+  private async call(message: ClusterMessageInfo, listener: () => unknown): Promise<void> {
     try {
-      await listener(decodeData(bytes), message);
+      await listener();
     } catch (error) {
       this.deps.logger.error({ event: 'cluster-message-listener-failed', ...message, error });
     }

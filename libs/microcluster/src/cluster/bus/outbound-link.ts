@@ -7,12 +7,15 @@ import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
+import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 
 /** Messages beyond this many unsent bytes are dropped. */
-export const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
+export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
+/** The connection gets about this many bytes at a time, so that a ping never waits behind the whole queue. */
+const WINDOW_BYTES = 1024 * 1024;
 /** The assumed memory overhead of a queued message, so that tiny messages are bounded too. */
-const BYTES_PER_ENTRY = 256;
+const BYTES_PER_ENTRY = 1024;
 const CONNECT_TIMEOUT_MS = 5_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 const FIRST_RETRY_MS = 100;
@@ -27,7 +30,17 @@ export interface OutboundLinkDeps {
   readonly address: string;
   /** Opens an authenticated connection to the member. */
   readonly connect: (signal: AbortSignal) => Promise<Socket>;
-  readonly onDropped: (count: number) => void;
+}
+
+/** `skipped` means that the member has no bus. */
+export type SendOutcome = 'sent' | 'skipped' | DropReason;
+
+interface QueuedMessage {
+  readonly number: number;
+  readonly topic: string;
+  /** Shared with the queues of the other recipients. */
+  readonly data: Uint8Array;
+  readonly onOutcome: (outcome: SendOutcome) => void;
 }
 
 export class OutboundLink {
@@ -36,8 +49,11 @@ export class OutboundLink {
   /** The number of the last message. A dropped message has a number too, so that the receiver notices the loss. */
   private lastNumber = 0;
   private socket: WebSocket | undefined;
-  /** The messages that wait for the next connection attempt, and the number before the first of them. */
-  private queue: { readonly after: number; readonly frames: Uint8Array[] } | undefined;
+  /** The messages that wait for the next connection attempt, or for room in the window. */
+  private readonly queue: QueuedMessage[] = [];
+  /** The size of the messages that the connection is writing. */
+  private writingBytes = 0;
+  /** The size of the queue, plus `writingBytes`. */
   private unsentBytes = 0;
   private pause = new AbortController();
   private readonly closing = new AbortController();
@@ -51,17 +67,17 @@ export class OutboundLink {
     return this.deps.address;
   }
 
-  send(topic: string, data: Uint8Array): void {
+  /** Calls `onOutcome` exactly once. */
+  send(topic: string, data: Uint8Array, onOutcome: QueuedMessage['onOutcome']): void {
     this.lastNumber += 1;
-    if (this.state === 'unsupported') return;
-    if (this.unsentBytes + data.length > MAX_QUEUED_BYTES) {
-      this.deps.onDropped(1);
-      return;
+    const message = { number: this.lastNumber, topic, data, onOutcome };
+    if (this.state === 'unsupported') onOutcome('skipped');
+    else if (this.closing.signal.aborted) onOutcome('unreachable');
+    else if (this.unsentBytes + sizeOf(message) > MAX_QUEUED_BYTES) onOutcome('queue-full');
+    else {
+      this.unsentBytes += sizeOf(message);
+      if (this.queue.push(message) === 1) this.flush();
     }
-    const frame = encodeFrame(['message', this.lastNumber, topic, data]);
-    this.unsentBytes += frame.length + BYTES_PER_ENTRY;
-    if (this.socket !== undefined) this.write(this.socket, frame);
-    else (this.queue ??= { after: this.lastNumber - 1, frames: [] }).frames.push(frame);
   }
 
   /** Ends the pause between two attempts, because the member is known to be back. */
@@ -70,13 +86,14 @@ export class OutboundLink {
     this.pause.abort();
   }
 
-  /** Sends what the connection has buffered, and closes it. */
+  /** Sends the queue, and closes the connection. */
   async close(): Promise<void> {
     this.closing.abort();
     this.pause.abort();
     const { socket } = this;
     if (socket !== undefined) {
-      socket.send(encodeFrame(['position', this.lastNumber, this.stream]));
+      this.flush(Infinity);
+      this.sendPosition(socket);
       socket.close(1000);
       await untilAbort(this.running, timeLimit(CLOSE_TIMEOUT_MS));
       socket.terminate();
@@ -97,16 +114,17 @@ export class OutboundLink {
       const opened = await this.open();
       if (typeof opened === 'string') {
         this.state = opened;
-        this.dropQueue();
         retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
       } else {
         await this.serve(opened);
         retryMs = FIRST_RETRY_MS;
       }
+      this.dropQueue();
       const delayMs = this.state === 'unsupported' ? UNSUPPORTED_RETRY_MS : retryMs;
       const { signal } = this.pause;
       await sleep(delayMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
+    this.dropQueue();
   }
 
   private async open(): Promise<WebSocket | 'unreachable' | 'unsupported'> {
@@ -137,19 +155,17 @@ export class OutboundLink {
 
   /** Resolves when the connection has closed. */
   private async serve(socket: WebSocket): Promise<void> {
-    const { after = this.lastNumber, frames = [] } = this.queue ?? {};
-    this.queue = undefined;
     this.socket = socket;
     this.state = 'connected';
-    socket.send(encodeFrame(['position', after, this.stream]));
-    for (const frame of frames) this.write(socket, frame);
+    this.sendPosition(socket);
+    this.flush();
 
     let silentIntervals = 0;
     socket.on('pong', () => (silentIntervals = 0));
     const timer = setInterval(() => {
       silentIntervals += 1;
       if (silentIntervals > MAX_SILENT_INTERVALS) return socket.terminate();
-      socket.send(encodeFrame(['position', this.lastNumber, this.stream]));
+      this.sendPosition(socket);
       socket.ping();
     }, PING_INTERVAL_MS).unref();
     await new Promise((resolve) => socket.once('close', resolve));
@@ -158,18 +174,45 @@ export class OutboundLink {
     this.state = 'unreachable';
   }
 
-  private write(socket: WebSocket, frame: Uint8Array): void {
-    socket.send(frame, (error) => {
-      this.unsentBytes -= frame.length + BYTES_PER_ENTRY;
-      if (error) this.deps.onDropped(1);
+  /** The position excludes the queue, whose messages the receiver would otherwise regard as lost. */
+  private sendPosition(socket: WebSocket): void {
+    const next = this.queue[0]?.number ?? this.lastNumber + 1;
+    socket.send(encodeFrame(['position', next - 1, this.stream]));
+  }
+
+  private flush(windowBytes: number = WINDOW_BYTES): void {
+    const { socket, queue } = this;
+    if (socket?.readyState !== WebSocket.OPEN) return;
+    let count = 0;
+    for (const message of queue) {
+      if (this.writingBytes >= windowBytes) break;
+      this.write(socket, message);
+      count += 1;
+    }
+    queue.splice(0, count);
+  }
+
+  private write(socket: WebSocket, message: QueuedMessage): void {
+    this.writingBytes += sizeOf(message);
+    socket.send(encodeFrame(['message', message.number, message.topic, message.data]), (error) => {
+      this.writingBytes -= sizeOf(message);
+      this.settle(message, error ? 'unreachable' : 'sent');
+      if (this.writingBytes === 0) this.flush();
     });
   }
 
   /** A message waits for one attempt only. Delivering it minutes later would be worse than losing it. */
   private dropQueue(): void {
-    const frames = this.queue?.frames ?? [];
-    this.queue = undefined;
-    for (const frame of frames) this.unsentBytes -= frame.length + BYTES_PER_ENTRY;
-    if (this.state !== 'unsupported') this.deps.onDropped(frames.length);
+    const outcome = this.state === 'unsupported' ? 'skipped' : 'unreachable';
+    for (const message of this.queue.splice(0)) this.settle(message, outcome);
   }
+
+  private settle(message: QueuedMessage, outcome: SendOutcome): void {
+    this.unsentBytes -= sizeOf(message);
+    message.onOutcome(outcome);
+  }
+}
+
+function sizeOf({ data }: QueuedMessage): number {
+  return data.length + BYTES_PER_ENTRY;
 }

@@ -21,9 +21,9 @@ export const EXTENSION_PROVIDERS: Provider[] = [
   LocalFiles,
   {
     provide: BusTransport,
-    inject: [TrustStore, Peers, DaemonState],
-    useFactory: (trust: TrustStore, peers: Peers, life: DaemonState) =>
-      new BusTransport({ trust, peers, life }),
+    inject: [DAEMON_ARGS, TrustStore, Peers, DaemonState],
+    useFactory: (args: ParsedDaemonArgs, trust: TrustStore, peers: Peers, life: DaemonState) =>
+      new BusTransport({ trust, peers, life, logger: args.logger }),
   },
   {
     provide: ClusterBus,
