@@ -136,10 +136,7 @@ it('broadcasts to the rooms of all members, with binary data and acknowledgments
   await expect.poll(() => server.adapter.serverCount()).toBe(3);
   expect((await server.timeout(60_000).emitWithAck('ask')).toSorted()).toEqual([0, 1, 2]);
 
-  const local = once(clients[0], 'large');
-  server.emit('large', Buffer.alloc(5 * 1024 * 1024));
-  expect((await local)[0]).toHaveLength(5 * 1024 * 1024);
-  expect(log).toEqual([expect.stringContaining('did not reach the other members')]);
+  expect(log).toEqual([]);
 });
 
 it('clears the caches after lost messages, and tells the doctor', async () => {

@@ -4,6 +4,10 @@ import type { Server, ServerOptions } from 'socket.io';
 import { ServiceError } from '../common/service-error.js';
 import { ClusterSocketIo } from './cluster-socket-io.js';
 
+/** The arguments after the application. They depend on the version of Nest, which does not export their type. */
+type IoAdapterArguments =
+  ConstructorParameters<typeof IoAdapter> extends [unknown?, ...infer Rest] ? Rest : [];
+
 /**
  * Nest's Socket.IO adapter, with broadcasts and rooms that span all members.
  *
@@ -13,9 +17,12 @@ import { ClusterSocketIo } from './cluster-socket-io.js';
 export class ClusterIoAdapter extends IoAdapter {
   private readonly cluster: ClusterSocketIo;
 
-  /** @throws ServiceError `MISUSE` if the application does not import `ClusterSocketIoModule` */
-  constructor(app: INestApplicationContext) {
-    super(app);
+  /**
+   * @param options the options of `IoAdapter`
+   * @throws ServiceError `MISUSE` if the application does not import `ClusterSocketIoModule`
+   */
+  constructor(app: INestApplicationContext, ...options: IoAdapterArguments) {
+    super(app, ...options);
     try {
       this.cluster = app.get(ClusterSocketIo, { strict: false });
     } catch (cause) {

@@ -1,28 +1,38 @@
 /** Connects Socket.IO servers to the bus. */
-import { ClusterBus, DoctorCheck, OnDatabaseOpen, type CheckFinding } from '@microcluster/nest';
+import {
+  ClusterBus,
+  ClusterState,
+  DoctorCheck,
+  OnDatabaseOpen,
+  type CheckFinding,
+} from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
 import type { Namespace, Server } from 'socket.io';
 import { BusFindings } from '../common/bus-findings.js';
-import { describeFailure } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
-import { BusAdapter } from './bus-adapter.js';
+import { BusAdapter, type BusAdapterDeps } from './bus-adapter.js';
+import { BusChannel } from './bus-channel.js';
+import { parserOf } from './compat/socket-io-parser.js';
+import { MessageCodec } from './message-codec.js';
 
 @Injectable()
 export class ClusterSocketIo {
   private readonly logger = new Logger('ClusterSocketIo');
   private readonly adapters = new Set<BusAdapter>();
   private readonly messages: Counter<'outcome'>;
+  private hasAnnounced = false;
 
   /** @internal */
   constructor(
     private readonly bus: ClusterBus,
     private readonly findings: BusFindings,
     metrics: ServiceMetrics,
+    private readonly cluster: ClusterState,
   ) {
     this.messages = metrics.counter({
       name: 'microcluster_socket_io_messages_total',
-      help: 'Socket.IO messages for other members, by outcome: published or rejected.',
+      help: 'Socket.IO messages for other members, by outcome: published, dropped or rejected.',
       labelNames: ['outcome'],
     });
   }
@@ -34,17 +44,19 @@ export class ClusterSocketIo {
    * @param name the same on every member, and different for each server of one member. Default: the server's path.
    */
   attach(server: Server, name: string = server.path()): void {
-    const deps = {
-      bus: this.bus,
+    const { bus, cluster, logger } = this;
+    const deps: BusAdapterDeps = {
+      channel: new BusChannel({
+        bus,
+        cluster,
+        logger,
+        server: name,
+        codec: new MessageCodec(parserOf(server), logger),
+        count: (outcome) => this.messages.inc({ outcome }),
+      }),
+      logger,
       open: this.adapters,
-      server: name,
-      onPublished: () => this.messages.inc({ outcome: 'published' }),
-      onRejected: (error: unknown) => {
-        this.messages.inc({ outcome: 'rejected' });
-        this.logger.error(
-          `A Socket.IO message did not reach the other members: ${describeFailure(error)}`,
-        );
-      },
+      hasStarted: () => this.hasAnnounced || cluster.databaseStatus.open,
     };
     // Socket.IO calls this with `new`, which an arrow function does not allow.
     server.adapter(function createAdapter(namespace: Namespace) {
@@ -53,13 +65,13 @@ export class ClusterSocketIo {
   }
 
   /**
-   * Gateways are created before the member can send messages, so their first announcement is lost. Without this one,
-   * `fetchSockets()` would leave members out until the next heartbeat.
+   * Gateways are created before the member can send messages, so their adapters cannot announce themselves then.
    *
    * @internal
    */
   @OnDatabaseOpen()
   announce(): void {
+    this.hasAnnounced = true;
     for (const adapter of this.adapters) adapter.init();
   }
 
