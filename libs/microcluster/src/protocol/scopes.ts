@@ -29,7 +29,7 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
   leader: { description: 'Transfer leadership', preset: 'operator' },
   'jobs:write': {
     description:
-      'Run, pause, retry and delete jobs, clear queues, reset schedules, and break locks',
+      'Run, pause, cancel, retry and delete jobs, clear queues, reset schedules, and break locks',
     preset: 'operator',
   },
   'data:read': { description: "Browse the application's tables" },

@@ -90,7 +90,7 @@ export class QueueOperations {
   async show({ args: [id = ''] }: CliCall): Promise<string> {
     const job = await this.queue.get(id);
     if (job === undefined) throw new ServiceError('NOT_FOUND', `The job ${id} does not exist`);
-    return JSON.stringify(job, undefined, 2);
+    return printableJson(job);
   }
 
   @CliCommand('pause <name>', {
@@ -125,11 +125,11 @@ export class QueueOperations {
   })
   async cancel({ args: [id = ''] }: CliCall): Promise<string> {
     await this.queue.cancel(id);
-    return `Canceled the job ${id}`;
+    return `Canceled the job ${id}. If it is running, it ends when its handler returns`;
   }
 
   @CliCommand('retry <id-or-name>', {
-    description: 'Retry a failed job, or all failed jobs of a name',
+    description: 'Retry a failed job, or all failed jobs of a name that were not canceled',
     scope: 'jobs:write',
   })
   async retry({ args: [which = ''] }: CliCall): Promise<string> {
@@ -235,9 +235,26 @@ function diagnoseHandlers([first, ...others]: readonly Attempt[]): CheckFinding[
   ];
 }
 
+/** `microctl` would escape invisible characters, such as a no-break space, in a form that is not JSON. */
+function printableJson(value: object): string {
+  return JSON.stringify(value, undefined, 2).replaceAll(/(?![\n ])[\p{C}\p{Z}]/gu, (character) =>
+    character.replaceAll(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  );
+}
+
 function rowOf(job: JobInfo): object {
-  const { id, state, attempts, priority, member, runAt, error, progress = null } = job;
-  return { id, state, attempts, priority, member, runAt, error, progress };
+  const {
+    id,
+    state,
+    attempts,
+    priority,
+    member,
+    runAt,
+    error,
+    progress = null,
+    canceled = false,
+  } = job;
+  return { id, state, attempts, priority, member, runAt, error, progress, canceled };
 }
 
 function jobs(count: number): string {
