@@ -26,7 +26,11 @@ const TEST_PROGRAMS = [
   'test/upgrades/shop',
 ];
 /** The files of the repository that those programs import, other than the libraries. */
-const TEST_PROGRAM_IMPORTS = ['test/faults/cluster/services.mjs'];
+const TEST_PROGRAM_IMPORTS = [
+  'test/faults/cluster/common.mjs',
+  'test/faults/cluster/queue.mjs',
+  'test/faults/cluster/services.mjs',
+];
 /**
  * The entry points of each bundle, by folder in `dist`. Entry points of one bundle share chunks, so the CLI has a
  * separate bundle to avoid loading daemon code.

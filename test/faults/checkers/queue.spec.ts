@@ -1,77 +1,142 @@
 import { describe, expect, it } from 'vitest';
-import type { Execution } from '../history/execution.js';
-import { checkQueue, type QueueOperation } from './queue.js';
+import { checkQueue } from './queue.js';
 
-const add = (
-  transaction: 'none' | 'commit' | 'rollback',
-  outcome: QueueOperation['outcome'] = 'ok',
-  began = 0,
-): QueueOperation => {
-  const call = { kind: 'add', job: 1, transaction } as const;
-  const invocation = { client: 0, began, ended: began + 1, call };
-  return outcome === 'ok'
-    ? { ...invocation, outcome, result: null }
-    : { ...invocation, outcome, reason: 'test' };
-};
-const count = (unfinished: number): QueueOperation => ({
-  client: 1,
-  began: 10,
-  ended: 11,
-  call: { kind: 'count' },
-  outcome: 'ok',
-  result: unfinished,
+/** Job 1 has the id `j1`, and its run is `r1`. */
+const add = (jobs, { transaction = 'none', outcome = 'ok', duplicateOf, ...options } = {}) => ({
+  outcome,
+  call: { kind: 'add', transaction, jobs: [jobs].flat().map((job) => ({ job, options })) },
+  result: {
+    kind: 'added',
+    jobs: [jobs]
+      .flat()
+      .map((job) => ({ id: `j${duplicateOf ?? job}`, isDuplicate: !!duplicateOf })),
+  },
 });
-const STARTED: Execution = { kind: 'job-started', job: 1, attempt: 1, member: 'c1' };
-const FINISHED: Execution = { ...STARTED, kind: 'job-finished' };
+const unique = (onDuplicate) => (job, duplicateOf?) =>
+  add(job, { uniqueKey: 'k', onDuplicate, duplicateOf });
+const [ignore, rerun, replace] = ['ignore', 'rerun', 'replace'].map(unique);
+const keyed = (job, concurrencyKey = 'k') => add(job, { concurrencyKey });
+const wait = (kind, more = {}) => ({ call: { kind: 'wait', id: 'j1' }, result: { kind, ...more } });
+const cancel = (kind = 'canceled', outcome = 'ok') => ({
+  outcome,
+  call: { kind: 'cancel', id: 'j1' },
+  result: { kind },
+});
+const read = (unfinished = 0) => ({ call: { kind: 'read' }, result: { kind: 'read', unfinished } });
+const begin = (job, more = {}) => ({
+  step: 'begin',
+  job,
+  id: `j${job}`,
+  run: `r${job}`,
+  createdAt: 0,
+  markers: 0,
+  ...more,
+});
+const end = (job, more = {}) => ({ ...begin(job, more), step: 'end' });
+const run = (job, more = {}) => [begin(job, more), end(job, more)];
+
+const AGAIN = { run: 'again' };
+const UNKNOWN = { outcome: 'unknown' };
+const RESULT = wait('completed', { run: 'r1' });
+const CANCELED = wait('failed', { canceled: true });
+
+/** Checks operations and steps that happen one after another. */
+function check(events, last = [read()]) {
+  const [history, steps] = [[], []];
+  for (const [at, event] of [...events.flat(), ...last].entries()) {
+    if (event.step) {
+      steps.push({ ...event, position: steps.length + 1 });
+    } else {
+      const result = { ...event.result, from: steps.length, to: steps.length, steps };
+      history.push({ outcome: 'ok', ...event, began: at, ended: at + 0.5, result });
+    }
+  }
+  const starts = steps.filter(({ step }) => step === 'begin');
+  return checkQueue(
+    history,
+    starts.map(({ job }) => ({ kind: 'job-started', job })),
+  );
+}
 
 describe('a queue', () => {
-  it.each<[string, QueueOperation, Execution[]]>([
-    ['an accepted job finishes', add('commit'), [STARTED, FINISHED]],
-    ['a job finishes twice', add('none'), [STARTED, FINISHED, STARTED, FINISHED]],
-    ['an unknown addition runs', add('none', 'unknown'), [STARTED, FINISHED]],
-    ['an unknown addition does not run', add('none', 'unknown'), []],
-    ['a failed addition does not run', add('commit', 'failed'), []],
-    ['a rolled-back job does not run', add('rollback'), []],
-    ['a job that was added after the count has not run', add('none', 'ok', 20), []],
-  ])('is accepted when %s', (_, addition, executions) => {
-    expect(checkQueue([addition, count(0)], executions)).toMatchObject({
+  it.each([
+    ['an accepted job finishes', [add(1), wait('timeout'), run(1), RESULT]],
+    ['a job finishes twice', [add(1), run(1), run(1, AGAIN), wait('completed', AGAIN)]],
+    ['an unknown addition runs', [add([1, 2], UNKNOWN), run(1), run(2)]],
+    ['an unknown addition does not run', [add([1, 2], UNKNOWN)]],
+    ['a failed addition does not run', [add(1, { outcome: 'failed' })]],
+    ['a rolled-back job does not run', [add(1, { transaction: 'rollback' })]],
+    ['a job that was added after the read has not run', [read(), add(1)]],
+    ['a job has left the history', [add(1), run(1), wait('not-found', { exists: false })]],
+    ['one job of a batch is canceled', [add([1, 2]), cancel(), run(2), CANCELED]],
+    ['a job is canceled after its last step', [add(1), run(1), cancel(), CANCELED]],
+    ['an unknown cancellation takes effect', [add(1), cancel('', 'unknown'), CANCELED]],
+    ['an unknown cancellation has no effect', [add(1), cancel('', 'unknown'), run(1), RESULT]],
+    ['an interrupted run loses its key', [keyed(1), keyed(2), begin(1), run(2), run(1, AGAIN)]],
+    ['different keys overlap', [keyed(1), keyed(2, 'other'), begin(1), run(2), end(1)]],
+    ['a duplicate is ignored', [ignore(1), begin(1), ignore(2, 1), end(1), ignore(3), run(3)]],
+    ['reruns are merged', [rerun(1), begin(1), rerun(2), rerun(3, 2), end(1), run(2)]],
+    ['a job is replaced', [replace(1), replace(2, 1), run(2, { id: 'j1' })]],
+  ])('is accepted when %s', (_, events) => {
+    expect(check(events).violations).toEqual([]);
+  });
+
+  it.each([
+    ['jobs are lost', [add(1)]],
+    ['jobs are lost', [add(1), begin(1)]],
+    ['jobs are lost', [add(1), cancel('conflict')]],
+    ['transaction rolled back', [add(1, { transaction: 'rollback' }), begin(1)]],
+    ['transaction rolled back', [add(1, { transaction: 'rollback', ...UNKNOWN }), begin(1)]],
+    ['addition failed', [add(1, { outcome: 'failed' }), begin(1)]],
+    ['never added', [begin(1)]],
+    ['several jobs', [add(1), run(1), run(1, { createdAt: 1 })]],
+    ['several jobs', [add(1, UNKNOWN), run(1), run(1, { id: 'other' })]],
+    ['part of a batch ran', [add([1, 2], UNKNOWN), run(1)]],
+    ['part of a batch was visible', [add(1), run(1, { markers: 1 })]],
+    ['not those of the last run', [add(1), run(1), run(1, AGAIN), RESULT]],
+    ['not those of the last run', [add(1), run(1), wait('completed', { run: null })]],
+    ['not found', [add(1), wait('not-found', { exists: true }), run(1)]],
+    ['timed out', [add(1), run(1), read(), wait('timeout')]],
+    ['after their cancellation', [add(1), begin(1), cancel(), end(1)]],
+    ['canceled jobs completed', [add(1), run(1), cancel(), RESULT]],
+    ['without a cancellation', [add(1), run(1), cancel('', 'failed'), CANCELED]],
+    ['one job overlapped', [add(1), begin(1), run(1, AGAIN), end(1)]],
+    ['concurrency key overlapped', [keyed(1), keyed(2), begin(1), run(2), end(1)]],
+    ['unique key overlapped', [rerun(1), begin(1), rerun(2), run(2), end(1)]],
+    ['too many', [ignore(1), ignore(2), run(1), run(2)]],
+    ['too many', [rerun(1), begin(1), rerun(2), rerun(3), end(1), run(2), run(3)]],
+    ['duplicates of finished', [ignore(1), run(1), RESULT, ignore(2, 1)]],
+    ['or canceled jobs', [ignore(1), cancel(), ignore(2, 1)]],
+    ['dropped duplicates ran', [rerun(1), rerun(2, 1), run(2, { id: 'j1' })]],
+    ['no run began', [rerun(1), begin(1), rerun(2, 1), end(1)]],
+    ['replaced data ran last', [replace(1), replace(2, 1), run(1)]],
+  ])('is rejected with "%s" (%#)', (what, events) => {
+    expect(check(events).violations).toMatchObject([{ what: expect.stringContaining(what) }]);
+  });
+
+  it.each([[[read(1)]], [[]]])('is undecided until it has drained (%#)', (last) => {
+    expect(check([add(1), add(2), run(1), RESULT], last)).toMatchObject({
       violations: [],
-      undecided: [],
+      undecided: expect.arrayContaining(['the queue did not drain']),
     });
   });
 
-  it.each<[string, RegExp, QueueOperation[], Execution[]]>([
-    ['an accepted job never starts', /lost/, [add('none')], []],
-    ['an interrupted job is not retried', /lost/, [add('commit')], [STARTED]],
-    ['a rolled-back job starts', /rolled back/, [add('rollback')], [STARTED]],
-    [
-      'a rolled-back job starts after a timeout',
-      /rolled back/,
-      [add('rollback', 'unknown')],
-      [STARTED],
-    ],
-    ['a failed addition starts', /failed/, [add('none', 'failed')], [STARTED]],
-    ['a job is invented', /never added/, [], [STARTED]],
-  ])('is rejected when %s', (_, what, additions, executions) => {
-    expect(checkQueue([...additions, count(0)], executions).violations).toEqual([
-      { what: expect.stringMatching(what), evidence: ['jobs 1'] },
+  it('counts the cases of each requirement, and names those without any', () => {
+    const { figures, undecided } = check([
+      keyed(1),
+      keyed(2),
+      begin(1, AGAIN),
+      run(1),
+      run(2),
+      RESULT,
     ]);
-  });
-
-  it('is undecided until it has drained', () => {
-    expect(checkQueue([add('none'), count(1)], [])).toMatchObject({
-      violations: [],
-      undecided: ['the queue did not drain'],
-    });
-  });
-
-  it('counts jobs and retries', () => {
-    expect(checkQueue([add('none'), count(0)], [STARTED, STARTED, FINISHED]).figures).toEqual({
-      'jobs accepted': 1,
-      'rolled back': 0,
-      finished: 1,
+    expect(figures).toMatchObject({
+      'jobs accepted': 2,
       retries: 1,
-      'repeated after finishing': 0,
+      'results of a retry': 1,
+      'runs behind a concurrency key': 1,
     });
+    expect(undecided).toContain('no batches');
+    expect(undecided).not.toContain('no results');
   });
 });

@@ -37,6 +37,10 @@ class CreateWorkloads {
       `CREATE TABLE "lock_steps" ("position" INTEGER PRIMARY KEY,
          "lock" TEXT, "holder" INTEGER, "token" INTEGER, "step" TEXT, "value" INTEGER)`,
     );
+    await runner.query(
+      `CREATE TABLE "job_steps" ("position" INTEGER PRIMARY KEY,
+         "step" TEXT, "run" TEXT, "job" INTEGER, "id" TEXT, "createdAt" INTEGER, "markers" INTEGER)`,
+    );
     for (let id = 0; id < ACCOUNTS; id += 1) {
       await runner.query('INSERT INTO "accounts" VALUES (?, ?)', [id, BALANCE]);
     }

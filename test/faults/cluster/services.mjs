@@ -1,34 +1,24 @@
 /** The part of the application under test that uses the schedule, the locks and the queue. */
-import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Body, Controller, Inject, Module, Post } from '@nestjs/common';
 import { Cron, Interval } from '@nestjs/schedule';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { CoreApi, ServeUnix } from '@microcluster/nest';
 import { ClusterLocksModule, Locks } from '@microcluster/services/locks';
-import { ClusterQueueModule, JobHandler, JobQueue } from '@microcluster/services/queue';
+import { ClusterQueueModule } from '@microcluster/services/queue';
 import {
   ClusterSchedule,
   ClusterScheduleModule,
   OncePerCluster,
 } from '@microcluster/services/schedule';
+import { decorate, record } from './common.mjs';
+import { QueueCalls } from './queue.mjs';
 
 /** Shorter than most faults, so that other members take over while the holder still exists. */
 const TTL_MS = 2_000;
 const SHUTDOWN_GRACE_MS = 1_000;
 /** Long enough to outlast the lease of a holder that has crashed. */
 const LOCK_WAIT_MS = 2 * TTL_MS;
-const QUEUE = 'work';
-
-/**
- * Appends to a file outside the database and the state directory. The write is synchronous, so it survives SIGKILL.
- *
- * @param {import('../history/execution.js').ExecutionRecord} entry
- */
-function record(entry) {
-  const file = process.env['FAULT_EXECUTION_LOG'];
-  if (file !== undefined) appendFileSync(file, `${JSON.stringify(entry)}\n`);
-}
 
 class ScheduledJobs {
   /** @param {import('@microcluster/services/schedule').ScheduledRun} run */
@@ -44,29 +34,17 @@ class ScheduledJobs {
   }
 }
 
-class JobHandlers {
-  /** @param {import('@microcluster/services/queue').Job<{job: number, workMs: number, failsOnce: boolean}>} attempt */
-  async work({ data: { job, workMs, failsOnce }, attempt, signal }) {
-    record({ kind: 'job-started', job, attempt });
-    await sleep(workMs, undefined, { signal });
-    if (failsOnce && attempt === 1) throw new Error('The first attempt fails on purpose');
-    record({ kind: 'job-finished', job, attempt });
-  }
-}
-
-class Rollback extends Error {}
-
 export class ServicesController {
   /**
    * @param {DqliteDataSource} dataSource
    * @param {Locks} clusterLocks
-   * @param {JobQueue} jobQueue
+   * @param {QueueCalls} queueCalls
    * @param {ClusterSchedule} clusterSchedule
    */
-  constructor(dataSource, clusterLocks, jobQueue, clusterSchedule) {
+  constructor(dataSource, clusterLocks, queueCalls, clusterSchedule) {
     this.dataSource = dataSource;
     this.clusterLocks = clusterLocks;
-    this.jobQueue = jobQueue;
+    this.queueCalls = queueCalls;
     this.clusterSchedule = clusterSchedule;
   }
 
@@ -136,27 +114,9 @@ export class ServicesController {
     });
   }
 
-  /** @param {import('../checkers/queue.js').QueueCall & {delayMs: number, workMs: number, failsOnce: boolean}} call */
-  async queue(call) {
-    if (call.kind === 'count') {
-      const summaries = await this.linearizable(() => this.jobQueue.summaries());
-      return summaries.reduce((sum, it) => sum + it.delayed + it.waiting + it.active, 0);
-    }
-    const { job, transaction, delayMs, workMs, failsOnce } = call;
-    const add = () => this.jobQueue.add(QUEUE, { job, workMs, failsOnce }, { delayMs });
-    if (transaction === 'none') {
-      await add();
-      return null;
-    }
-    try {
-      await this.dataSource.transaction(async () => {
-        await add();
-        if (transaction === 'rollback') throw new Rollback();
-      });
-    } catch (error) {
-      if (!(error instanceof Rollback)) throw error;
-    }
-    return null;
+  /** @param {import('../history/queue.js').QueueCall} call */
+  queue(call) {
+    return this.queueCalls[call.kind](call);
   }
 
   /**
@@ -169,18 +129,6 @@ export class ServicesController {
   }
 }
 
-/**
- * Applies method decorators without a compiler.
- *
- * @param {Function} type
- * @param {string} name
- * @param {...MethodDecorator} decorators
- */
-function decorate({ prototype }, name, ...decorators) {
-  const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
-  for (const decorator of decorators) decorator(prototype, name, descriptor);
-}
-
 decorate(ScheduledJobs, 'overlapping', Interval('overlapping', 500), OncePerCluster());
 decorate(
   ScheduledJobs,
@@ -188,14 +136,8 @@ decorate(
   Cron('*/2 * * * * *'),
   OncePerCluster({ name: 'exclusive', overlap: false }),
 );
-// No job runs out of attempts, so each accepted job must finish.
-decorate(
-  JobHandlers,
-  'work',
-  JobHandler(QUEUE, { concurrency: 8, attempts: 1_000, backoffMs: 50, maxBackoffMs: 500 }),
-);
 
-for (const [index, type] of [DqliteDataSource, Locks, JobQueue, ClusterSchedule].entries()) {
+for (const [index, type] of [DqliteDataSource, Locks, QueueCalls, ClusterSchedule].entries()) {
   Inject(type)(ServicesController, undefined, index);
 }
 for (const name of ['scheduling', 'schedule', 'locks', 'queue']) {
@@ -211,8 +153,13 @@ Module({
   imports: [
     ClusterScheduleModule.forRoot({ leaseTtlMs: TTL_MS, shutdownGraceMs: SHUTDOWN_GRACE_MS }),
     ClusterLocksModule.forRoot({ ttlMs: TTL_MS, shutdownGraceMs: SHUTDOWN_GRACE_MS }),
-    ClusterQueueModule.forRoot({ leaseTtlMs: TTL_MS, shutdownGraceMs: SHUTDOWN_GRACE_MS }),
+    // The history is short, so that it can drop a job before a failover ends.
+    ClusterQueueModule.forRoot({
+      keepCompleted: 20,
+      leaseTtlMs: TTL_MS,
+      shutdownGraceMs: SHUTDOWN_GRACE_MS,
+    }),
   ],
   controllers: [ServicesController],
-  providers: [JobHandlers, ScheduledJobs],
+  providers: [QueueCalls, ScheduledJobs],
 })(ServicesModule);

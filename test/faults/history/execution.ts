@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 export const executionRecordSchema = z.union([
   z.object({ kind: z.literal('run-started'), name: z.string(), scheduledFor: z.number() }),
-  z.object({ kind: z.enum(['job-started', 'job-finished']), job: z.number(), attempt: z.number() }),
+  z.object({ kind: z.enum(['job-started', 'job-canceled']), job: z.number(), attempt: z.number() }),
 ]);
 
 export type ExecutionRecord = z.infer<typeof executionRecordSchema>;
