@@ -17,6 +17,8 @@ export interface ActionDialogProps {
   readonly danger?: boolean;
   /** Disables that button. */
   readonly disabled?: boolean;
+  /** The text of the button that closes the dialog. Default: `Cancel`. */
+  readonly dismiss?: string | undefined;
   /** The equivalent command. */
   readonly command: string | undefined;
   /** Receives the values of the named fields. Returns a sentence for a toast, or the dialog to show next. */
@@ -50,7 +52,7 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
   const footer = (
     <>
       <Button disabled={isRunning.value} onClick={closeDialog}>
-        Cancel
+        {props.dismiss ?? 'Cancel'}
       </Button>
       <Button
         type="submit"

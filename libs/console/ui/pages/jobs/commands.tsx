@@ -5,7 +5,7 @@ import { useLoader, type Resource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { microctl } from '../../format.js';
 
-const REFRESH_MS = 3_000;
+export const REFRESH_MS = 3_000;
 const READ_TIMEOUT_MS = 10_000;
 
 /** The group, the command and its arguments. */
@@ -53,6 +53,9 @@ export function CommandButton(props: {
   /** Follows the verb in the dialog's title and in the button's accessible name. */
   readonly subject: string;
   readonly words: Words;
+  /** The texts of the dialog's buttons. Default: the verb, and `Cancel`. */
+  readonly confirm?: string;
+  readonly dismiss?: string;
   readonly danger?: boolean;
   /** What the command does. */
   readonly children: string;
@@ -66,7 +69,8 @@ export function CommandButton(props: {
   const dialog = (
     <ActionDialog
       title={title}
-      confirm={verb}
+      confirm={props.confirm ?? verb}
+      dismiss={props.dismiss}
       danger={danger}
       command={commandLine(words)}
       run={run}

@@ -17,6 +17,7 @@ const TONES = new Map<string, Tone>([
   ['completed', 'good'],
   ['running', 'info'],
   ['paused', 'warning'],
+  ['canceling', 'warning'],
   ['interrupted', 'warning'],
   ['missed', 'warning'],
   ['failed', 'critical'],

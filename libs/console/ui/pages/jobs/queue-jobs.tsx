@@ -1,24 +1,26 @@
-/** The jobs of one queue, and the details of a job. */
+/** The jobs of one queue. */
 import { useSignal } from '@preact/signals';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { useLoader } from '../../api/resource.js';
-import { can } from '../../api/session.js';
-import { Command } from '../../components/command.js';
-import { Details } from '../../components/details.js';
-import { Dialog, openDialog } from '../../components/dialog.js';
+import { openDialog } from '../../components/dialog.js';
 import { Choice } from '../../components/field.js';
-import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
-import { Missing, Table, type Column } from '../../components/table.js';
+import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { count, formatNumber } from '../../format.js';
-import { CommandButton, commandLine, read, useRows } from './commands.js';
+import { CommandButton, useRows } from './commands.js';
+import { JobDialog } from './job-dialog.js';
+import {
+  JOB_STATES,
+  MAX_JOBS,
+  progressText,
+  shortId,
+  shownState,
+  type Job,
+  type JobState,
+} from './job.js';
 import { actionsColumn, State } from './parts.js';
-
-export const JOB_STATES = ['delayed', 'waiting', 'active', 'completed', 'failed'] as const;
-type JobState = (typeof JOB_STATES)[number];
 
 /** A row of `microctl queue list`. */
 export interface Queue extends Readonly<Record<JobState, number>> {
@@ -27,26 +29,6 @@ export interface Queue extends Readonly<Record<JobState, number>> {
   readonly longestWaitMs: number;
 }
 
-/** A row of `microctl queue list NAME`. */
-interface Job {
-  readonly id: string;
-  readonly state: JobState;
-  readonly attempts: number;
-  readonly priority: number;
-  readonly member: string | null;
-  readonly runAt: string;
-  readonly error: string | null;
-}
-
-/** The output of `microctl queue show`. */
-interface JobWithData extends Job {
-  readonly uniqueKey: string | null;
-  readonly createdAt: string;
-  readonly finishedAt: string | null;
-  readonly data?: unknown;
-}
-
-const MAX_JOBS = 100;
 const FILTERS = {
   all: 'All',
   delayed: 'Delayed',
@@ -56,7 +38,7 @@ const FILTERS = {
   failed: 'Failed',
 };
 
-const COLUMNS: readonly Column<Job>[] = [
+const columnsOf = (queue: Queue): Column<Job>[] => [
   {
     title: 'Job',
     render: (job) => (
@@ -64,18 +46,24 @@ const COLUMNS: readonly Column<Job>[] = [
         type="button"
         class="link mono"
         aria-haspopup="dialog"
-        onClick={() => openDialog(<JobDialog job={job} />)}
+        onClick={() => openDialog(<JobDialog queue={queue.name} job={job} />)}
       >
         {shortId(job)}
       </button>
     ),
   },
-  { title: 'State', render: ({ state }) => <State value={state} /> },
+  { title: 'State', render: (job) => <State value={shownState(job)} /> },
+  { title: 'Progress', render: (job) => excerpt(progressText(job)) },
   { title: 'Attempts', kind: 'number', render: ({ attempts }) => formatNumber(attempts) },
   { title: 'Member', render: ({ member }) => member },
-  { title: 'Due', render: ({ runAt }) => <Time value={runAt} /> },
-  { title: 'Last error', render: ({ error }) => error && <span class="job-error">{error}</span> },
+  { title: 'Due', render: ({ runAt, canceled }) => !canceled && <Time value={runAt} /> },
+  { title: 'Last error', render: ({ error }) => excerpt(error) },
+  ...actionsColumn<Job>((job) => <JobActions job={job} />),
 ];
+
+function excerpt(text: string | null): JSX.Element | null {
+  return text ? <span class="job-excerpt">{text}</span> : null;
+}
 
 export function QueueJobs({ queue }: { readonly queue: Queue }): JSX.Element {
   const filter = useSignal<keyof typeof FILTERS>('all');
@@ -100,7 +88,7 @@ export function QueueJobs({ queue }: { readonly queue: Queue }): JSX.Element {
         {(rows) => (
           <Table
             label="Jobs"
-            columns={[...COLUMNS, ...actionsColumn<Job>((job) => <JobActions job={job} />)]}
+            columns={columnsOf(queue)}
             rows={rows}
             rowKey={({ id }) => id}
             empty={<Empty icon={ListTodo} title={`No ${state ?? 'stored'} jobs`} />}
@@ -135,6 +123,19 @@ function JobActions({ job }: { readonly job: Job }): JSX.Element {
           The job's delay ends now.
         </CommandButton>
       )}
+      {state !== 'completed' && state !== 'failed' && !job.canceled && (
+        <CommandButton
+          verb="Cancel"
+          confirm="Cancel job"
+          dismiss="Keep job"
+          subject={subject}
+          words={['queue', 'cancel', id]}
+          danger
+        >
+          The job counts as failed, and runs again only if you retry it. A running job ends when its
+          handler stops.
+        </CommandButton>
+      )}
       {state !== 'active' && (
         <CommandButton verb="Delete" subject={subject} words={['queue', 'remove', id]} danger>
           The job and its data cannot be recovered.
@@ -158,7 +159,8 @@ function BulkActions(props: {
           subject={`jobs of ${name}`}
           words={['queue', 'retry', name]}
         >
-          Each failed job waits in the queue again, and gets all its attempts.
+          Each failed job waits in the queue again, and gets all its attempts. Canceled jobs are
+          skipped.
         </CommandButton>
       )}
       {state !== undefined && state !== 'active' && (
@@ -173,59 +175,4 @@ function BulkActions(props: {
       )}
     </div>
   );
-}
-
-function JobDialog({ job }: { readonly job: Job }): JSX.Element {
-  const maySeeData = can('data:read');
-  const words = ['queue', 'show', job.id] as const;
-  const shown = useLoader(maySeeData ? job.id : undefined, async (signal) => {
-    const { message = '' } = await read(words, {}, signal);
-    return JSON.parse(message) as JobWithData;
-  });
-  return (
-    <Dialog title={`Job ${shortId(job)}`} wide>
-      {maySeeData ? (
-        <>
-          <Loaded resource={shown}>{(full) => <JobDetails job={full} />}</Loaded>
-          <Command text={commandLine(words)} />
-        </>
-      ) : (
-        <>
-          <JobDetails job={job} />
-          <Notice>
-            To see the job's data, you need the scope <code>data:read</code>.
-          </Notice>
-        </>
-      )}
-    </Dialog>
-  );
-}
-
-function JobDetails({ job }: { readonly job: Job & Partial<JobWithData> }): JSX.Element {
-  const time = (value: string | null | undefined) => value && <Time value={value} absolute />;
-  const items = [
-    ['ID', <code key="id">{job.id}</code>],
-    ['State', <State key="state" value={job.state} />],
-    ['Attempts', formatNumber(job.attempts)],
-    ['Priority', formatNumber(job.priority)],
-    ['Member', job.member],
-    ['Unique key', job.uniqueKey],
-    ['Created', time(job.createdAt)],
-    ['Due', time(job.runAt)],
-    ['Finished', time(job.finishedAt)],
-    ['Last error', job.error],
-    ['Data', job.createdAt && <JobData key="data" job={job} />],
-  ] as const;
-  return <Details items={items.filter(([, value]) => value !== undefined && value !== null)} />;
-}
-
-function JobData({ job }: { readonly job: Job & Partial<JobWithData> }): JSX.Element {
-  if (job.state === 'completed') return <Missing text="Deleted when the job completed" />;
-  if (job.data === undefined) return <Missing text="None" />;
-  return <code>{JSON.stringify(job.data, undefined, 2)}</code>;
-}
-
-/** IDs start with a timestamp, so their ends tell them apart. */
-function shortId({ id }: Job): string {
-  return id.slice(-8);
 }

@@ -6,8 +6,9 @@ import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { capitalize, formatDuration, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
+import { JOB_STATES } from './job.js';
 import { actionsColumn, NamedRows, NameLink, selectedOf, State } from './parts.js';
-import { JOB_STATES, QueueJobs, type Queue } from './queue-jobs.js';
+import { QueueJobs, type Queue } from './queue-jobs.js';
 
 const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
   title: capitalize(state),
