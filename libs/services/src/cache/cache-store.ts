@@ -1,15 +1,16 @@
 /** Each member has its own entries. A change on one member removes the entry from the others. */
-import { createHash } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { ClusterBus, DoctorCheck, type CheckFinding } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
-import type { KeyvStoreAdapter, StoredData } from 'keyv';
+import type { Keyv, KeyvStoreAdapter, StoredData } from 'keyv';
 import { LRUCache } from 'lru-cache';
 import type { Counter } from 'prom-client';
 import { BusFindings } from '../common/bus-findings.js';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
+import { ITERABLE_STORE_OPTIONS, provideViews } from './compat/keyv.js';
+import { fingerprintOf, fingerprintOfSerialized, type Fingerprint } from './fingerprint.js';
 
 export interface ClusterCacheOptions {
   /** The TTL of an entry that has none, in milliseconds. It bounds how stale an entry can get. Default 60,000. */
@@ -23,26 +24,41 @@ export const CACHE_SETTINGS = Symbol('cache settings');
 const TOPIC = 'services.cache-changed';
 /** The assumed memory overhead of an entry. */
 const BYTES_PER_ENTRY = 200;
+const UNSUPPORTED_KEYV: CheckFinding = {
+  severity: 'warning',
+  problem:
+    'With this version of Keyv, cached values lose their types, and clear() affects all namespaces',
+  repair: 'Install the latest version of Keyv 5',
+};
 
 interface Entry {
-  readonly value: string;
-  readonly digest: string;
+  readonly value: unknown;
+  readonly digest: string | undefined;
+  /** The `scope` of the store that wrote it. */
+  readonly namespace: string | undefined;
   /** On the monotonic clock. */
   expiresAt: number;
 }
 
-/** Without a key, it clears the cache. Without a digest, it deletes the key. */
+/**
+ * Without a key, it clears the namespace, or else the whole cache. Without a digest, it deletes the key. Release
+ * 28e2d7c2 ignores the namespace, and can send the TTL as text.
+ */
 interface Change {
+  readonly namespace?: string;
   readonly key?: string;
   readonly digest?: string;
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | string;
 }
 
 @Injectable()
 export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter {
   /** Keyv reads these two. */
-  readonly opts = {};
+  readonly opts: {} = { ...ITERABLE_STORE_OPTIONS };
   namespace?: string | undefined;
+  /** Set in a view: an object that inherits from the store, and serves only this Keyv. */
+  private readonly keyv: Keyv | undefined;
+  private readonly hasViews: boolean;
   private readonly entries: LRUCache<string, Entry>;
   private readonly reads: Counter<'result'>;
 
@@ -54,10 +70,16 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
     metrics: ServiceMetrics,
   ) {
     super();
-    this.entries = new LRUCache({
-      maxSize: settings.maxBytes,
-      sizeCalculation: ({ value }, key) => sizeOf(key, value),
-    });
+    this.entries = new LRUCache({ maxSize: settings.maxBytes });
+    // Every Keyv adds error listeners.
+    this.setMaxListeners(0);
+    this.hasViews = provideViews(this, (keyv) =>
+      Object.create(this, {
+        keyv: { value: keyv },
+        // A second Keyv that is created on this view assigns its namespace before it gets a view of its own.
+        namespace: { get: () => keyv.namespace, set: () => undefined },
+      }),
+    );
     bus.on<Change>(TOPIC, (change) => this.apply(change));
     bus.on('gap', () => this.entries.clear());
     this.reads = metrics.counter({
@@ -77,26 +99,21 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
     return entry?.value as StoredData<Value> | undefined;
   }
 
-  /** @throws ServiceError `TOO_LARGE` or `INVALID_ARGUMENT`. The key is then deleted, because its old value is stale. */
+  /** @throws ServiceError `TOO_LARGE`. The key is then deleted, because its old value is stale. */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    if (typeof value !== 'string') {
-      await this.delete(key);
-      throw new ServiceError(
-        'INVALID_ARGUMENT',
-        "The cache stores only text. Use it through Keyv, and keep Keyv's serializer",
-      );
-    }
-    if (sizeOf(key, value) > this.settings.maxBytes) {
+    const { bytes, digest } = this.fingerprint(value);
+    const size = Buffer.byteLength(key) + bytes + BYTES_PER_ENTRY;
+    if (size > this.settings.maxBytes) {
       await this.delete(key);
       throw new ServiceError(
         'TOO_LARGE',
         `The entry is larger than the whole cache, which has ${this.settings.maxBytes} bytes`,
       );
     }
-    const ttlMs = ttl !== undefined && ttl > 0 ? ttl : this.settings.defaultTtlMs;
-    const digest = digestOf(value);
-    this.announce({ key, digest, ttlMs });
-    this.entries.set(key, { value, digest, expiresAt: performance.now() + ttlMs });
+    const ttlMs = parseTtl(ttl) ?? this.settings.defaultTtlMs;
+    const expiresAt = performance.now() + ttlMs;
+    this.announce(digest === undefined ? { key } : { key, digest, ttlMs });
+    this.entries.set(key, { value, digest, namespace: this.scope, expiresAt }, { size });
     return true;
   }
 
@@ -106,16 +123,51 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
     return this.find(key) !== undefined && this.entries.delete(key);
   }
 
-  /** Clears all entries on all members, including those of other Keyv namespaces. */
+  /** Clears the namespace of the calling Keyv on all members. A direct call clears all namespaces. */
   async clear(): Promise<void> {
-    this.announce({});
-    this.entries.clear();
+    const change = this.scope === undefined ? {} : { namespace: this.scope };
+    this.announce(change);
+    this.apply(change);
+  }
+
+  /** Yields this member's entries, for `Keyv.iterator()`. */
+  async *iterator<Value>(
+    namespace: string | undefined = this.scope,
+  ): AsyncGenerator<(string | Awaited<Value> | undefined)[], void> {
+    // Keyv removes everything up to the first colon, even if it has added no prefix.
+    const prefix = this.keyv?.useKeyPrefix && !namespace ? ':' : '';
+    for (const key of this.keysIn(namespace)) {
+      const entry = this.find(key);
+      if (entry !== undefined) yield [prefix + key, entry.value as Awaited<Value>];
+    }
   }
 
   /** @internal */
   @DoctorCheck('cache')
   check(): CheckFinding[] {
-    return this.findings.describe('cached entries there stay stale until their TTL ends');
+    const findings = this.findings.describe('cached entries there stay stale until their TTL ends');
+    return this.hasViews ? findings : [...findings, UNSUPPORTED_KEYV];
+  }
+
+  /** The namespace of a view, which is empty if its Keyv has none. Undefined for the store itself. */
+  private get scope(): string | undefined {
+    return this.keyv && (this.keyv.namespace ?? '');
+  }
+
+  /** Without a serializer, Keyv passes `{ value, expires }`, and `expires` differs between members. */
+  private fingerprint(data: unknown): Fingerprint {
+    if (typeof data === 'string') return fingerprintOfSerialized(data);
+    const isWrapped = this.keyv !== undefined && !this.keyv.serialize;
+    return fingerprintOf(isWrapped ? Object(data).value : data, this.settings.maxBytes);
+  }
+
+  /** Returns a copy, because reading an entry reorders the cache. */
+  private keysIn(namespace: string | undefined): string[] {
+    return [...this.entries.rkeys()].filter((key) => {
+      const owner = this.entries.peek(key)?.namespace;
+      if (owner !== undefined && namespace !== undefined) return owner === namespace;
+      return !namespace || key.startsWith(`${namespace}:`);
+    });
   }
 
   private find(key: string): Entry | undefined {
@@ -130,21 +182,19 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
   }
 
   /** An equal value stays. Otherwise members that fill the same key after a miss would keep evicting each other's copy. */
-  private apply({ key, digest, ttlMs = 0 }: Change): void {
-    if (key === undefined) return this.entries.clear();
+  private apply({ namespace, key, digest, ttlMs = 0 }: Change): void {
+    if (key === undefined) {
+      for (const cleared of this.keysIn(namespace)) this.entries.delete(cleared);
+      return;
+    }
     const entry = this.entries.peek(key);
-    if (entry === undefined || entry.digest !== digest) this.entries.delete(key);
-    else entry.expiresAt = Math.min(entry.expiresAt, performance.now() + ttlMs);
+    if (entry?.digest === undefined || entry.digest !== digest) this.entries.delete(key);
+    else entry.expiresAt = Math.min(entry.expiresAt, performance.now() + Number(ttlMs));
   }
 }
 
-function sizeOf(key: string, value: string): number {
-  return Buffer.byteLength(key) + Buffer.byteLength(value) + BYTES_PER_ENTRY;
-}
-
-/** Leaves out the expiry time that Keyv appends. If Keyv's format changes, equal values only evict each other again. */
-function digestOf(serialized: string): string {
-  return createHash('sha256')
-    .update(serialized.replace(/,"expires":[\d.]+\}$/, ''))
-    .digest('base64');
+/** Keyv passes on any TTL, such as the text of an environment variable. It treats a negative number as expired. */
+function parseTtl(ttl: unknown): number | undefined {
+  if (typeof ttl === 'number' && ttl < 0) return 0;
+  return Number(ttl) > 0 ? Math.min(Number(ttl), Number.MAX_SAFE_INTEGER) : undefined;
 }
