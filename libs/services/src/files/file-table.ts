@@ -41,6 +41,30 @@ export const createFiles: SchemaUpdate = async (sql) => {
 )`);
 };
 
+/**
+ * One row for each counted file, and one without a `file_id` for the totals. An `expand()` migration cannot add a
+ * trigger to `cluster_files` that writes elsewhere, but the foreign key also subtracts what an older release deletes.
+ */
+export const createFileUsage: SchemaUpdate = async (sql) => {
+  await sql.execute(`CREATE TABLE cluster_file_usage (
+  file_id INTEGER UNIQUE REFERENCES cluster_files (id) ON DELETE CASCADE,
+  files   INTEGER,
+  bytes   INTEGER
+)`);
+  await sql.execute(`INSERT INTO cluster_file_usage (file_id, files, bytes)
+  SELECT NULL, count(*), coalesce(sum(size), 0) FROM cluster_files UNION ALL SELECT id, 1, size FROM cluster_files`);
+  await sql.execute(`CREATE TRIGGER cluster_file_usage_add AFTER INSERT ON cluster_file_usage BEGIN
+  UPDATE cluster_file_usage SET files = files + new.files, bytes = bytes + new.bytes WHERE file_id IS NULL;
+END`);
+  await sql.execute(`CREATE TRIGGER cluster_file_usage_subtract AFTER DELETE ON cluster_file_usage BEGIN
+  UPDATE cluster_file_usage SET files = files - old.files, bytes = bytes - old.bytes WHERE file_id IS NULL;
+END`);
+};
+
+/** The files that the totals lack, such as those of an older release. A new id is greater than all existing ones. */
+const UNCOUNTED = `SELECT id, 1 AS files, size AS bytes FROM cluster_files
+  WHERE id > coalesce((SELECT max(file_id) FROM cluster_file_usage), 0)`;
+
 const COLUMNS = 'key, size, content_type AS contentType, sha256, updated_at AS updatedAt';
 
 type FileRow = Omit<FileInfo, 'updatedAt'> & { readonly updatedAt: number };
@@ -88,7 +112,8 @@ export class FileTable {
 
   async usage(manager?: EntityManager): Promise<FileUsage> {
     const [row] = await this.database.query<FileUsage>(
-      'SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM cluster_files',
+      `SELECT sum(files) AS files, sum(bytes) AS bytes
+         FROM (${UNCOUNTED} UNION ALL SELECT NULL, files, bytes FROM cluster_file_usage WHERE file_id IS NULL)`,
       [],
       manager,
     );
@@ -104,6 +129,11 @@ export class FileTable {
     const { rowId } = await this.database.execute(
       `INSERT INTO cluster_files (key, size, content_type, sha256, updated_at) VALUES (?, ?, ?, ?, ${NOW})`,
       [file.key, file.size, file.contentType, file.sha256],
+      manager,
+    );
+    await this.database.execute(
+      `INSERT INTO cluster_file_usage (file_id, files, bytes) ${UNCOUNTED}`,
+      [],
       manager,
     );
     for (const [number, data] of chunks.entries()) {

@@ -1,10 +1,10 @@
-import { MicroclusterModule } from '@microcluster/nest';
+import { expand, MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
 import { parse } from '../common/validation.js';
 import { FILES_SETTINGS, filesSettingsSchema, type ClusterFilesOptions } from './file-options.js';
 import { FileStore } from './file-store.js';
-import { createFiles, FileTable } from './file-table.js';
+import { createFiles, createFileUsage, FileTable } from './file-table.js';
 import { FilesOperations } from './files.operations.js';
 
 /** Provides `FileStore` to all modules. */
@@ -18,6 +18,11 @@ export class ClusterFilesModule {
       imports: [
         ServicesCommonModule,
         MicroclusterModule.forFeature({ name: 'files', migrations: [createFiles] }),
+        // A second migration of `files` would make an upgraded member wait for all members of release 28e2d7c2.
+        MicroclusterModule.forFeature({
+          name: 'files-usage',
+          migrations: [expand(createFileUsage)],
+        }),
       ],
       providers: [
         { provide: FILES_SETTINGS, useValue: settings },
