@@ -26,7 +26,10 @@ import { Uploads } from './uploads.js';
 const nameSchema = z
   .string()
   .regex(/^\w[\w.-]{0,99}$/, 'The name must be 1 to 100 letters, digits, dots or hyphens');
-const contentSchema = z.string('Send the document with Content-Type: text/plain');
+/** Fastify's parser replaces bytes that are not UTF-8 with U+FFFD, which would store a damaged document. */
+const contentSchema = z
+  .string('Send the document with Content-Type: text/plain')
+  .refine((text) => !text.includes('\uFFFD'), 'Send the document as uncompressed UTF-8');
 const uploadQuery = z.strictObject({
   stallMs: z.coerce.number().int().min(0).max(600_000).default(0),
 });

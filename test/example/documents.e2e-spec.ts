@@ -26,7 +26,7 @@ afterAll(() => cluster.close());
 async function send(
   { socketPath }: Daemon,
   options: RequestOptions,
-  body?: string,
+  body?: string | Buffer,
 ): Promise<IncomingMessage> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const outgoing = request({ socketPath, agent: false, signal, ...options });
@@ -66,6 +66,16 @@ async function rows(...command: string[]): Promise<Record<string, unknown>[]> {
 const including = (fields: object): unknown => expect.objectContaining(fields);
 
 describe('a document', () => {
+  it('that is not UTF-8 is rejected', async () => {
+    const headers = { 'content-type': 'text/plain' };
+    const path = `${DOCUMENTS}/files/latin1.txt`;
+    const response = await send(c1, { method: 'PUT', path, headers }, Buffer.from('é', 'latin1'));
+    expect([response.statusCode, await text(response)]).toEqual([
+      400,
+      expect.stringContaining('UTF-8'),
+    ]);
+  });
+
   it('that is uploaded to one member is counted, listed live and served by another', async () => {
     const list = await watch(c2);
     await expect.poll(list).toEqual([]);

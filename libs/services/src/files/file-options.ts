@@ -17,6 +17,11 @@ export interface PutFileOptions {
   readonly contentType?: string | undefined;
   /** The size, if it is known. A file that is too large is then rejected before it is read, and a shorter one too. */
   readonly size?: number | undefined;
+  /**
+   * The headers of a request. `If-Match`, `If-None-Match` and `If-Unmodified-Since` are evaluated atomically with the
+   * write. The ETag of a file is its `sha256` in double quotes.
+   */
+  readonly conditions?: Readonly<Record<string, string | string[] | undefined>> | undefined;
   /** Aborts the upload. */
   readonly signal?: AbortSignal | undefined;
   /** The manager of a transaction that was started on a query runner. A `transaction()` callback does not need it. */
@@ -57,6 +62,26 @@ export const filesSettingsSchema = z.strictObject({
   idleTimeoutMs: integer(1, 86_400_000).default(60_000),
 });
 
+const headerSchema = z.string('must be text').optional();
+
+export const conditionsSchema = z
+  // The entries of a Map or of Headers would be ignored silently.
+  .custom<object>(
+    (value) => typeof value === 'object' && value !== null && !(Symbol.iterator in value),
+    'must be a plain object, such as request.headers',
+  )
+  .transform((headers) =>
+    Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value])),
+  )
+  .pipe(
+    z.object({
+      'if-match': headerSchema,
+      'if-none-match': headerSchema,
+      'if-unmodified-since': headerSchema,
+    }),
+  )
+  .default({});
+
 export const putOptionsSchema = z.strictObject({
   // It becomes a response header.
   contentType: z
@@ -67,6 +92,7 @@ export const putOptionsSchema = z.strictObject({
     )
     .default('application/octet-stream'),
   size: offsetSchema.optional(),
+  conditions: conditionsSchema,
   signal: signalSchema,
   manager: managerSchema,
 });

@@ -6,6 +6,7 @@ import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { parse } from '../common/validation.js';
 import {
+  conditionsSchema,
   FILES_SETTINGS,
   getOptionsSchema,
   keySchema,
@@ -17,8 +18,10 @@ import {
   type PutFileOptions,
 } from './file-options.js';
 import { CHUNK_BYTES, FileTable, type FileInfo, type FileUsage } from './file-table.js';
-import { discard, readUpload, type FileContent } from './read-upload.js';
+import { checkPreconditions, type Conditions } from './preconditions.js';
+import { readUpload } from './read-upload.js';
 import { SharedChunks } from './shared-chunks.js';
+import { bytesOf, declaredSize, discard, hold, type FileContent } from './upload-source.js';
 
 export type { FileContent };
 
@@ -47,35 +50,31 @@ export class FileStore {
    * Creates or replaces a file atomically. Inside a transaction, the change takes effect only if that commits.
    *
    * @throws ServiceError `TOO_LARGE`, `STORAGE_FULL`, `UPLOAD_TIMEOUT` or `INVALID_ARGUMENT`
+   * @throws PreconditionFailedException if one of the `conditions` is false
+   * @throws UnsupportedMediaTypeException for a request whose body is encoded, a multipart form, or already read
    * @throws the error of the stream or the database
    */
   async put(key: string, content: FileContent, options: PutFileOptions = {}): Promise<FileInfo> {
-    // A stream may fail before it is read. Reading it then reports that error, which must not be an uncaught one now.
-    if (content instanceof Readable) content.on('error', () => undefined);
+    hold(content);
     try {
       const {
         contentType,
-        size: expected,
+        size: expected = declaredSize(content),
+        conditions,
         signal,
         manager,
       } = parse(putOptionsSchema, options, 'options of put()');
       parseKey(key);
-      const requireRoom = await this.roomCheck(key, manager);
+      const requireRoom = await this.checkWrite(key, conditions, manager);
       requireRoom(expected ?? 0);
-      const { chunks, size, sha256 } = await readUpload(content, {
+      const { chunks, size, sha256 } = await readUpload(bytesOf(content, expected), {
         requireRoom,
         idleTimeoutMs: this.settings.idleTimeoutMs,
         signal,
       });
-      if (size !== (expected ?? size)) {
-        throw new ServiceError(
-          'INVALID_ARGUMENT',
-          `The file "${key}" has ${size} bytes instead of ${expected}; upload it again`,
-        );
-      }
       const store = async (transaction: EntityManager): Promise<FileInfo> => {
         // Other uploads may have finished in the meantime.
-        (await this.roomCheck(key, transaction))(size);
+        (await this.checkWrite(key, conditions, transaction))(size);
         await this.table.delete(key, transaction);
         await this.table.insert({ key, size, contentType, sha256 }, chunks, transaction);
         return (await this.table.stat(key, transaction)) as FileInfo;
@@ -114,9 +113,23 @@ export class FileStore {
     return this.table.stat(parseKey(key));
   }
 
-  /** @returns false if there was no such file */
-  async delete(key: string, { manager }: Pick<PutFileOptions, 'manager'> = {}): Promise<boolean> {
-    return this.table.delete(parseKey(key), manager);
+  /**
+   * @returns false if there was no such file
+   * @throws PreconditionFailedException if one of the `conditions` is false
+   */
+  async delete(
+    key: string,
+    options: Pick<PutFileOptions, 'conditions' | 'manager'> = {},
+  ): Promise<boolean> {
+    const { manager } = options;
+    const conditions = parse(conditionsSchema, options.conditions, 'conditions of delete()');
+    parseKey(key);
+    if (Object.keys(conditions).length === 0) return this.table.delete(key, manager);
+    const remove = async (transaction: EntityManager): Promise<boolean> => {
+      checkPreconditions(conditions, await this.table.stat(key, transaction), 'write');
+      return this.table.delete(key, transaction);
+    };
+    return this.database.retrying(() => this.database.transaction(remove, manager), { manager });
   }
 
   /** One page of files, ordered by key. @param options the options, or only the prefix */
@@ -131,13 +144,16 @@ export class FileStore {
     return this.table.usage();
   }
 
-  /** Returns a function that throws if a file of that size cannot be stored under `key`. */
-  private async roomCheck(
+  /** Checks the conditions, and returns a function that throws if a file of that size cannot be stored under `key`. */
+  private async checkWrite(
     key: string,
+    conditions: Conditions,
     manager: EntityManager | undefined,
   ): Promise<(size: number) => void> {
     const { maxFileBytes, maxTotalBytes } = this.settings;
-    const replaced = (await this.table.stat(key, manager))?.size ?? 0;
+    const current = await this.table.stat(key, manager);
+    checkPreconditions(conditions, current, 'write');
+    const replaced = current?.size ?? 0;
     const free = Math.max(0, maxTotalBytes - (await this.table.usage(manager)).bytes) + replaced;
     return (size) => {
       if (size > maxFileBytes) {

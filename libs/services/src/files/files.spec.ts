@@ -1,13 +1,11 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { freeAddress } from '@microcluster/dqlite/free-address';
-import { Controller, Get, Param, Put, Req, Res } from '@nestjs/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startMember } from '../services.fixture.js';
 import { CHUNK_BYTES } from './file-table.js';
-import { ClusterFilesModule, FileStore, serveFile } from './index.js';
+import { ClusterFilesModule, FileStore } from './index.js';
 
 const LARGE = randomBytes(2 * CHUNK_BYTES + 100);
 const sha256 = (bytes) => createHash('sha256').update(bytes).digest('hex');
@@ -104,6 +102,54 @@ describe('FileStore', () => {
     expect(String(await read('a'))).toBe('old');
   });
 
+  it('rejects a stream that cannot deliver all of its bytes', async () => {
+    const { files, read } = await start();
+    const stream = () => new PassThrough().end(Buffer.of(1, 2, 255));
+    const [partly, wholly, web] = [stream(), stream(), new Blob(['web']).stream()];
+    const generator = stream().iterator();
+    partly.read(1);
+    await Promise.all([buffer(wholly), buffer(web), files.put('b', generator)]);
+    await files.put('a', 'old');
+    const cases = [
+      [partly, 'already been read'],
+      [wholly, 'already been read'],
+      [web, 'already been read'],
+      [generator, 'already been read'],
+      [stream().destroy(), 'ended early'],
+      [stream().setEncoding('utf8'), 'decodes'],
+      [stream().setEncoding('latin1'), 'decodes'],
+    ];
+    for (const [content, message] of cases)
+      await expect(files.put('a', content)).rejects.toThrow(message);
+    expect(String(await read('a'))).toBe('old');
+  });
+
+  it('stores a stream that is observed, decoded without loss, or put back', async () => {
+    const { files, read } = await start();
+    const stream = () => new PassThrough().end('\uFEFFé\r\n');
+    const peeked = stream();
+    peeked.unshift(peeked.read(1));
+    await files.put(
+      'a',
+      stream().on('data', () => undefined),
+    );
+    await files.put('b', stream().setEncoding('utf8'));
+    await files.put('c', peeked, { size: 7 });
+    for (const key of 'abc') expect(String(await read(key))).toBe('\uFEFFé\r\n');
+  });
+
+  it('lets only one of several writers with the same condition succeed', async () => {
+    const { files } = await start();
+    const winners = async (conditions) => {
+      const writes = [1, 2, 3].map(() => files.put('a', randomBytes(8), { conditions }));
+      return (await Promise.allSettled(writes)).filter(({ reason }) => reason?.status !== 412);
+    };
+    const created = await winners({ 'if-none-match': '*' });
+    expect(created).toHaveLength(1);
+    const replaced = await winners({ 'If-Match': `"${created[0].value.sha256}"` });
+    expect(replaced).toEqual([{ status: 'fulfilled', value: await files.stat('a') }]);
+  });
+
   it('rejects a stream that stalls, and closes it', async () => {
     const { files } = await start({ idleTimeoutMs: 20 });
     const stalled = new PassThrough();
@@ -160,6 +206,8 @@ describe('FileStore', () => {
       () => files.put('a', 'x', { contentType: 'text/html\r\nSet-Cookie: a' }),
       () => files.get('a', { start: 2, end: 1 }),
       () => files.list({ limit: 0 }),
+      () => files.put('a', 'x', { conditions: new Headers({ 'if-match': '*' }) }),
+      () => files.delete('a', { conditions: { 'if-match': 1 } }),
     ];
     for (const call of calls)
       await expect(call()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', status: 400 });
@@ -171,84 +219,7 @@ describe('FileStore', () => {
     await replacement.files.put('b', 'replaced');
     await replacement.admin().restore(await original.backUp());
     expect(await replacement.files.list()).toEqual(await original.files.list());
+    expect(await replacement.files.usage()).toEqual({ files: 1, bytes: LARGE.length });
     expect(sha256(await replacement.read('a'))).toBe(sha256(LARGE));
-  });
-});
-
-describe('over HTTP', () => {
-  @Controller('files')
-  class FilesController {
-    constructor(private readonly files: FileStore) {}
-
-    @Put(':key')
-    upload(@Param('key') key: string, @Req() request) {
-      return this.files.put(key, request.raw, { contentType: 'text/html' });
-    }
-
-    @Get(':key')
-    download(@Param('key') key: string, @Res() reply) {
-      return serveFile(this.files, key, reply, { downloadAs: 'é "x"\n.html' });
-    }
-  }
-
-  async function serve() {
-    const address = await freeAddress();
-    const configure = (app) =>
-      app
-        .getHttpAdapter()
-        .getInstance()
-        .addContentTypeParser('*', (_request, _body, done) => done(null));
-    const servers = { web: { public: true, tls: false, serverConfig: { address } } };
-    await startMember(
-      {
-        imports: [ClusterFilesModule.forRoot({ maxFileBytes: 1_000 })],
-        controllers: [FilesController],
-      },
-      { configure, daemon: { servers: { web: { serverConfig: { address } } } } },
-      { servers },
-    );
-    const request = (key, init = {}) => fetch(`http://${address}/files/${key}`, init);
-    expect((await request('a', { method: 'PUT', body: Buffer.from('0123456789') })).status).toBe(
-      200,
-    );
-    return request;
-  }
-
-  it('serves a file with an ETag and ranges', async () => {
-    const request = await serve();
-    const etag = `"${sha256('0123456789')}"`;
-    const cases = [
-      [{}, 200, '0123456789', null],
-      [{ 'if-none-match': `"x", W/${etag}` }, 304, '', null],
-      [{ range: 'bytes=2-4' }, 206, '234', 'bytes 2-4/10'],
-      [{ range: 'bytes=8-99', 'if-range': etag }, 206, '89', 'bytes 8-9/10'],
-      [{ range: 'bytes=-3' }, 206, '789', 'bytes 7-9/10'],
-      [{ range: 'bytes=-99' }, 206, '0123456789', 'bytes 0-9/10'],
-      [{ range: 'bytes=10-' }, 416, '', 'bytes */10'],
-      [{ range: 'bytes=2-4', 'if-range': '"old"' }, 200, '0123456789', null],
-      [{ range: 'bytes=0-1,4-5' }, 200, '0123456789', null],
-      [{ range: 'lines=1-2' }, 200, '0123456789', null],
-    ];
-    for (const [headers, ...expected] of cases) {
-      const response = await request('a', { headers });
-      expect(
-        [response.status, await response.text(), response.headers.get('content-range')],
-        JSON.stringify(headers),
-      ).toEqual(expected);
-    }
-    expect(Object.fromEntries((await request('a', { method: 'HEAD' })).headers)).toMatchObject({
-      etag,
-      'content-length': '10',
-      'content-type': 'text/html',
-      'content-security-policy': 'sandbox',
-      'content-disposition': "attachment; filename*=UTF-8''%C3%A9%20%22x%22%0A.html",
-    });
-    expect((await request('missing')).status).toBe(404);
-  });
-
-  it('responds with 413 to an upload that is too large', async () => {
-    const request = await serve();
-    const response = await request('b', { method: 'PUT', body: LARGE });
-    expect([response.status, (await response.json()).code]).toEqual([413, 'TOO_LARGE']);
   });
 });

@@ -1,14 +1,9 @@
 /** Reads an upload into memory, so that a slow client never holds the cluster's write lock. */
 import { createHash } from 'node:crypto';
-import { IncomingMessage } from 'node:http';
-import { Readable } from 'node:stream';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { ServiceError } from '../common/service-error.js';
 import { CHUNK_BYTES } from './file-table.js';
-
-/** Bytes, text that is stored as UTF-8, or a stream of either. */
-export type FileContent = Uint8Array | string | AsyncIterable<Uint8Array | string>;
 
 export interface Upload {
   readonly chunks: readonly Buffer[];
@@ -24,7 +19,7 @@ export interface UploadLimits {
 }
 
 export async function readUpload(
-  content: FileContent,
+  content: AsyncIterable<Buffer>,
   { requireRoom, idleTimeoutMs, signal: caller }: UploadLimits,
 ): Promise<Upload> {
   const idle = new AbortController();
@@ -37,10 +32,9 @@ export async function readUpload(
   const chunks: Buffer[] = [];
   let size = 0;
   const read = async (): Promise<void> => {
-    for await (const piece of piecesOf(content)) {
+    for await (const bytes of content) {
       signal.throwIfAborted();
       timer.refresh();
-      const bytes = toBytes(piece);
       requireRoom(size + bytes.length);
       hash.update(bytes);
       for (let at = 0; at < bytes.length;) {
@@ -56,36 +50,9 @@ export async function readUpload(
   } finally {
     clearTimeout(timer);
   }
-  // @fastify/multipart ends a file's stream normally when the file exceeds that plugin's limit.
-  if (Object(content).truncated === true) {
-    throw new ServiceError(
-      'TOO_LARGE',
-      `The upload was cut off after ${size} bytes; raise limits.fileSize of the multipart parser`,
-    );
-  }
   return {
     chunks: chunks.map((chunk, number) => chunk.subarray(0, size - number * CHUNK_BYTES)),
     size,
     sha256: hash.digest('hex'),
   };
-}
-
-/** Closes a stream that was not read to its end. A request stays open, because its client must get the response. */
-export function discard(content: FileContent): void {
-  if (content instanceof Readable && !(content instanceof IncomingMessage)) content.destroy();
-}
-
-function piecesOf(content: FileContent): AsyncIterable<unknown> | Iterable<unknown> {
-  if (content instanceof Readable) return content.iterator({ destroyOnReturn: false });
-  return Symbol.asyncIterator in Object(content) ? (content as AsyncIterable<unknown>) : [content];
-}
-
-function toBytes(piece: unknown): Buffer {
-  if (typeof piece === 'string') return Buffer.from(piece);
-  if (piece instanceof Uint8Array)
-    return Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength);
-  throw new ServiceError(
-    'INVALID_ARGUMENT',
-    'The content of a file must be a buffer, a string, or a stream of those',
-  );
 }

@@ -1,10 +1,12 @@
 /** Sends a stored file as an HTTP response, with conditional requests and ranges (RFC 9110). */
 import { Readable } from 'node:stream';
-import type { FastifyReply } from 'fastify';
+import { isDeepStrictEqual } from 'node:util';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import parseRange from 'range-parser';
 import { ServiceError } from '../common/service-error.js';
 import type { FileStore } from './file-store.js';
 import type { FileInfo } from './file-table.js';
+import { checkPreconditions, etagOf } from './preconditions.js';
 
 export interface ServeFileOptions {
   /** Makes the browser save the file under this name. Default: the browser displays it if it can. */
@@ -28,6 +30,7 @@ type Plan =
  *   return serveFile(this.files, key, reply);
  * }
  * @throws ServiceError `NOT_FOUND`, which Nest turns into a 404 response
+ * @throws PreconditionFailedException which Nest turns into a 412 response
  */
 export async function serveFile(
   files: FileStore,
@@ -35,9 +38,9 @@ export async function serveFile(
   reply: FastifyReply,
   options: ServeFileOptions = {},
 ): Promise<void> {
-  const { method, headers } = reply.request;
+  const { method } = reply.request;
   for (let info = await files.stat(key); info !== undefined;) {
-    const plan = planResponse(info, headers);
+    const plan = planResponse(info, reply.request);
     if (method === 'HEAD' || plan.status === 304 || plan.status === 416) {
       await withHeaders(reply, info, plan, options).send(
         method === 'HEAD' && plan.status < 300 ? Readable.from([]) : undefined,
@@ -48,7 +51,7 @@ export async function serveFile(
       key,
       plan.status === 206 ? { start: plan.start, end: plan.end } : {},
     );
-    if (file?.sha256 === info.sha256 || (file !== undefined && plan.status === 200)) {
+    if (file !== undefined && isDeepStrictEqual(planResponse(file, reply.request), plan)) {
       await withHeaders(reply, file, plan, options).send(file.stream);
       return;
     }
@@ -58,15 +61,13 @@ export async function serveFile(
   throw new ServiceError('NOT_FOUND', `The file "${key}" does not exist`);
 }
 
-function planResponse(
-  { sha256, size }: FileInfo,
-  headers: FastifyReply['request']['headers'],
-): Plan {
-  const etag = `"${sha256}"`;
-  const known = (headers['if-none-match'] ?? '')
-    .split(',')
-    .map((tag) => tag.trim().replace(/^W\//, ''));
-  if (known.includes(etag) || known.includes('*')) return { status: 304 };
+function planResponse(file: FileInfo, { method, headers }: FastifyRequest): Plan {
+  const access = method === 'GET' || method === 'HEAD' ? 'read' : 'write';
+  if (checkPreconditions(headers, file, access) === 'not-modified') return { status: 304 };
+  if (method === 'HEAD') return { status: 200 };
+  const { size } = file;
+  const etag = etagOf(file);
+  // If-Range needs a strong validator. A date is not one, because a file can change twice in a second.
   const { range, 'if-range': condition = etag } = headers;
   if (range === undefined || condition !== etag || !/^bytes=\d*-\d*$/.test(range) || size === 0)
     return { status: 200 };
@@ -82,13 +83,14 @@ function planResponse(
 
 function withHeaders(
   reply: FastifyReply,
-  { sha256, size, contentType, updatedAt }: FileInfo,
+  file: FileInfo,
   plan: Plan,
   { downloadAs, cacheControl = 'private, no-cache' }: ServeFileOptions,
 ): FastifyReply {
+  const { size, contentType, updatedAt } = file;
   reply
     .status(plan.status)
-    .headers({ etag: `"${sha256}"`, 'cache-control': cacheControl, 'accept-ranges': 'bytes' });
+    .headers({ etag: etagOf(file), 'cache-control': cacheControl, 'accept-ranges': 'bytes' });
   if (plan.status === 304) return reply;
   if (plan.status === 416) return reply.header('content-range', `bytes */${size}`);
   return reply.headers({
@@ -99,9 +101,17 @@ function withHeaders(
     'content-security-policy': 'sandbox',
     ...(plan.status === 206 && { 'content-range': `bytes ${plan.start}-${plan.end}/${size}` }),
     ...(downloadAs !== undefined && {
-      'content-disposition': `attachment; filename*=UTF-8''${percentEncode(downloadAs)}`,
+      'content-disposition': `attachment; filename="${asciiName(downloadAs)}"; filename*=UTF-8''${percentEncode(downloadAs)}`,
     }),
   });
+}
+
+/** For clients that ignore `filename*`, such as curl. Clients disagree on escapes, so it has none (RFC 6266, appendix D). */
+function asciiName(name: string): string {
+  return name
+    .normalize('NFD')
+    .replaceAll(/\p{M}/gu, '')
+    .replaceAll(/[^ -~]|["\\/]|%(?=[\da-fA-F]{2})/gu, '_');
 }
 
 /** RFC 8187 allows fewer characters than `encodeURIComponent()` leaves. */
