@@ -26,6 +26,8 @@ const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/operations/backup/backup.spec.ts',
   'libs/microcluster/src/operations/recovery/load-archive.spec.ts',
   'libs/services/src/common/decorated-methods.spec.ts',
+  'libs/services/src/files/file-usage.spec.ts',
+  'libs/services/src/files/files-http.spec.ts',
   'libs/services/src/files/files.spec.ts',
   'libs/services/src/locks/locks.spec.ts',
   'libs/services/src/queue/queue.spec.ts',

@@ -77,7 +77,7 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
       Object.create(this, {
         keyv: { value: keyv },
         // A second Keyv that is created on this view assigns its namespace before it gets a view of its own.
-        namespace: { get: () => keyv.namespace, set: () => undefined },
+        namespace: { get: () => keyv.namespace, set: () => {} },
       }),
     );
     bus.on<Change>(TOPIC, (change) => this.apply(change));
