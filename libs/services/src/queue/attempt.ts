@@ -14,7 +14,7 @@ export class Attempt {
   abortedAt: number | undefined;
   progress: string | null = null;
   storedProgress: string | null = null;
-  /** The leases that count a timed-out handler toward the cluster's limits, by purpose. */
+  /** The leases that count the handler toward the cluster's limits after its attempt has ended, by purpose. */
   readonly reservations = new Map<string, Lease>();
   private readonly controller = new AbortController();
 

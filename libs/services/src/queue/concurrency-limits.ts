@@ -18,7 +18,7 @@ export function runningCount(name: string): string {
     + (SELECT count(*) FROM ${reservations('name', name)}))`;
 }
 
-export const JOBS_BY_KEY = 'cluster_jobs INDEXED BY cluster_jobs_key';
+const JOBS_BY_KEY = 'cluster_jobs INDEXED BY cluster_jobs_key';
 const SAME_KEY = `SELECT 1 FROM ${JOBS_BY_KEY} WHERE concurrency_key = job.concurrency_key`;
 const SAME_QUEUE = `${SAME_KEY} AND name = job.name AND state IN ('waiting', 'blocked')`;
 
@@ -31,3 +31,13 @@ export const IS_STARTABLE = `(job.concurrency_key IS NULL OR NOT (${IS_KEY_BUSY}
   OR EXISTS (${SAME_QUEUE} AND priority > job.priority)
   OR EXISTS (${SAME_QUEUE} AND priority = job.priority AND number < job.number)
   OR EXISTS (${SAME_KEY} AND name = job.name AND state = 'suspect')))`;
+
+/** Selects the number of a name's first blocked job for each key. It skips from key to key in the index. */
+export function firstBlockedJobs(name: string): string {
+  const jobs = `${JOBS_BY_KEY} WHERE state = 'blocked'`;
+  return `WITH RECURSIVE blocked (key) AS (
+      SELECT '' UNION ALL
+      SELECT (SELECT min(concurrency_key) FROM ${jobs} AND concurrency_key > blocked.key) FROM blocked WHERE blocked.key IS NOT NULL)
+    SELECT (SELECT number FROM ${jobs} AND concurrency_key = blocked.key AND name = ${name} ORDER BY priority DESC, number) AS number
+      FROM blocked`;
+}

@@ -6,6 +6,13 @@ import type { HandlerSettings } from './queue-options.js';
 /** A suspect's last attempt waits until the member's other jobs have ended, or have run this long without a crash. */
 export const DRAIN_MS = 10_000;
 
+/** After its first crash, a suspect excludes other jobs only this long. After a second one, it does until it ends. */
+export const SEPARATION_MS = 30_000;
+
+export function hasCrashedRepeatedly({ suspect }: ActiveJob): boolean {
+  return (suspect ?? 0) > 1;
+}
+
 export interface Candidate extends ReadyQueue {
   readonly handler: HandlerSettings;
   /** How many more handlers of this name the member may run. */
@@ -22,10 +29,14 @@ export function decideClaims(
   now: number,
 ): Claim[] {
   const suspects = running.filter(({ job }) => job.suspect);
-  if (suspects.some(({ job }) => job.attempt >= job.maxAttempts)) return [];
+  const separated = suspects.filter(
+    ({ job, startedAt }) => hasCrashedRepeatedly(job) || now - startedAt < SEPARATION_MS,
+  );
+  if (separated.some(({ job }) => job.attempt >= job.maxAttempts)) return [];
   const open = candidates.filter(({ freeSlots }) => freeSlots > 0);
-  for (const { suspect, handler } of suspects.length === 0 ? open : []) {
+  for (const { suspect, handler } of open) {
     if (suspect === null || suspect.running >= (handler.clusterConcurrency ?? Infinity)) continue;
+    if ((suspect.crashes > 1 ? suspects : separated).length > 0) continue;
     const mustDrain =
       suspect.isLastAttempt && running.some(({ startedAt }) => now - startedAt < DRAIN_MS);
     return mustDrain ? [] : [{ handler, count: 1, suspect: suspect.number }];

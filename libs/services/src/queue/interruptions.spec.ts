@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { describe, expect, it } from 'vitest';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { captureLog, untilAborted } from '../services.fixture.js';
-import { decideClaims, DRAIN_MS } from './decide-claims.js';
+import { decideClaims, DRAIN_MS, SEPARATION_MS } from './decide-claims.js';
 import { JobHandler } from './index.js';
 import { manualHandler, start } from './queue.fixture.js';
 
@@ -66,6 +66,24 @@ describe('a crash', () => {
     expect(await Promise.all(outcomes)).toEqual(kinds);
   });
 
+  it('does not free the key of a handler that still runs on a reachable member', async () => {
+    captureLog();
+    const { handle, finish, untilRunning } = manualHandler();
+    const member = await start(handle, { concurrency: 3, attempts: 1 });
+    const options = { concurrencyKey: 'k' };
+    const [{ id }] = await member.queue.addMany(
+      [1, 2].map((data) => ({ name: 'work', data, options })),
+    );
+    await untilRunning(1);
+    await expireLease(member);
+    await member.until(id, 'failed');
+    await member.queue.add('work', 3);
+    await untilRunning(1, 3);
+    [1, 3].forEach(finish);
+    await untilRunning(2);
+    finish(2);
+  });
+
   it('delays other jobs only for the last attempt of a suspect', () => {
     const handler = { clusterConcurrency: 9 };
     const decide = (suspect, job, now = 0) =>
@@ -86,6 +104,10 @@ describe('a crash', () => {
     expect(decide({}, {})).toEqual(theSuspect);
     expect(decide({}, { suspect: 1, attempt: 2, maxAttempts: 3 })).toEqual(others);
     expect(decide({}, { suspect: 1, attempt: 3, maxAttempts: 3 })).toEqual([]);
+    const last = { attempt: 3, maxAttempts: 3 };
+    expect(decide({}, { ...last, suspect: 1 }, SEPARATION_MS)).toEqual(theSuspect);
+    expect(decide({ crashes: 2 }, { ...last, suspect: 1 }, SEPARATION_MS)).toEqual(others);
+    expect(decide({}, { ...last, suspect: 2 }, SEPARATION_MS)).toEqual([]);
     expect(decide({ isLastAttempt: 1 }, {})).toEqual([]);
     expect(decide({ isLastAttempt: 1 }, {}, DRAIN_MS)).toEqual(theSuspect);
     expect(decide({ isLastAttempt: 1, running: 9 }, {})).toEqual(others);

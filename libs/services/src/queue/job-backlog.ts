@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
 import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
-import { IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
+import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
 import { IS_ABANDONED } from './job-claims.js';
 import { BATCH_SIZE, inStartOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
 
@@ -11,7 +11,7 @@ type Flag = 0 | 1;
 /** A name that has jobs to start, and is not paused. */
 export interface ReadyQueue {
   readonly name: string;
-  /** The numbers of its first waiting and its first blocked job. */
+  /** The numbers of its first waiting job, and of its oldest blocked job that can start. */
   readonly waiting: number | null;
   readonly blocked: number | null;
   /** The concurrency key that keeps the first waiting job from starting. */
@@ -19,6 +19,7 @@ export interface ReadyQueue {
   /** Its first suspect whose key is free. `running` counts the handlers of the name in the cluster. */
   readonly suspect: {
     readonly number: number;
+    readonly crashes: number;
     readonly isLastAttempt: Flag;
     readonly running: number;
   } | null;
@@ -45,10 +46,12 @@ const DUE_SUCCESSORS = `SELECT number FROM cluster_jobs AS job WHERE state = 'su
 const READY = `SELECT json_group_array(json_object(
     'name', value,
     'waiting', (SELECT number FROM ${inStartOrder('waiting', 'value')}),
-    'blocked', (SELECT number FROM ${inStartOrder('blocked', 'value')}),
+    'blocked', iif(EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'blocked' AND name = value),
+      (SELECT min(number) FROM cluster_jobs AS job WHERE number IN (${firstBlockedJobs('value')}) AND ${IS_STARTABLE}), NULL),
     'blockingKey', (SELECT iif(${IS_STARTABLE}, NULL, concurrency_key) FROM ${inStartOrder('waiting', 'value')}),
     'suspect', json((
-      SELECT json_object('number', number, 'isLastAttempt', attempts + 1 >= coalesce(max_attempts, 1), 'running', ${runningCount('value')})
+      SELECT json_object('number', number, 'crashes', suspect,
+          'isLastAttempt', attempts + 1 >= coalesce(max_attempts, 1), 'running', ${runningCount('value')})
         FROM ${inStartOrder('suspect', 'value', `NOT ${IS_KEY_BUSY}`)}))))
   FROM json_each(?)
   WHERE value NOT IN (SELECT name FROM cluster_paused_queues)

@@ -6,8 +6,8 @@ import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
 import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
-import { IS_KEY_BUSY, IS_STARTABLE, JOBS_BY_KEY, runningCount } from './concurrency-limits.js';
-import { inStartOrder, jsonRows, READY_STATE } from './job-schema.js';
+import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
+import { inStartOrder, jsonRows, nextFinishOrder, READY_STATE } from './job-schema.js';
 import type { HandlerSettings } from './queue-options.js';
 
 /** The row of an active job. `id`, `lease` and `attempt` together identify the attempt. */
@@ -17,8 +17,8 @@ export interface ActiveJob {
   readonly lease: number;
   readonly attempt: number;
   readonly maxAttempts: number;
-  /** Set if the previous attempt ended in a crash. */
-  readonly suspect: 1 | null;
+  /** How many attempts in a row have ended in a crash. */
+  readonly suspect: number | null;
   readonly canceled: 1 | null;
 }
 
@@ -77,16 +77,12 @@ function claimOf(candidates: string): string {
       AND NOT EXISTS (SELECT 1 FROM cluster_paused_queues WHERE name = ?1)`;
 }
 
-const BLOCKED_JOBS = `${JOBS_BY_KEY} WHERE state = 'blocked'`;
-/** The candidates are the first waiting jobs, and the first blocked job of each key. */
-const CLAIM = claimOf(`WITH RECURSIVE blocked (key) AS (
-    SELECT '' UNION ALL
-    SELECT (SELECT min(concurrency_key) FROM ${BLOCKED_JOBS} AND concurrency_key > key) FROM blocked WHERE key IS NOT NULL)
-  SELECT number FROM cluster_jobs AS job
-    WHERE number IN (
-      SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1')} LIMIT ?2) UNION ALL
-      SELECT (SELECT number FROM ${BLOCKED_JOBS} AND concurrency_key = key AND name = ?1 ORDER BY priority DESC, number) FROM blocked)
-    AND ${IS_STARTABLE} ORDER BY priority DESC, number`);
+/** `+ 0` keeps SQLite from compiling the statement again for each value of the limit. */
+const CLAIM = claimOf(`SELECT number FROM cluster_jobs AS job
+  WHERE number IN (
+    SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1')} LIMIT ?2 + 0)
+    UNION ALL SELECT number FROM (${firstBlockedJobs('?1')}))
+  AND ${IS_STARTABLE} ORDER BY priority DESC, number`);
 const CLAIM_SUSPECT = claimOf(
   `SELECT number FROM ${inStartOrder('suspect', '?1', `number = ?9 AND NOT ${IS_KEY_BUSY}`)}`,
 );
@@ -99,7 +95,9 @@ const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyK
 const END = `UPDATE cluster_jobs AS job
   SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
       finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${NOW} + retryInMs, run_at),
-      data = iif(kind = 'completed', NULL, data), lease = NULL, suspect = isCrash, error = it.error, stack = it.stack,
+      finish_order = ${nextFinishOrder(`iif(kind = 'completed', kind, 'failed')`)},
+      suspect = iif(isCrash, coalesce(suspect, 0) + 1, NULL),
+      data = iif(kind = 'completed', NULL, data), lease = NULL, error = it.error, stack = it.stack,
       result = it.result, result_error = resultError, progress = coalesce(it.progress, job.progress)
   FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
   WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;

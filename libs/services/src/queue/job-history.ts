@@ -17,7 +17,8 @@ const MAX_DELETED = 5_000;
 const PRUNE = `DELETE FROM cluster_jobs WHERE number IN (
   SELECT number FROM (
     SELECT number, id FROM cluster_jobs INDEXED BY cluster_jobs_history
-      WHERE state = ? AND name = ? AND finished_at IS NOT NULL ORDER BY finished_at DESC, number DESC LIMIT -1 OFFSET ?)
+      WHERE state = ? AND name = ? AND finished_at IS NOT NULL
+      ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?)
     WHERE NOT EXISTS (SELECT 1 FROM cluster_job_waiters WHERE job = id AND expires_at > ${NOW}) LIMIT ${MAX_DELETED})`;
 
 interface Pass {

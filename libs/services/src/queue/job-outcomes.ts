@@ -5,6 +5,7 @@ import type { Counter } from 'prom-client';
 import { allOrFirstError } from '../common/background-loop.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
+import { hasCrashedRepeatedly } from './decide-claims.js';
 import {
   JobClaims,
   type AbandonedJob,
@@ -72,11 +73,11 @@ export class JobOutcomes {
     this.notices.announceEnded(ended.map(({ id }) => id));
   }
 
-  /** A crash fails a job only if no other job can have caused it. The last attempt of a suspect runs apart. */
+  /** A crash fails a job only if it ran alone, or if `decideClaims()` kept it apart for the whole attempt. */
   private crashOutcome(job: AbandonedJob, wasAlone: boolean): Outcome {
     if (job.canceled) return { kind: 'canceled', error: CANCELED };
     const error = `The attempt was interrupted, because ${job.member} lost its lease`;
-    if (job.attempt >= job.maxAttempts && (wasAlone || job.suspect))
+    if (job.attempt >= job.maxAttempts && (wasAlone || hasCrashedRepeatedly(job)))
       return { kind: 'failed', error, isCrash: true };
     const { backoffMs, maxBackoffMs } = this.runner.handlers.get(job.name)?.options ?? job;
     const backoff = { backoffMs: backoffMs ?? 0, maxBackoffMs: maxBackoffMs ?? 0 };
@@ -91,8 +92,13 @@ export class JobOutcomes {
   /** Several members may try to end the same attempts. Only the member that succeeds reports them. */
   private async store(attempts: readonly EndedAttempt[]): Promise<void> {
     if (attempts.length === 0) return;
-    if ((await this.database.once(() => this.claims.end(attempts))) === 0) return;
-    for (const attempt of attempts) this.report(attempt);
+    const stored = await this.database.once(() => this.claims.end(attempts));
+    if (stored === 0) return;
+    for (const attempt of attempts) {
+      // A job that was canceled meanwhile is still active.
+      if (stored === attempts.length || !(await this.claims.current(attempt.job)))
+        this.report(attempt);
+    }
   }
 
   private report({ job, outcome: { kind, error, stack, isCrash } }: EndedAttempt): void {

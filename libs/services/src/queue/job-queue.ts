@@ -260,7 +260,10 @@ function toAddedJob({ id }: NewJob, duplicates: ReadonlyMap<string, string>): Ad
 }
 
 function notFound(id: string): ServiceError {
-  return new ServiceError('NOT_FOUND', `The job ${id} does not exist, or has left the history`);
+  return new ServiceError(
+    'NOT_FOUND',
+    `The job ${id} does not exist, or has left the history (see keepCompleted and keepFailed)`,
+  );
 }
 
 function parseName(name: string): string {

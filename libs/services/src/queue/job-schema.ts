@@ -36,6 +36,7 @@ const addLongOperations: SchemaUpdate = async (sql) => {
     'max_backoff_ms INTEGER',
     'suspect INTEGER',
     'canceled INTEGER',
+    'finish_order INTEGER',
     'progress TEXT',
     'stack TEXT',
     'result_error TEXT',
@@ -44,7 +45,7 @@ const addLongOperations: SchemaUpdate = async (sql) => {
     await sql.execute(`ALTER TABLE cluster_jobs ADD COLUMN ${column}`);
   }
   for (const index of [
-    'INDEX cluster_jobs_history ON cluster_jobs (state, name, finished_at) WHERE finished_at IS NOT NULL',
+    'INDEX cluster_jobs_history ON cluster_jobs (state, name, finish_order, finished_at) WHERE finished_at IS NOT NULL',
     'INDEX cluster_jobs_canceled ON cluster_jobs (state, name) WHERE canceled IS NOT NULL',
     'INDEX cluster_jobs_key ON cluster_jobs (state, concurrency_key, name, priority DESC) WHERE concurrency_key IS NOT NULL',
     'UNIQUE INDEX cluster_jobs_next_key ON cluster_jobs (next_key) WHERE next_key IS NOT NULL',
@@ -66,6 +67,12 @@ export const BATCH_SIZE = 1_000;
 
 /** The state of a job that becomes ready for an attempt. */
 export const READY_STATE = `iif(suspect IS NULL, 'waiting', 'suspect')`;
+
+/** The next `finish_order` for the row `job`. By `finished_at`, a clock that goes back would make new jobs the oldest. */
+export function nextFinishOrder(state: string): string {
+  return `(SELECT coalesce(max(finish_order), 0) + 1 FROM cluster_jobs INDEXED BY cluster_jobs_history
+    WHERE state = ${state} AND name = job.name AND finished_at IS NOT NULL AND finish_order > 0)`;
+}
 
 /** The value of `next_key`. It includes the name, because the unique index of an `expand` covers only new columns. */
 export function nextKey(name: string, uniqueKey: string): string {

@@ -16,7 +16,7 @@ import {
   type JobState,
   type QueueSummary,
 } from './job-info.js';
-import { BATCH_SIZE, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+import { BATCH_SIZE, nextFinishOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
 
 /** Skips a job whose unique key is taken. */
 const RETRY = `UPDATE OR IGNORE cluster_jobs SET state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL`;
@@ -124,7 +124,8 @@ export class JobTable {
   async cancel(id: string): Promise<JobInfo | undefined> {
     const update = `UPDATE cluster_jobs AS job
       SET canceled = 1, error = ?, stack = NULL, unique_key = ${UNIQUE_KEY}, next_key = NULL,
-          state = iif(state = 'active', state, 'failed'), finished_at = iif(state = 'active', NULL, ${NOW})
+          state = iif(state = 'active', state, 'failed'), finished_at = iif(state = 'active', NULL, ${NOW}),
+          finish_order = ${nextFinishOrder(`'failed'`)}
       WHERE id = ? AND finished_at IS NULL`;
     const read = `SELECT ${INFO_COLUMNS} FROM cluster_jobs AS job WHERE id = ?`;
     const [row] = await this.database.once(() =>

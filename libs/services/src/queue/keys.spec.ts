@@ -43,17 +43,21 @@ describe('concurrencyKey', () => {
     await queue.addMany([
       keyed('a', {}, 'no handler'),
       keyed('a', { delayMs: 3_600_000 }),
+      keyed('x1'),
+      keyed('x2'),
       keyed('a1'),
       keyed('a2', {}, 'second'),
       keyed('a3'),
     ]);
     for (const data of ['a1', 'a2', 'a3']) {
-      await untilRunning(data);
+      await untilRunning(data, 'x1');
       finish(data);
     }
     await expect
       .poll(() => queue.summaries())
       .toMatchObject([{ waiting: 1 }, { completed: 1 }, { completed: 2 }]);
+    await queue.pause('work');
+    finish('x1');
   });
 });
 

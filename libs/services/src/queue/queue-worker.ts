@@ -142,9 +142,12 @@ export class QueueWorker {
   private async claim({ ready, hasSuspects }: Backlog): Promise<boolean> {
     const { unrecorded } = this.running;
     const running = unrecorded.filter(({ outcome }) => outcome === undefined);
-    // A suspect may be waiting for a key or a slot that this step frees. The next step's backlog shows that.
-    if (this.runtime.session === undefined || (hasSuspects && running.length < unrecorded.length))
-      return false;
+    // A suspect or another name may be next for a key or a slot that this step frees. The next backlog shows that.
+    const isOutdated = unrecorded.some(
+      ({ job, outcome }) =>
+        outcome !== undefined && (hasSuspects || (job.concurrencyKey !== null && ready.length > 1)),
+    );
+    if (this.runtime.session === undefined || isOutdated) return false;
     const candidates = ready.flatMap((queue) => {
       const handler = this.runner.handlers.get(queue.name);
       return handler

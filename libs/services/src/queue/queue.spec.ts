@@ -276,6 +276,31 @@ it('caps the history of each name, and leaves the jobs of unknown names alone', 
   expect(await queue.clear('work', 'failed')).toBe(3);
 });
 
+it('keeps the newest jobs in the history after the clock has gone back', async () => {
+  const { queue, sql } = await start(undefined, {}, { keepCompleted: 1 });
+  await queue.waitFor((await queue.add('work')).id);
+  await sql('UPDATE cluster_jobs SET finished_at = finished_at + 3600000');
+  const { id } = await queue.add('work');
+  await expect.poll(() => queue.list('work')).toMatchObject([{ id, state: 'completed' }]);
+});
+
+it('moves a large backlog in batches', async () => {
+  const { queue, sql, db } = await start();
+  await queue.addMany(
+    Array.from({ length: 2_500 }, () => ({ name: 'other', options: { delayMs: 3_600_000 } })),
+  );
+  await sql('UPDATE cluster_jobs SET run_at = 0');
+  const statements = [];
+  db.logger.logQuery = (text) => statements.push(text);
+  await queue.resume('other');
+  await expect.poll(() => queue.summaries()).toMatchObject([{ waiting: 2_500 }, {}]);
+  expect((await queue.summaries())[0].longestWaitMs).toBeGreaterThan(3_600_000);
+  expect(await queue.clear('other', 'waiting')).toBe(2_500);
+  expect(statements.filter((text) => /^(UPDATE|DELETE FROM) cluster_jobs/.test(text))).toHaveLength(
+    6,
+  );
+});
+
 it('restores the jobs of a backup, and runs those that were active in it', async () => {
   const finish = deferred();
   const { queue, until, data, backUp, admin } = await start(() => finish);

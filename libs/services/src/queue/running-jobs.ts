@@ -72,7 +72,9 @@ export class RunningJobs {
   async record(): Promise<Attempt[]> {
     const ended = this.unrecorded.filter(({ outcome }) => outcome !== undefined);
     // A timed-out handler needs its reservations before its job stops being active.
-    for (const attempt of this.where((it) => it.isHandlerRunning && it.outcome !== undefined))
+    for (const attempt of this.where(
+      (it) => it.isHandlerRunning && (it.outcome !== undefined || !it.lease.isHeld),
+    ))
       await this.reserve(attempt);
     await allOrFirstError([this.outcomes.record(ended.filter(hasOutcome)), this.storeProgress()]);
     for (const attempt of ended) {
@@ -92,10 +94,20 @@ export class RunningJobs {
     return [...this.attempts].filter(condition);
   }
 
-  /** Also replaces the reservations that an outage has ended. */
-  private async reserve({ job: { name, concurrencyKey }, reservations }: Attempt): Promise<void> {
+  /**
+   * Keeps the key of a handler that outlives its attempt, and after a timeout also its share of `clusterConcurrency`.
+   * Replaces the reservations that an outage has ended.
+   */
+  private async reserve({
+    job: { name, concurrencyKey },
+    outcome,
+    reservations,
+  }: Attempt): Promise<void> {
     const purposes = concurrencyKey === null ? [] : [reservation('key', concurrencyKey)];
-    if (this.runner.handlers.get(name)?.options.clusterConcurrency !== undefined)
+    if (
+      outcome !== undefined &&
+      this.runner.handlers.get(name)?.options.clusterConcurrency !== undefined
+    )
       purposes.push(reservation('name', name));
     for (const purpose of purposes) {
       if (reservations.get(purpose)?.isHeld) continue;
