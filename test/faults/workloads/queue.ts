@@ -82,6 +82,10 @@ export class QueueWorkload extends RecordedWorkload<QueueCall, QueueResult> {
     return checkQueue(this.history, this.executions());
   }
 
+  protected override showsAvailability({ kind }: QueueResult): boolean {
+    return kind !== 'timeout';
+  }
+
   private newJob(random: Random, options: NewJob['options'] = {}): NewJob {
     return {
       job: this.nextJob++,

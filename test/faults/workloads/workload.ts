@@ -65,6 +65,11 @@ export abstract class RecordedWorkload<Call, Result> implements Workload {
     return false;
   }
 
+  /** Whether a result shows that the member can use the database. */
+  protected showsAvailability(_result: Result): boolean {
+    return true;
+  }
+
   /** Sends the request and records its outcome. */
   protected async perform(
     session: Session,
@@ -82,7 +87,8 @@ export abstract class RecordedWorkload<Call, Result> implements Workload {
         : { ...invocation, outcome: reply.outcome, reason: reply.reason };
     this.history.push(operation);
     this.counts[operation.outcome] += 1;
-    if (operation.outcome === 'ok') this.successes.set(session.member.host, began);
+    if (operation.outcome === 'ok' && this.showsAvailability(operation.result))
+      this.successes.set(session.member.host, began);
     return operation;
   }
 }
