@@ -48,6 +48,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     super(namespace, {});
     deps.open.add(this);
     this.releaseOnClose = this.holdSubscription();
+    namespace.use((_socket, next) => this.admit(next));
     // Socket.IO 4.8.0 does not call `init()`.
     queueMicrotask(() => {
       if (this.announcedAt === undefined) this.init();
@@ -109,17 +110,29 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     const { local = false, timeout = 0 } = options.flags ?? {};
     const closedBefore = this.closedPeers;
     const counts: number[] = [];
-    setTimeout(this.holdSubscription(), timeout).unref();
-    super.broadcastWithAck(packet, options, (count) => counts.push(count), onAck);
-    const report = ([servers]: [number, unknown]): void => {
-      // A known member has missed the broadcast, so the caller must get a timeout.
+    /** Set from the end of the round trip until the report. */
+    let servers: number | undefined;
+    const report = (): void => {
+      if (servers === undefined) return;
+      // If a known member has missed the broadcast, the caller must get a timeout.
       if (!local && counts.length + this.closedPeers - closedBefore < servers) return;
       for (let server = 1; server < servers; server += 1) onClientCount(0);
+      servers = undefined;
       onClientCount(counts.reduce((sum, count) => sum + count, 0));
     };
+    const onCount = (count: number): void => {
+      counts.push(count);
+      report();
+    };
+    const onRoundTrip = ([serverCount]: [number, unknown]): void => {
+      servers = serverCount;
+      report();
+    };
+    setTimeout(this.holdSubscription(), timeout).unref();
+    super.broadcastWithAck(packet, options, onCount, onAck);
     // If the round trip times out, Socket.IO reports its own timeout to the caller.
     Promise.all([this.serverCount(), local || this.roundTrip(timeout)]).then(
-      report,
+      onRoundTrip,
       () => undefined,
     );
   }
@@ -198,7 +211,11 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     if (this.isClosed && requester === undefined && 'data' in message) return;
     this.heardFrom.add(from);
     if (message.type === MessageType.ADAPTER_CLOSE) this.closedPeers += 1;
+    // A peer's id includes its member, so that a response goes only to that member.
+    const uid = `${message.uid}@${from}`;
     if (message.type === MessageType.BROADCAST && message.data.requestId === undefined) {
+      // The peer's real heartbeat may be queued behind a long burst.
+      this.onMessage({ type: MessageType.HEARTBEAT, uid, nsp: message.nsp });
       // The base class would append an argument for connection state recovery, which local clients do not get.
       const { rooms, except, flags } = message.data.opts;
       Adapter.prototype.broadcast.call(this, message.data.packet, {
@@ -206,10 +223,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
         except: new Set(except),
         flags,
       });
-    } else {
-      // A peer's id includes its member, so that a response goes only to that member.
-      this.onMessage({ ...message, uid: `${message.uid}@${from}` } as ClusterMessage);
-    }
+    } else this.onMessage({ ...message, uid } as ClusterMessage);
   }
 
   /**
@@ -227,6 +241,13 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
       this.holds -= 1;
       if (this.holds === 0) this.unsubscribe?.();
     };
+  }
+
+  /** Delays a client while this member starts, because the requests of other members would still leave it out. */
+  private admit(next: () => void): void {
+    const main = this.namespace.server.sockets.adapter;
+    if (main instanceof BusAdapter && !main.knowsPeers) void main.discoverPeers().finally(next);
+    else next();
   }
 
   /** Waits for the responses to the announcement. @throws if a member does not respond in time */

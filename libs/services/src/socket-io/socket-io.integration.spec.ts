@@ -173,6 +173,10 @@ it('accepts WebSockets and includes all members right after a restart', async ()
   await cluster.stop(3);
   expect(await server(2).in(id).fetchSockets()).toHaveLength(1);
   await cluster.start(3);
-  expect(await server(3).in(id).fetchSockets()).toHaveLength(1);
-  expect((await connect(addresses[2])).connected).toBe(true);
+  const [sockets, client] = await Promise.all([
+    server(3).in(id).fetchSockets(),
+    connect(addresses[2]),
+  ]);
+  expect(sockets).toHaveLength(1);
+  expect(await server(1).in(client.id).fetchSockets()).toHaveLength(1);
 });
