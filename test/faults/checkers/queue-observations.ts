@@ -66,9 +66,9 @@ export class QueueObservations {
   private observe(operation: QueueOperation): void {
     const { call, outcome, began, ended } = operation;
     const result = outcome === 'ok' ? operation.result : undefined;
-    if (result?.kind === 'read') {
+    if (result?.kind === 'read' && result.unfinished === 0) {
       this.steps = result.steps;
-      if (result.unfinished === 0) this.drainedAt ??= began;
+      this.drainedAt ??= began;
     }
     if ('id' in call && result) this.responses.push({ ...result, id: call.id, began, ended });
     if (call.kind === 'cancel' && (outcome === 'unknown' || result?.kind === 'canceled'))

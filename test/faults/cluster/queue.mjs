@@ -103,13 +103,17 @@ export class QueueCalls {
   }
 
   read() {
-    return this.linearizable(async () => ({
-      kind: 'read',
-      unfinished: (await this.queue.summaries())
+    return this.linearizable(async () => {
+      const unfinished = (await this.queue.summaries())
         .filter(({ name }) => name !== MARKER.name)
-        .reduce((sum, it) => sum + it.delayed + it.waiting + it.active, 0),
-      steps: await this.dataSource.query('SELECT * FROM "job_steps" ORDER BY "position"'),
-    }));
+        .reduce((sum, it) => sum + it.delayed + it.waiting + it.active, 0);
+      // The history keeps the result of every poll.
+      const steps =
+        unfinished > 0
+          ? []
+          : await this.dataSource.query('SELECT * FROM "job_steps" ORDER BY "position"');
+      return { kind: 'read', unfinished, steps };
+    });
   }
 
   async insert(jobs) {

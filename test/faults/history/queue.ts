@@ -29,7 +29,7 @@ export type QueueCall =
   | { readonly kind: 'cancel'; readonly id: string }
   /** Lists the running jobs that only a cancellation ends. */
   | { readonly kind: 'endless' }
-  /** Counts the unfinished jobs, and then reads all steps. It is linearizable. */
+  /** Counts the unfinished jobs, and reads all steps if there are none. It is linearizable. */
   | { readonly kind: 'read' };
 
 const stepSchema = z.object({
