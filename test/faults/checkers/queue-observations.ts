@@ -77,8 +77,8 @@ export class QueueObservations {
     if (call.jobs.length > 1) this.batches.push(call.jobs);
     for (const [at, job] of call.jobs.entries()) {
       this.jobs.set(job.job, job);
-      if (call.transaction === 'rollback') this.rolledBack.push(job);
-      else if (outcome === 'failed') this.rejected.push(job);
+      if (outcome === 'failed') this.rejected.push(job);
+      else if (call.transaction === 'rollback') this.rolledBack.push(job);
       else if (result?.kind === 'added') {
         const { id = 'missing', isDuplicate = false } = result.jobs[at] ?? {};
         this.accepted.set(job.job, {
