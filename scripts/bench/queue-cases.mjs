@@ -6,7 +6,7 @@ import { runOrThrow } from '../setup/run.mjs';
 import { countIdleCommits, untilNoLease } from './idle-commits.mjs';
 import { installPgBoss } from './packages.mjs';
 import { findPostgres } from './postgres.mjs';
-import { addAndComplete, drainBacklog, startLatency } from './queue-runs.mjs';
+import { addAndComplete, drainBacklog, startLatency, workOnBacklog } from './queue-runs.mjs';
 import { PROCESSES, startClusterQueue, startPgBoss } from './queue-subjects.mjs';
 import { measureInRounds } from './rounds.mjs';
 import { summarize } from './statistics.mjs';
@@ -25,6 +25,8 @@ const IDLE_QUEUES = [
 ];
 /** The size of the backlog, as a multiple of the jobs in flight. */
 const BACKLOG_FACTOR = 40;
+/** The completed, the failed and the waiting jobs of a full queue. It is ten times the default `keepFailed`. */
+const FULL_SIZE = 100_000;
 const WARM_UP_MS = 2_000;
 /** Lets the workers go back to sleep before the next job. */
 const SETTLE_MS = 100;
@@ -54,6 +56,7 @@ export async function measureQueue(directory, { rounds, durationMs, log }) {
     const startLatencies = await measureStarts(own, pgBoss, rounds);
     log('queue: counting the commits of an idle cluster');
     const idleCommits = await countIdleCommits(own.database);
+    throughput.push(...(await measureFullQueue(own, join(folder, 'full'), node, { rounds, log })));
     return { throughput, versions: versions.join(', '), startLatencies, idleCommits };
   } finally {
     await Promise.all([pgBoss?.close(), own.close()]);
@@ -103,6 +106,39 @@ async function measureThroughput(own, pgBoss, { rounds, durationMs, log }) {
     }
   }
   return results;
+}
+
+/** Compares `own` with a cluster that has a full history and a long backlog. */
+async function measureFullQueue(own, folder, node, { rounds, log }) {
+  const [queue] = BUSY_QUEUES;
+  await mkdir(folder);
+  const full = await startClusterQueue(folder, [queue], node, {
+    keepCompleted: FULL_SIZE,
+    keepFailed: FULL_SIZE,
+  });
+  try {
+    await full.children[0].call('pause', queue.name);
+    for (const state of ['completed', 'failed', 'waiting']) {
+      await full.database.exec(
+        `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${FULL_SIZE})
+         INSERT INTO cluster_jobs (id, name, state, priority, created_at, run_at, finished_at)
+           SELECT printf('%s-%026d', ?2, i), ?1, ?2, 0, i, i, iif(?2 = 'waiting', NULL, i) FROM n`,
+        [queue.name, state],
+      );
+    }
+    const workers = PROCESSES * queue.concurrency;
+    // A round must be long enough to include the pruning of the history.
+    const run = (subject) => workOnBacklog(subject, queue.name, 5 * BACKLOG_FACTOR * workers);
+    await run(full);
+    const operation = 'work on a backlog';
+    const cases = [
+      { name: 'queue', operation, run: () => run(own) },
+      { name: 'full queue', comparedWith: 'queue', operation, run: () => run(full) },
+    ];
+    return await measureInRounds(cases, { workers, rounds, log });
+  } finally {
+    await full.close();
+  }
 }
 
 /** In each round, every producer adds one job while no member holds a lease, and then one while a worker still does. */

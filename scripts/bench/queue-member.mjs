@@ -9,7 +9,7 @@ import { recordStart, serveQueue } from './queue-load.mjs';
 
 const FILL_BATCH = 500;
 
-const { stateDir, handlers } = JSON.parse(process.argv[2]);
+const { stateDir, handlers, options } = JSON.parse(process.argv[2]);
 
 class Jobs {}
 
@@ -33,7 +33,7 @@ Module({
     ScheduleModule.forRoot(),
     ClusterScheduleModule.forRoot(),
     ClusterLocksModule.forRoot(),
-    ClusterQueueModule.forRoot(),
+    ClusterQueueModule.forRoot(options),
   ],
   providers: [Jobs],
 })(ApplicationModule);

@@ -17,6 +17,26 @@ export async function drainBacklog(subject, name, count) {
   });
 }
 
+/** Adds `count` jobs, and measures the start of as many. A larger backlog therefore stays, and the queue ends paused. */
+export async function workOnBacklog(subject, name, count) {
+  await callAll(subject, 'pause', name);
+  await subject.children[0].call('fill', name, count);
+  await takeRecords(subject);
+  const cpuTime = startCountingWithChildren(subject.pids);
+  const began = now();
+  await callAll(subject, 'resume', name);
+  await untilCompleted(subject, name, count, { drains: false });
+  const { started } = await takeRecords(subject);
+  const figures = summarize(
+    started.map(([, at]) => at - began),
+    now() - began,
+    0,
+    cpuTime(),
+  );
+  await callAll(subject, 'pause', name);
+  return figures;
+}
+
 /** Completes the jobs that `producers` in each process add within `durationMs`. */
 export function addAndComplete(subject, name, { producers, durationMs }) {
   return measure(subject, name, async () => {
@@ -53,12 +73,13 @@ async function measure(subject, name, load) {
 }
 
 /** Queries the database only after all jobs have started, so that polling does not slow it down. */
-async function untilCompleted(subject, name, count) {
+async function untilCompleted(subject, name, count, { drains = true } = {}) {
   const deadline = now() + DRAIN_TIMEOUT_MS;
   for (;;) {
     await sleep(POLL_MS);
     const started = sum(await callAll(subject, 'countStarted'));
-    if (started >= count && (await subject.children[0].call('isDrained', name))) return;
+    if (started >= count && (!drains || (await subject.children[0].call('isDrained', name))))
+      return;
     if (now() > deadline) {
       throw new Error(
         `The queue ${name} did not finish within ${DRAIN_TIMEOUT_MS / 1000} s. It started ${started} of ${count} jobs`,

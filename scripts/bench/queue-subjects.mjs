@@ -30,9 +30,10 @@ export const PROCESSES = 3;
  * @param {string} directory an existing directory
  * @param {readonly Queue[]} queues
  * @param {string} node the Node binary
+ * @param {object} [options] for `ClusterQueueModule`
  * @returns {Promise<QueueSubject & {database: DqliteClient}>} `database` has a single connection
  */
-export async function startClusterQueue(directory, queues, node) {
+export async function startClusterQueue(directory, queues, node, options) {
   const addresses = await freeAddresses(PROCESSES);
   const members = addresses.map((address, at) => {
     const name = `q${at + 1}`;
@@ -40,7 +41,7 @@ export async function startClusterQueue(directory, queues, node) {
   });
   const env = { MICROCLUSTER_ENGINE: 'dqlite' };
   const children = members.map(({ stateDir }, at) =>
-    startChild(MEMBER, { stateDir, handlers: handlersOf(queues, at) }, { node, env }),
+    startChild(MEMBER, { stateDir, options, handlers: handlersOf(queues, at) }, { node, env }),
   );
   let database;
   const close = async () => {
