@@ -81,6 +81,7 @@ describe('a crash', () => {
     await untilRunning(1, 3);
     [1, 3].forEach(finish);
     await untilRunning(2);
+    expect(member.data()).toEqual([1, 3, 2]);
     finish(2);
   });
 
