@@ -141,7 +141,7 @@ it.each([
   await untilRunning(2);
 });
 
-it('fences the jobs that run during a restore, and uses up no attempt', async () => {
+it('fences the jobs that run during a restore, which fails no job', async () => {
   const { queue, seen, db, backUp, admin, events } = await start(
     ({ signal }) => untilAborted(signal),
     { concurrency: 2, attempts: 1 },
@@ -155,7 +155,7 @@ it('fences the jobs that run during a restore, and uses up no attempt', async ()
   await admin().restore(backup);
   await expect(db.transaction(seen[0].assertHeld)).rejects.toMatchObject({ code: 'LEASE_LOST' });
   await expect.poll(() => seen.map(({ signal }) => signal.aborted)).toEqual([true, true, false]);
-  expect(seen[2]).toMatchObject({ data: 'in the backup', attempt: 1 });
+  expect(seen[2]).toMatchObject({ data: 'in the backup', attempt: 2 });
   await db.transaction(seen[2].assertHeld);
   expect([await waiting, events]).toMatchObject([{ code: 'NOT_FOUND' }, []]);
 });

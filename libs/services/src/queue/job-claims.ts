@@ -179,12 +179,16 @@ export class JobClaims {
     );
   }
 
-  /** Makes the jobs of a lease wait again, without using up an attempt. Canceled jobs stay, and end with the lease. */
-  async handBack(lease: number): Promise<void> {
+  /**
+   * Makes the jobs of a lease wait again. Canceled jobs stay, and end with the lease.
+   *
+   * @param cause a shutdown does not use up an attempt
+   */
+  async handBack(lease: number, cause: 'shutdown' | 'restore'): Promise<void> {
     await this.database.execute(
-      `UPDATE cluster_jobs SET state = ${READY_STATE}, lease = NULL, attempts = attempts - 1
+      `UPDATE cluster_jobs SET state = ${READY_STATE}, lease = NULL, attempts = attempts - ?
          WHERE state = 'active' AND lease = ? AND canceled IS NULL`,
-      [lease],
+      [cause === 'shutdown' ? 1 : 0, lease],
     );
   }
 }

@@ -65,7 +65,7 @@ export class JobOutcomes {
     const [first] = jobs;
     if (first === undefined) return;
     const isRestored = first.lease < firstToken;
-    if (isRestored) await this.claims.handBack(first.lease);
+    if (isRestored) await this.claims.handBack(first.lease, 'restore');
     const ended = jobs.filter(({ canceled }) => canceled || !isRestored);
     await this.store(
       ended.map((job) => ({ job, outcome: this.crashOutcome(job, jobs.length === 1) })),

@@ -1,5 +1,5 @@
 /** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
-import { expand, type SchemaUpdate } from '@microcluster/nest';
+import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
 
 const createJobs: SchemaUpdate = async (sql) => {
   await sql.execute(`CREATE TABLE cluster_jobs (
@@ -60,7 +60,21 @@ const addLongOperations: SchemaUpdate = async (sql) => {
 ) WITHOUT ROWID`);
 };
 
-export const QUEUE_MIGRATIONS = [createJobs, expand(addLongOperations)];
+/**
+ * Jobs are restored, because they were committed together with the application's rows.
+ *
+ * A second migration of `queue` would make upgraded members wait for every member of release 28e2d7c2, whereas a new
+ * feature does not. Features migrate in the order of their names, so append further migrations to the second one.
+ */
+export const QUEUE_FEATURES: readonly FeatureOptions[] = [
+  { name: 'queue', migrations: [createJobs] },
+  {
+    name: 'queue-operations',
+    migrations: [expand(addLongOperations)],
+    excludeFromBackup: ['cluster_job_waiters'],
+    exemptFromMemoryLimit: ['cluster_job_waiters'],
+  },
+];
 
 /** The most jobs that one statement moves between states, so that it holds the write lock only briefly. */
 export const BATCH_SIZE = 1_000;

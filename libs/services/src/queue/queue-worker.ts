@@ -183,7 +183,7 @@ export class QueueWorker {
   private async handBack(): Promise<void> {
     await this.running.record();
     if (this.lease === undefined) return;
-    await this.claims.handBack(this.lease.token);
+    await this.claims.handBack(this.lease.token, 'shutdown');
     this.notices.announce();
     this.notices.announceEnded();
   }

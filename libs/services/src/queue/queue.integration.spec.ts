@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { LeasesModule } from '../leases/leases.module.js';
 import { captureLog, deferred, of, startCluster, untilAborted } from '../services.fixture.js';
 import { ClusterQueueModule, JobHandler, JobQueue } from './index.js';
-import { QUEUE_MIGRATIONS } from './job-schema.js';
+import { QUEUE_FEATURES } from './job-schema.js';
 
 /** Only member 2 has the handler. */
 function application(handle, handlerOptions = {}, options = {}) {
@@ -108,10 +108,7 @@ it('reports a handler that ignores its timeout, until it returns', async () => {
 });
 
 it('upgrades its first schema online, and runs the jobs of a member that still has it', async () => {
-  const first = MicroclusterModule.forFeature({
-    name: 'queue',
-    migrations: QUEUE_MIGRATIONS.slice(0, 1),
-  });
+  const first = MicroclusterModule.forFeature(QUEUE_FEATURES[0]);
   let release = (_member) => ({ imports: [LeasesModule, first] });
   const cluster = await startCluster((member) => release(member), { members: 2 });
   release = application(({ data }) => data);

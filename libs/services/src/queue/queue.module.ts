@@ -10,7 +10,7 @@ import { JobInserts } from './job-inserts.js';
 import { JobOutcomes } from './job-outcomes.js';
 import { JobQueue } from './job-queue.js';
 import { JobRunner } from './job-runner.js';
-import { QUEUE_MIGRATIONS } from './job-schema.js';
+import { QUEUE_FEATURES } from './job-schema.js';
 import { JobTable } from './job-table.js';
 import { JobWaiters } from './job-waiters.js';
 import { QueueNotices } from './queue-notices.js';
@@ -27,16 +27,7 @@ export class ClusterQueueModule {
     return {
       module: ClusterQueueModule,
       global: true,
-      // Jobs are restored, because they were committed together with the application's rows.
-      imports: [
-        LeasesModule,
-        MicroclusterModule.forFeature({
-          name: 'queue',
-          migrations: QUEUE_MIGRATIONS,
-          excludeFromBackup: ['cluster_job_waiters'],
-          exemptFromMemoryLimit: ['cluster_job_waiters'],
-        }),
-      ],
+      imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
       providers: [
         { provide: QUEUE_SETTINGS, useValue: settings },
         { provide: JOB_HANDLERS.token, useValue: true },
