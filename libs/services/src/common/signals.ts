@@ -3,6 +3,8 @@ import { setMaxListeners } from 'node:events';
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { MAX_TIMER_MS } from './validation.js';
 
+export type Abortable = Pick<AbortController, 'abort'>;
+
 /** A controller whose signal may have any number of listeners. */
 export function sharedController(): AbortController {
   const controller = new AbortController();
@@ -17,7 +19,7 @@ export function sharedController(): AbortController {
  * @returns a function that removes the listeners
  */
 export function forwardAbort(
-  controller: Pick<AbortController, 'abort'>,
+  controller: Abortable,
   ...signals: (AbortSignal | undefined)[]
 ): () => void {
   const removals = signals.map((signal) => {

@@ -57,7 +57,8 @@ const READY = `SELECT json_group_array(json_object(
   WHERE value NOT IN (SELECT name FROM cluster_paused_queues)
     AND EXISTS (SELECT 1 FROM cluster_jobs WHERE state IN ('waiting', 'blocked', 'suspect') AND name = value)`;
 
-const BACKLOG = `SELECT json_object(
+/** The driver scans the column list of a long query on every call, so the outer list is short. */
+const BACKLOG = `SELECT json FROM (SELECT json_object(
   'ready', json((${READY})),
   'nextDelayMs', (SELECT min(run_at) FROM ${DELAYED_JOBS}) - ${NOW},
   'canceled', json((SELECT json_group_array(id) FROM cluster_jobs INDEXED BY cluster_jobs_canceled
@@ -66,7 +67,7 @@ const BACKLOG = `SELECT json_object(
   'hasAbandoned', EXISTS (SELECT 1 FROM cluster_jobs WHERE ${IS_ABANDONED}),
   'hasSuspects', EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'suspect'),
   'hasDueSuccessors', EXISTS (${DUE_SUCCESSORS}),
-  'hasWaiters', EXISTS (SELECT 1 FROM cluster_job_waiters)) AS json`;
+  'hasWaiters', EXISTS (SELECT 1 FROM cluster_job_waiters)) AS json)`;
 
 const END_DELAYS = `UPDATE cluster_jobs SET state = ${READY_STATE}
   WHERE number IN (SELECT number FROM ${DELAYED_JOBS} AND run_at <= ${NOW} ORDER BY run_at LIMIT ${BATCH_SIZE})`;

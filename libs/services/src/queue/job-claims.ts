@@ -46,6 +46,9 @@ export interface Outcome {
   readonly isCrash?: true;
 }
 
+/** The outcome of a job that has neither a result nor progress. */
+export const COMPLETED: Outcome = { kind: 'completed' };
+
 export interface EndedAttempt {
   readonly job: ActiveJob;
   readonly outcome: Outcome;
@@ -102,6 +105,12 @@ const END = `UPDATE cluster_jobs AS job
   FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
   WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;
 
+/** Like {@link END} for {@link COMPLETED} jobs of one lease, at a fraction of the cost. */
+const COMPLETE = `UPDATE cluster_jobs AS job
+  SET state = 'completed', finished_at = ${NOW}, finish_order = ${nextFinishOrder(`'completed'`)},
+      data = NULL, lease = NULL, error = NULL, stack = NULL
+  WHERE id IN (SELECT value FROM json_each(?)) AND lease = ? AND canceled IS NULL AND ${IS_OF_EPOCH}`;
+
 @Injectable()
 export class JobClaims {
   constructor(private readonly database: ServiceDatabase) {}
@@ -153,6 +162,11 @@ export class JobClaims {
 
   /** Skips the attempts that are no longer current. @returns the number of the others */
   async end(attempts: readonly EndedAttempt[]): Promise<number> {
+    const token = attempts[0]?.job.lease ?? null;
+    if (attempts.every(({ job, outcome }) => outcome === COMPLETED && job.lease === token)) {
+      const ids = JSON.stringify(attempts.map(({ job }) => job.id));
+      return (await this.database.execute(COMPLETE, [ids, token])).affected;
+    }
     const rows = attempts.map(({ job: { id, lease, attempt }, outcome }) => ({
       id,
       lease,

@@ -231,7 +231,7 @@ export class JobQueue {
 
   private newJob(name: string, data: unknown, settings: JobSettings): NewJob {
     const json = serialize(`The data of the job "${name}"`, data, this.settings.maxDataBytes);
-    return { ...settings, id: newJobId(), name, data: json };
+    return { id: newJobId(), name, data: json, ...settings };
   }
 
   private announce(manager?: EntityManager): void {

@@ -14,7 +14,7 @@ import {
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { Leases } from '../leases/leases.js';
 import type { Attempt } from './attempt.js';
-import { JobClaims, type Outcome } from './job-claims.js';
+import { COMPLETED, JobClaims, type Outcome } from './job-claims.js';
 import { parseData, serialize } from './job-data.js';
 import {
   CANCELED,
@@ -78,7 +78,7 @@ export class JobRunner implements OnModuleInit {
     onReturn: () => void,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      attempt.signal.throwIfAborted();
+      if (attempt.isCanceled) throw attempt.signal.reason;
       const job = this.jobOf(attempt);
       const timeOut = (): void => {
         const error = new ServiceError(
@@ -107,7 +107,10 @@ export class JobRunner implements OnModuleInit {
       name,
       attempt: attempt.job.attempt,
       data: parseData(data),
-      signal: attempt.signal,
+      // Node creates a signal on first use, which costs more than the rest of a short job.
+      get signal() {
+        return attempt.signal;
+      },
       assertHeld: (manager) => this.assertHeld(attempt, manager),
       progress: (value: unknown): void => {
         attempt.progress = serialize(
@@ -135,7 +138,7 @@ export class JobRunner implements OnModuleInit {
 
   /** The work is done even if its result cannot be stored, so the job must neither fail nor run again. */
   private completion({ options: { name } }: Handler, value: unknown): Outcome {
-    if (value === undefined) return { kind: 'completed' };
+    if (value === undefined) return COMPLETED;
     try {
       return {
         kind: 'completed',

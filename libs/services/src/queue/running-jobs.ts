@@ -3,7 +3,6 @@ import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import { allOrFirstError } from '../common/background-loop.js';
 import { RunningTasks } from '../common/running-tasks.js';
-import { forwardAbort } from '../common/signals.js';
 import { Leases } from '../leases/leases.js';
 import type { Attempt } from './attempt.js';
 import { reservation } from './concurrency-limits.js';
@@ -55,8 +54,7 @@ export class RunningJobs {
   start(handler: Handler, attempt: Attempt, onChange: () => void): void {
     this.attempts.add(attempt);
     void inRootContext(() =>
-      this.tasks.run([attempt.lease.signal], async (signal) => {
-        forwardAbort(attempt, signal);
+      this.tasks.track(attempt, [attempt.lease.signal], async () => {
         attempt.outcome = await this.runner.run(handler, attempt, onChange);
         onChange();
       }),
