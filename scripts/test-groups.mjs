@@ -30,6 +30,8 @@ const SLOW_UNIT_TESTS = [
   'libs/services/src/files/files-http.spec.ts',
   'libs/services/src/files/files.spec.ts',
   'libs/services/src/locks/locks.spec.ts',
+  'libs/services/src/queue/interruptions.spec.ts',
+  'libs/services/src/queue/long-operations.spec.ts',
   'libs/services/src/queue/queue.spec.ts',
   'libs/services/src/schedule/nest-parity.spec.ts',
   'libs/services/src/schedule/schedule.spec.ts',
