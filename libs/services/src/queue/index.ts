@@ -1,5 +1,11 @@
 /** `@microcluster/services/queue`: background jobs in the replicated database. */
-export { JobFailedError, JobHandler, UnrecoverableError, type Job } from './job-handler.js';
+export {
+  JobFailedError,
+  JobHandler,
+  UnrecoverableError,
+  type Job,
+  type RunningJob,
+} from './job-handler.js';
 export { JobQueue, type AddedJob } from './job-queue.js';
 export type { JobDetails, JobInfo, JobState, QueueSummary } from './job-info.js';
 export type {

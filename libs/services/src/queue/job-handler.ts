@@ -28,14 +28,18 @@ export interface Job<Data = unknown> {
    * @throws the reason of `signal`; ServiceError `LEASE_LOST`, or `MISUSE` outside a transaction
    */
   assertHeld(manager?: EntityManager): Promise<void>;
+  /** Optional, so that a test can build a `Job` without it. To call it, declare the parameter as {@link RunningJob}. */
+  progress?(value: unknown): void;
+}
+
+/** The job that every handler receives. */
+export interface RunningJob<Data = unknown> extends Job<Data> {
   /**
-   * `progress(value: unknown): void` reports up to 4 KiB of JSON. All members see the latest value within about a
-   * second. It is always present: this type lets a handler call it, and lets a test build a `Job` without it.
+   * Reports up to 4 KiB of JSON. All members see the latest value within about a second.
    *
    * @throws ServiceError `INVALID_ARGUMENT` or `TOO_LARGE`
    */
-  // oxlint-disable-next-line typescript/no-explicit-any
-  readonly progress?: any;
+  progress(value: unknown): void;
 }
 
 /** Throw this from a handler to fail the job without further attempts. */
@@ -58,7 +62,7 @@ export class JobFailedError extends Error {
   }
 }
 
-export const JOB_HANDLERS = new MethodKind<HandlerSettings, Job>(
+export const JOB_HANDLERS = new MethodKind<HandlerSettings, RunningJob>(
   'JobHandler',
   'ClusterQueueModule',
 );
@@ -75,7 +79,7 @@ export const JOB_HANDLERS = new MethodKind<HandlerSettings, Job>(
 export function JobHandler(
   name: string,
   options: JobHandlerOptions = {},
-): ContextDecorator<Job<never>> {
+): ContextDecorator<RunningJob<never>> {
   return JOB_HANDLERS.declare({
     name: parse(jobNameSchema, name, 'job name'),
     ...parse(handlerOptionsSchema, options, 'options of @JobHandler()'),

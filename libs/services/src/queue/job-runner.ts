@@ -21,11 +21,11 @@ import {
   JOB_HANDLERS,
   retryDelayMs,
   UnrecoverableError,
-  type Job,
+  type RunningJob,
 } from './job-handler.js';
 import { QUEUE_SETTINGS, type HandlerSettings, type QueueSettings } from './queue-options.js';
 
-export type Handler = DecoratedMethod<HandlerSettings, Job>;
+export type Handler = DecoratedMethod<HandlerSettings, RunningJob>;
 
 const MAX_PROGRESS_BYTES = 4 * 1024;
 const MAX_STACK_LENGTH = 4_000;
@@ -100,7 +100,7 @@ export class JobRunner implements OnModuleInit {
     });
   }
 
-  private jobOf(attempt: Attempt): Job {
+  private jobOf(attempt: Attempt): RunningJob {
     const { id, name, data } = attempt.job;
     return {
       id,
