@@ -71,7 +71,9 @@ export const conditionsSchema = z
     'must be a plain object, such as request.headers',
   )
   .transform((headers) =>
-    Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value])),
+    Object.fromEntries<unknown>(
+      Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]),
+    ),
   )
   .pipe(
     z.object({
