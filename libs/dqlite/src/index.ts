@@ -97,5 +97,6 @@ export {
   type DqliteDataSourceOptions,
   type RetryCallOptions,
   withSqlOptions,
+  type PortedFrom,
 } from './typeorm/index.js';
 export * from './deprecated.js';

@@ -16,6 +16,7 @@ import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
+import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './retry-calls.js';
 import { AmbientTransactionManager } from './ambient-transaction-manager.js';
@@ -36,6 +37,11 @@ export interface DqliteDataSourceOptions extends Omit<
    * writes of earlier ones before a quorum has stored them. Default false. `withOptions()` overrides this option.
    */
   readonly sharedCommit?: boolean;
+  /**
+   * The database that the application was written for. Repositories, find operators and query builders then give the
+   * result of that database, or fail. By default, they behave as on SQLite. Generate a migration after a change.
+   */
+  readonly portedFrom?: PortedFrom;
 }
 
 /** TypeORM's type for the raw result of a statement. */

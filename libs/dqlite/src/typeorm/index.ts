@@ -1,4 +1,5 @@
 /** The TypeORM data source, which works on any engine. */
 export { DqliteDataSource, type DqliteDataSourceOptions } from './data-source.js';
+export type { PortedFrom } from './ported/ported-from.js';
 export type { RetryCallOptions } from './retry-calls.js';
 export { withSqlOptions } from './query-options.js';

@@ -229,6 +229,11 @@ export interface TypeormArgs {
    * has committed. Default `false`.
    */
   readonly sharedCommit?: boolean;
+  /**
+   * The database that the application was written for. Queries then give the result of that database, or fail. By
+   * default, they behave as on SQLite.
+   */
+  readonly portedFrom?: 'postgres' | 'mysql';
   /** Classes decorated with `@EventSubscriber()`. Default: none. */
   readonly subscribers?: TypeormOption<'subscribers'>;
 }

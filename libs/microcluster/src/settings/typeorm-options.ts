@@ -24,7 +24,13 @@ const optionalFlag = z.boolean({ error: 'must be true or false' }).optional();
 /** TypeORM validates the remaining options. */
 export const typeormOptions = z
   .looseObject(
-    { autoLoadEntities: optionalFlag, sharedCommit: optionalFlag },
+    {
+      autoLoadEntities: optionalFlag,
+      sharedCommit: optionalFlag,
+      portedFrom: z
+        .enum(['postgres', 'mysql'], { error: "must be 'postgres' or 'mysql'" })
+        .optional(),
+    },
     { error: "must be an object with options of TypeORM's data source" },
   )
   .superRefine((options, context) => {
