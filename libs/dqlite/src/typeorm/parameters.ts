@@ -5,11 +5,17 @@ import type { SqlParameter } from '../values.js';
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
+/** Why a column cannot hold a value. With `portedFrom`, it selects the error code. */
+export type InvalidKind = 'syntax' | 'range' | 'length' | 'time' | 'enum';
+
 /**
  * A placeholder for a value that its column cannot hold. It makes the statement fail like any other invalid parameter.
  */
 export class InvalidValue {
-  constructor(readonly reason: string) {}
+  constructor(
+    readonly reason: string,
+    readonly kind: InvalidKind = 'syntax',
+  ) {}
 }
 
 /**
