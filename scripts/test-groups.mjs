@@ -71,6 +71,7 @@ export const GROUPS = {
   database: {
     files: ['libs/dqlite/', 'test/cluster/', 'test/faults/', 'test/kill/'],
   },
+  ported: { files: ['test/ported/'], tools: ['mysql-server', 'postgresql-15'] },
   membership: {
     files: [
       'libs/microcluster/src/state/',

@@ -148,7 +148,7 @@ export async function startPostgres(directory, programs, machines = LOOPBACK.mac
 }
 
 /** PostgreSQL refuses to run as root. Returns undefined for any other user. */
-async function unprivilegedAccount() {
+export async function unprivilegedAccount() {
   if (process.getuid() !== 0) return undefined;
   const idOf = async (flag) =>
     Number((await execFile('id', [flag, 'nobody'], { timeout: TIMEOUT_MS })).stdout);

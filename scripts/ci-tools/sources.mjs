@@ -14,11 +14,14 @@ import { hasProgram } from '../setup/system-packages.mjs';
  */
 
 /**
- * Statically linked programs from conda-forge. Their package's other files and its dependencies are left out.
+ * Programs from conda-forge. Their package's other files and its dependencies are left out.
  *
+ * @param {string} version
+ * @param {readonly string[]} programs
+ * @param {readonly string[]} [keptFolders] for dynamically linked programs: installs the dependencies, and keeps these folders
  * @returns {Tool}
  */
-export function fromConda(version, programs) {
+export function fromConda(version, programs, keptFolders = []) {
   const install = async (name, { target, shared }) => {
     if (!(await hasProgram('micromamba'))) {
       throw new Error(
@@ -29,24 +32,25 @@ export function fromConda(version, programs) {
     const prefix = join(shared, name);
     const folders = ['--root-prefix', join(shared, 'micromamba'), '--prefix', prefix];
     const channel = ['--override-channels', '--channel', 'conda-forge'];
-    const options = ['--yes', '--quiet', '--no-deps', ...folders, ...channel];
+    const dependencies = keptFolders.length === 0 ? ['--no-deps'] : [];
+    const options = ['--yes', '--quiet', ...dependencies, ...folders, ...channel];
     await runOrThrow('micromamba', ['create', ...options, `${name}==${version}`]);
     await mkdir(join(target, 'bin'));
-    for (const program of programs) {
-      await rename(join(prefix, 'bin', program), join(target, 'bin', program));
+    for (const path of [...programs.map((program) => join('bin', program)), ...keptFolders]) {
+      await rename(join(prefix, path), join(target, path));
     }
   };
   return { version, programs, install };
 }
 
 /** Runs the unpacked program of the same name, with the unpacked programs, libraries and Perl modules. */
-const LAUNCHER = `#!/bin/sh
+const launcher = (folder) => `#!/bin/sh
 root="$(dirname "$(readlink -f "$0")")/../root"
 libraries="$root/usr/lib/$(uname -m)-linux-gnu"
 export PATH="$PATH:$root/usr/bin:$root/bin"
 export LD_LIBRARY_PATH="$libraries:$root/usr/lib:$root/usr/lib/man-db"
 export PERL5LIB="$root/usr/share/perl5:$libraries/perl5/5.36"
-exec "$root/usr/bin/$(basename "$0")" "$@"
+exec "$root/${folder}/$(basename "$0")" "$@"
 `;
 
 /** One apt for each run, because it takes seconds to fetch the package lists. */
@@ -64,12 +68,12 @@ export async function unpackDebian(packages, { target, shared }) {
  *
  * @returns {Tool}
  */
-export function fromDebian(version, programs) {
+export function fromDebian(version, programs, folder = 'usr/bin') {
   const install = async (name, { target, shared }) => {
     await unpackDebian([`${name}=${version}*`], { target, shared });
     await mkdir(join(target, 'bin'), { recursive: true });
     for (const program of programs) {
-      await writeFile(join(target, 'bin', program), LAUNCHER, { mode: 0o755 });
+      await writeFile(join(target, 'bin', program), launcher(folder), { mode: 0o755 });
     }
   };
   return { version, programs, install };

@@ -14,9 +14,11 @@ export const CI_TOOLS = {
   etcd: fromConda('3.4.16', ['etcd']),
   'kubernetes-client': fromConda('1.34.3', ['kubectl']),
   'kubernetes-server': fromConda('1.34.3', ['kube-apiserver', 'kube-controller-manager']),
+  'mysql-server': fromConda('8.4.2', ['mysqld'], ['lib', 'share']),
   seaweedfs: fromConda('4.18', ['weed']),
   age: fromDebian('1.1.1', ['age', 'age-keygen']),
   buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
   chromium,
   lintian: fromDebian('2.116.3', ['lintian']),
+  'postgresql-15': fromDebian('15', ['initdb', 'postgres'], 'usr/lib/postgresql/15/bin'),
 };
