@@ -5,19 +5,9 @@ import { root } from '../setup.mjs';
 import { cacheEntry, cacheFolder } from '../setup/cache.mjs';
 import { runOrThrow } from '../setup/run.mjs';
 
-const PG_VERSION = '8.23.1';
 const PG_BOSS_VERSION = '12.40.0';
 /** Used if this process runs on a Node older than 22.12. */
 const NODE_VERSION = '24';
-
-/**
- * @param {(text: string) => void} log
- * @returns {Promise<string>} the folder that contains `node_modules`
- * @throws {Error} with the last lines of npm's output
- */
-export function installPg(log) {
-  return install('pg', PG_VERSION, log);
-}
 
 /**
  * pg-boss needs a newer Node than we do.

@@ -1,6 +1,5 @@
 /** Measures a shop on three members, compared with the same controller in three processes on replicated PostgreSQL. */
 import { openNetwork } from './networks.mjs';
-import { installPg } from './packages.mjs';
 import { findPostgres } from './postgres.mjs';
 import { startChild } from './remote-calls.mjs';
 import { measureInRounds } from './rounds.mjs';
@@ -19,7 +18,12 @@ const CLIENTS = 48;
  * @throws {Error} if a shop violates its invariant
  */
 export async function measureShop(directory, options) {
-  const installed = await findBaseline(options.log);
+  const programs = findPostgres();
+  if (programs === undefined) {
+    options.log(
+      'PostgreSQL is not installed (apt-get install postgresql): case m runs without a baseline',
+    );
+  }
   const results = [];
   const networks = [];
   for (const name of options.networks) {
@@ -35,7 +39,7 @@ export async function measureShop(directory, options) {
       const clients = keep(startChild(CLIENTS_PROCESS, {}, { prefix: network.clientPrefix }));
       await clients.started;
       const own = keep(await startClusterShop(directory, machines));
-      const postgres = installed && keep(await startPostgresShop(directory, machines, installed));
+      const postgres = programs && keep(await startPostgresShop(directory, machines, programs));
       const { result, roundTrips } = await network.whileProbing(() =>
         measureRows({ network: name, clients, own, postgres }, options),
       );
@@ -46,19 +50,6 @@ export async function measureShop(directory, options) {
     }
   }
   return { results, networks };
-}
-
-async function findBaseline(log) {
-  const skip = (reason) => void log(`${reason}: case m runs without a baseline`);
-  const programs = findPostgres();
-  if (programs === undefined)
-    return skip('PostgreSQL is not installed (apt-get install postgresql)');
-  try {
-    return { programs, pgFolder: await installPg(log) };
-  } catch (error) {
-    log(error.message);
-    return skip('pg could not be installed');
-  }
 }
 
 async function measureRows({ network, clients, own, postgres }, options) {

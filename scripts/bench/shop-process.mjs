@@ -1,6 +1,4 @@
 /** One process of the shop: a member if the settings have `stateDir`, and otherwise plain Nest on PostgreSQL. */
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
@@ -18,7 +16,7 @@ import {
 /** More than the clients of one process, so that no request waits for a connection. */
 const POOL_SIZE = 20;
 
-const { host, port, stateDir, options, pgFolder } = JSON.parse(process.argv[2]);
+const { host, port, stateDir, options } = JSON.parse(process.argv[2]);
 const migrations = [CreateShop1700000000000];
 const logger = ['error'];
 
@@ -52,7 +50,6 @@ async function startMember() {
 async function startOnPostgres() {
   const database = TypeOrmModule.forRoot({
     type: 'postgres',
-    driver: createRequire(join(pgFolder, 'package.json'))('pg'),
     url: process.env.DATABASE_URL,
     poolSize: POOL_SIZE,
     // Keeps the connections open between measurements.

@@ -63,10 +63,10 @@ export async function startClusterShop(directory, machines, options) {
  *
  * @param {string} directory the folder from `openScratch()`
  * @param {readonly import('./networks.mjs').Machine[]} machines
- * @param {{programs: string, pgFolder: string}} installed PostgreSQL's programs and the `pg` package
+ * @param {string} programs the folder with PostgreSQL's programs
  * @returns {Promise<Shop & {version: string}>}
  */
-export async function startPostgresShop(directory, machines, { programs, pgFolder }) {
+export async function startPostgresShop(directory, machines, programs) {
   const postgres = await startPostgres(directory, programs, machines);
   const env = { DATABASE_URL: postgres.url };
   const children = [];
@@ -75,7 +75,7 @@ export async function startPostgresShop(directory, machines, { programs, pgFolde
     const listeners = listenersOf(machines, await freePorts(machines.length));
     // One at a time, because the first creates the tables.
     for (const [at, { prefix }] of machines.entries()) {
-      children.push(startChild(PROCESS, { ...listeners[at], pgFolder }, { execArgv, prefix, env }));
+      children.push(startChild(PROCESS, listeners[at], { execArgv, prefix, env }));
       await children[at].started;
     }
     const pids = [...children.map(({ pid }) => pid), ...postgres.pids];
