@@ -28,6 +28,8 @@ export interface DqliteErrorDetails {
  */
 export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Error {
   readonly code: C;
+  /** The catalog's code, if the option `portedFrom` has replaced `code` with that of PostgreSQL or MySQL. */
+  declare readonly dqliteCode?: C;
   readonly retry: RetryAdvice;
   readonly outcome: ErrorOutcome;
   readonly sqliteCode?: number;
@@ -65,7 +67,8 @@ export function isDqliteError<C extends DqliteErrorCode>(
   if (typeof error !== 'object' || error === null || !(BRAND in error) || !('code' in error)) {
     return false;
   }
-  return codes.length === 0 || codes.some((code) => code === error.code);
+  const own = 'dqliteCode' in error ? error.dqliteCode : error.code;
+  return codes.length === 0 || codes.some((code) => code === own);
 }
 
 function fill(template: string, parameters: Readonly<Record<string, unknown>>): string {

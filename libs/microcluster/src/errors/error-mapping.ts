@@ -117,7 +117,7 @@ function classify(error: unknown): Omit<KnownError, 'depth'> | undefined {
     return { status: error.status, text: error.message, code: error.code };
   }
   if (isDatabaseError(error)) {
-    const code = stringProperty(error, 'code') ?? '';
+    const code = stringProperty(error, 'dqliteCode') ?? stringProperty(error, 'code') ?? '';
     // The data source's message is meant for developers. An API client gets the status of the daemon instead.
     const text = code === 'NOT_OPEN' ? whyNotOpen(error) : error.message;
     return { status: dqliteStatus(error, code), text, code };

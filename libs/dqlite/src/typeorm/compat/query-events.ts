@@ -3,6 +3,7 @@ import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
 import { toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
+import { toDriverError } from '../ported/driver-errors.js';
 
 /**
  * Runs a statement. Its error becomes the `driverError` of a `QueryFailedError`.
@@ -59,7 +60,7 @@ export function toQueryFailedError(
   parameters: unknown[],
   thrown: unknown,
 ): QueryFailedError {
-  const error = toError(thrown);
+  const error = toDriverError(toError(thrown), runner.dataSource, sql, parameters);
   runner.dataSource.logger.logQueryError(error, sql, parameters, runner);
   return new QueryFailedError(sql, parameters, error);
 }
