@@ -15,6 +15,8 @@ import type { TransactionLevel } from './transaction-level.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { parameterizedSql } from './compat/display-sql.js';
+import { truncate } from './ported/clear-table.js';
+import { portedFrom } from './ported/ported-from.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
@@ -87,6 +89,15 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   override async afterMigration(): Promise<void> {
     if (!this.isTransactionActive) await this.query('PRAGMA foreign_keys = ON');
     this.migrating = false;
+  }
+
+  override clearTable(table: string, options?: { cascade?: boolean }): Promise<void> {
+    const from = portedFrom(this.dataSource);
+    const cascade = options?.cascade === true;
+    // TypeORM rejects `cascade` on MySQL, as it does on SQLite.
+    if (from === undefined || (cascade && from === 'mysql'))
+      return super.clearTable(table, options);
+    return truncate(this, from, table, cascade);
   }
 
   private async execute(

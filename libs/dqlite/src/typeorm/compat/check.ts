@@ -48,6 +48,13 @@ const WRITE_METHODS = [
   'getTableName',
   'obtainQueryRunner',
 ];
+const UPDATE_METHODS = [
+  ...WHERE_METHODS,
+  ...WRITE_METHODS,
+  'createLimitExpression',
+  'createOrderByExpression',
+  'createWhereExpression',
+];
 
 /** The methods that we call, override or patch. The class names are explicit because bundlers rename classes. */
 export const REQUIRED_METHODS: readonly (readonly [
@@ -96,21 +103,19 @@ export const REQUIRED_METHODS: readonly (readonly [
     'InsertQueryBuilder',
     InsertQueryBuilder.prototype,
     [
+      ...WHERE_METHODS,
       ...WRITE_METHODS,
       'createColumnValueExpression',
       'createInsertExpression',
+      'createUpsertConditionExpression',
       'createValuesExpression',
       'getInsertedColumns',
       'getValueSets',
       'replacePropertyNamesForTheWholeQuery',
     ],
   ],
-  ['UpdateQueryBuilder', UpdateQueryBuilder.prototype, [...WHERE_METHODS, ...WRITE_METHODS]],
-  [
-    'SoftDeleteQueryBuilder',
-    SoftDeleteQueryBuilder.prototype,
-    [...WHERE_METHODS, ...WRITE_METHODS],
-  ],
+  ['UpdateQueryBuilder', UpdateQueryBuilder.prototype, UPDATE_METHODS],
+  ['SoftDeleteQueryBuilder', SoftDeleteQueryBuilder.prototype, UPDATE_METHODS],
   ['DeleteQueryBuilder', DeleteQueryBuilder.prototype, WHERE_METHODS],
   [
     'RawSqlResultsToEntityTransformer',
@@ -204,6 +209,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'callListeners',
     'commonTableExpressions',
     'extraReturningColumns',
+    'insertColumns',
     'insertFromSelect',
     'locallyGenerated',
     'lockMode',

@@ -28,15 +28,14 @@ export class DqliteInsertQueryBuilder<
   Entity extends ObjectLiteral,
 > extends InsertQueryBuilder<Entity> {
   /** The values of each row, recorded while TypeORM builds the statement. */
-  private rows: Map<ColumnMetadata, InsertedValue>[] = [];
+  protected rows: Map<ColumnMetadata, InsertedValue>[] = [];
   /** Set while another statement is built from recorded values. */
   private recorded: readonly InsertedRow[] | undefined;
   /** Whether any value is raw SQL from the application. */
   private hasExpressions = false;
 
   override async execute(): Promise<InsertResult> {
-    // With several rows, we cannot know which of them were ignored.
-    if (this.expressionMap.onIgnore && this.getValueSets().length > 1) this.updateEntity(false);
+    if (!this.completesEntities) this.updateEntity(false);
     const result = await super.execute();
     restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
@@ -59,9 +58,14 @@ export class DqliteInsertQueryBuilder<
 
   protected override createInsertExpression(): string {
     this.chooseReloadedColumns();
-    const sql = super.createInsertExpression();
+    const sql = this.createWriteExpression();
     const columns = this.hasReturning ? this.createReturningExpression('insert') : '';
     return columns ? `${sql} RETURNING ${columns}` : sql;
+  }
+
+  /** The statement without RETURNING. */
+  protected createWriteExpression(): string {
+    return super.createInsertExpression();
   }
 
   /** Skips the search for property names unless the application wrote part of the statement. */
@@ -119,16 +123,21 @@ export class DqliteInsertQueryBuilder<
     return value === null || value === undefined ? 'null' : 'constant';
   }
 
-  private get hasReturning(): boolean {
+  /** With several rows, we cannot know which of them were ignored. */
+  protected get completesEntities(): boolean {
+    return !this.expressionMap.onIgnore || this.getValueSets().length <= 1;
+  }
+
+  protected get hasReturning(): boolean {
     return hasReturningClause(this.expressionMap);
   }
 
-  private get hasConflictClause(): boolean {
+  protected get hasConflictClause(): boolean {
     return Boolean(this.expressionMap.onUpdate) || this.expressionMap.onIgnore;
   }
 
-  /** The conflict columns of an upsert, or an empty list if it names a constraint. Undefined for any other INSERT. */
-  private get conflictTarget(): readonly string[] | undefined {
+  /** The conflict columns of an upsert, or an empty list if they do not identify its rows. Undefined for a plain INSERT. */
+  protected get conflictTarget(): readonly string[] | undefined {
     const { onUpdate, onIgnore } = this.expressionMap;
     if (!onUpdate || onIgnore) return undefined;
     return Array.isArray(onUpdate.conflict) ? onUpdate.conflict : [];
@@ -138,11 +147,15 @@ export class DqliteInsertQueryBuilder<
   private chooseReloadedColumns(): void {
     const { extraReturningColumns, mainAlias } = this.expressionMap;
     if (!mainAlias?.hasMetadata) return;
-    const { childEntityMetadatas, primaryColumns } = mainAlias.metadata;
+    const { childEntityMetadatas } = mainAlias.metadata;
     const children = new Set(childEntityMetadatas.map(({ target }) => target));
     const own = extraReturningColumns.filter(({ target }) => !children.has(target));
     this.expressionMap.extraReturningColumns =
-      own.length === 0 ? [] : withKeyColumns(primaryColumns, own);
+      own.length === 0 ? [] : withKeyColumns(this.reloadedKeyColumns(mainAlias.metadata), own);
+  }
+
+  protected reloadedKeyColumns({ primaryColumns }: EntityMetadata): readonly ColumnMetadata[] {
+    return primaryColumns;
   }
 
   private describe(query: BuiltQuery, metadata: EntityMetadata): BuiltInsert {
@@ -161,7 +174,7 @@ export class DqliteInsertQueryBuilder<
     };
   }
 
-  private complete({ write, rows }: Inserted): QueryResult {
+  protected complete({ write, rows }: Inserted): QueryResult {
     // RETURNING omits ignored rows, so its rows match the entities only if the counts are equal.
     const returned: EntityRows = write.records.length === this.rows.length ? write.records : [];
     const all = this.rows.map((_, at) =>

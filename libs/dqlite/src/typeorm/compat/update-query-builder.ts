@@ -21,6 +21,7 @@ import {
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
+import { portedFrom } from '../ported/ported-from.js';
 import {
   type BuiltQuery,
   queryAll,
@@ -41,6 +42,21 @@ export class DqliteUpdateQueryBuilder<
     return interceptQuery(runner, runner !== this.queryRunner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
+  }
+
+  protected override createWhereExpression(): string {
+    const where = super.createWhereExpression();
+    if (!isFromMysql(this) || !this.expressionMap.limit) return where;
+    const table = this.getTableName(this.getMainTableName());
+    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
+  }
+
+  protected override createOrderByExpression(): string {
+    return isFromMysql(this) ? '' : super.createOrderByExpression();
+  }
+
+  protected override createLimitExpression(): string {
+    return isFromMysql(this) ? '' : super.createLimitExpression();
   }
 
   protected override createReturningExpression(type: ReturningType): string {
@@ -72,6 +88,21 @@ export class DqliteSoftDeleteQueryBuilder<
     );
   }
 
+  protected override createWhereExpression(): string {
+    const where = super.createWhereExpression();
+    if (!isFromMysql(this) || !this.expressionMap.limit) return where;
+    const table = this.getTableName(this.getMainTableName());
+    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
+  }
+
+  protected override createOrderByExpression(): string {
+    return isFromMysql(this) ? '' : super.createOrderByExpression();
+  }
+
+  protected override createLimitExpression(): string {
+    return isFromMysql(this) ? '' : super.createLimitExpression();
+  }
+
   protected override createReturningExpression(type: ReturningType): string {
     return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
@@ -85,6 +116,15 @@ export class DqliteSoftDeleteQueryBuilder<
     );
     return super.getWherePredicateCondition(path, stored);
   }
+}
+
+function isFromMysql({ dataSource }: QueryBuilder<ObjectLiteral>): boolean {
+  return portedFrom(dataSource) === 'mysql';
+}
+
+/** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */
+function limitedWhere({ expressionMap }: QueryBuilder<ObjectLiteral>, source: string): string {
+  return ` WHERE _rowid_ IN (SELECT _rowid_ FROM ${source} LIMIT ${expressionMap.limit})`;
 }
 
 /** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */

@@ -1,0 +1,275 @@
+/** The INSERT builders for `portedFrom`. They take the branches that TypeORM takes for PostgreSQL and MySQL. */
+import type {
+  EntityMetadata,
+  InsertQueryBuilder,
+  InsertResult,
+  ObjectLiteral,
+  QueryBuilder,
+  QueryResult,
+  QueryRunner,
+} from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { DqliteError } from '../../errors/index.js';
+import type { Inserted } from '../insert-and-read.js';
+import type { InsertedValue } from '../inserted-keys.js';
+import { InvalidValue } from '../parameters.js';
+import { withDriverFields } from '../ported/driver-errors.js';
+import { portedFrom } from '../ported/ported-from.js';
+import {
+  conflictColumns,
+  mysqlConflictClause,
+  postgresConflictClause,
+  type Upsert,
+} from '../ported/upserts.js';
+import { resultSetHeader, toDriverRows } from '../ported/write-results.js';
+import type { BuiltQuery } from '../read-back.js';
+import { interceptQuery } from './execute-hooks.js';
+import { storedCondition } from './find-conditions.js';
+import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
+import { toQueryFailedError } from './query-events.js';
+
+/** Creates the INSERT builder for the data source of `source`. */
+export function createInsertBuilder<Entity extends ObjectLiteral>(
+  source: QueryBuilder<Entity>,
+): InsertQueryBuilder<Entity> {
+  const from = portedFrom(source.dataSource);
+  if (from === undefined) return new DqliteInsertQueryBuilder(source);
+  return from === 'mysql' ? new MysqlInsertBuilder(source) : new PostgresInsertBuilder(source);
+}
+
+abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
+  private written: QueryResult | undefined;
+
+  protected abstract withConflictClause(insert: string, upsert: Upsert): string;
+  /** Whether the database generates the id although the application has passed `value`. */
+  protected abstract discardsId(column: ColumnMetadata, value: unknown): boolean;
+  /** @param raw the result without `portedFrom` */
+  protected abstract toDriverResult(written: QueryResult, raw: unknown): unknown;
+
+  override async execute(): Promise<InsertResult> {
+    this.written = undefined;
+    const result = await super.execute();
+    if (this.written) result.raw = this.toDriverResult(this.written, result.raw);
+    return result;
+  }
+
+  protected override obtainQueryRunner(): QueryRunner {
+    const runner = super.obtainQueryRunner();
+    return interceptQuery(runner, runner !== this.queryRunner, async (insert) => {
+      this.written = await this.send(runner, insert);
+      return this.written;
+    });
+  }
+
+  protected send(runner: QueryRunner, insert: BuiltQuery): Promise<QueryResult> {
+    return runner.query(...insert, true);
+  }
+
+  protected override createWriteExpression(): string {
+    const { expressionMap, upsert } = this;
+    const { onUpdate, insertFromSelect } = expressionMap;
+    // Without a WHERE, SQLite would parse ON CONFLICT as the condition of a join.
+    if (this.hasConflictClause && insertFromSelect?.expressionMap.wheres.length === 0) {
+      expressionMap.insertFromSelect = insertFromSelect.clone();
+      expressionMap.insertFromSelect.expressionMap.wheres = [{ type: 'simple', condition: '1' }];
+    }
+    if (upsert === undefined) return super.createWriteExpression();
+    const { onIgnore } = expressionMap;
+    let insert: string;
+    try {
+      Object.assign(expressionMap, { onUpdate: undefined, onIgnore: false });
+      insert = super.createWriteExpression();
+    } finally {
+      Object.assign(expressionMap, { onUpdate, onIgnore });
+    }
+    return this.withConflictClause(insert, upsert);
+  }
+
+  protected override createColumnValueExpression(
+    valueSets: ObjectLiteral[],
+    index: number,
+    column: ColumnMetadata,
+  ): string {
+    const isDiscarded =
+      column.generationStrategy === 'increment' &&
+      this.discardsId(column, column.getEntityValue(valueSets[index] ?? {}));
+    if (!isDiscarded) return super.createColumnValueExpression(valueSets, index, column);
+    this.rows[index]?.set(column, { sql: 'NULL', kind: 'null' });
+    return 'NULL';
+  }
+
+  /** RETURNING shows which of several rows were not ignored. */
+  protected override get completesEntities(): boolean {
+    return true;
+  }
+
+  protected override get conflictTarget(): readonly string[] | undefined {
+    return this.upsert || (this.hasConflictClause && this.rows.length > 1) ? [] : undefined;
+  }
+
+  protected get upsert(): Upsert | undefined {
+    return this.expressionMap.onUpdate;
+  }
+
+  protected get entity(): EntityMetadata | undefined {
+    const { mainAlias } = this.expressionMap;
+    return mainAlias?.hasMetadata ? mainAlias.metadata : undefined;
+  }
+}
+
+class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
+  protected override get upsert(): Upsert | undefined {
+    return this.expressionMap.onIgnore ? undefined : super.upsert;
+  }
+
+  protected withConflictClause(insert: string, upsert: Upsert): string {
+    const alias = this.escape(this.alias);
+    const condition = this.createUpsertConditionExpression(alias);
+    const into = `INTO ${this.getTableName(this.getMainTableName())}`;
+    const needsAlias = condition || upsert.indexPredicate;
+    const aliased = needsAlias ? insert.replace(into, () => `${into} AS ${alias}`) : insert;
+    return `${aliased} ${postgresConflictClause(upsert, this.entity, condition)}`;
+  }
+
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    const stored = storedCondition(this.expressionMap, path, value, (it) =>
+      this.createParameter(it),
+    );
+    return super.getWherePredicateCondition(path, stored);
+  }
+
+  /** TypeORM omits a serial column, unless `into()` lists it. */
+  protected discardsId({ generatedIdentity }: ColumnMetadata): boolean {
+    return generatedIdentity === undefined && this.expressionMap.insertColumns.length === 0;
+  }
+
+  protected override get hasReturning(): boolean {
+    return super.hasReturning || this.expressionMap.insertFromSelect !== undefined;
+  }
+
+  protected override get conflictTarget(): readonly string[] | undefined {
+    const { upsert } = this;
+    const writesEveryRow =
+      upsert?.overwrite?.length &&
+      !upsert.indexPredicate &&
+      !upsert.skipUpdateIfNoValuesChanged &&
+      !this.expressionMap.onUpdate.overwriteCondition;
+    return writesEveryRow ? conflictColumns(upsert, this.entity) : super.conflictTarget;
+  }
+
+  protected override reloadedKeyColumns(): readonly ColumnMetadata[] {
+    return [];
+  }
+
+  protected override async send(runner: QueryRunner, insert: BuiltQuery): Promise<QueryResult> {
+    if (!this.upsertsKeyTwice()) return super.send(runner, insert);
+    const reason =
+      'An upsert cannot affect a row a second time; remove the rows with duplicate keys';
+    const error = new DqliteError('CONSTRAINT', { reason });
+    const driverError = withDriverFields(error, 'postgres', { kind: 'upsertedTwice' });
+    throw toQueryFailedError(runner, ...insert, driverError);
+  }
+
+  protected override complete({ write, rows }: Inserted): QueryResult {
+    if (this.hasConflictClause) {
+      // As on PostgreSQL, the returned rows go to the first entities, even if one of those was skipped.
+      return super.complete({ write, rows: rows.length === 0 ? write.records : rows });
+    }
+    // Generated UUIDs are not read back, but `raw` has them.
+    const withUuids = this.rows.map((row, at) => {
+      const uuids = [...row]
+        .filter(([column, { kind }]) => column.generationStrategy === 'uuid' && kind === 'constant')
+        .map(([{ databaseName }, value]) => [databaseName, this.constantOf(value)]);
+      return { ...Object.fromEntries(uuids), ...rows[at] };
+    });
+    return super.complete({ write, rows: withUuids });
+  }
+
+  protected toDriverResult({ records }: QueryResult, raw: unknown): unknown {
+    const rows = this.hasReturning && Array.isArray(raw) ? raw : records.filter(Boolean);
+    return toDriverRows(rows, this.entity);
+  }
+
+  private upsertsKeyTwice(): boolean {
+    const { upsert, entity } = this;
+    // Rows outside a partial index may share a key.
+    if (!upsert?.overwrite?.length || upsert.indexPredicate) return false;
+    const target = conflictColumns(upsert, entity).map((it) =>
+      entity?.findColumnWithDatabaseName(it),
+    );
+    const keys = this.rows
+      .map((row) => target.map((column) => this.comparable(column, column && row.get(column))))
+      .filter((key) => key.length > 0 && !key.includes(undefined))
+      .map((key) => JSON.stringify(key));
+    return new Set(keys).size < keys.length;
+  }
+
+  /** @returns undefined for a value that is not certain to conflict with itself */
+  private comparable(column?: ColumnMetadata, value?: InsertedValue): string | undefined {
+    const constant = value?.kind === 'constant' ? this.constantOf(value) : undefined;
+    if (constant === undefined || constant instanceof InvalidValue) return undefined;
+    const text = typeof constant === 'object' ? JSON.stringify(constant) : String(constant);
+    return column?.type === 'citext' ? text.toLowerCase() : text;
+  }
+
+  private constantOf({ sql }: InsertedValue): unknown {
+    return sql.startsWith(':')
+      ? this.expressionMap.parameters[sql.slice(1)]
+      : sql.replaceAll("'", '');
+  }
+}
+
+class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
+  /** The rows that were read back, without those that were ignored. */
+  private stored: ObjectLiteral[] = [];
+
+  protected withConflictClause(insert: string, upsert: Upsert): string {
+    return `${insert} ${mysqlConflictClause(upsert, this.entity)}`;
+  }
+
+  protected discardsId(_: ColumnMetadata, value: unknown): boolean {
+    return value === 0 || value === '0' || value === 0n;
+  }
+
+  protected override complete(inserted: Inserted): QueryResult {
+    const { write, rows } = inserted;
+    const { locallyGenerated } = this.expressionMap;
+    this.stored = rows.length === 0 ? write.records : rows.filter((row) => row !== undefined);
+    const result = super.complete(inserted);
+    // If some rows were ignored, the others cannot be matched to their entities, which still need their UUIDs.
+    if (!this.mayUpdate) this.expressionMap.locallyGenerated = locallyGenerated;
+    return result;
+  }
+
+  protected toDriverResult({ affected = this.rows.length }: QueryResult, raw: unknown): unknown {
+    // Only MariaDB has RETURNING.
+    if (this.hasReturning && Array.isArray(raw)) return toDriverRows(raw, this.entity);
+    // MySQL counts an updated row twice.
+    const affectedRows = this.mayUpdate ? undefined : affected;
+    return resultSetHeader({ affectedRows, insertId: this.insertId(affected, raw) });
+  }
+
+  private get mayUpdate(): boolean {
+    return Boolean(this.upsert?.overwrite?.length);
+  }
+
+  /** The first id that was generated, or else the last one that was written. Undefined if that is unknown. */
+  private insertId(affected: number, lastRowid: unknown): unknown {
+    const { entity, rows, stored, mayUpdate } = this;
+    const id = entity?.primaryColumns.find((it) => it.generationStrategy === 'increment');
+    if (affected === 0 || (entity && id === undefined)) return 0;
+    if (mayUpdate && affected > 1) return undefined;
+    const generated = rows.map((row) => ((id && row.get(id)?.kind) ?? 'null') === 'null');
+    const isMixed = generated.includes(true) && generated.includes(false);
+    const isComplete = !this.hasConflictClause || affected === rows.length;
+    if (id && stored.length > 0 && (isComplete || !isMixed)) {
+      return stored.at(generated.indexOf(true))?.[id.databaseName];
+    }
+    if (mayUpdate || isMixed || !isComplete || typeof lastRowid !== 'number') return undefined;
+    return generated.includes(false) ? lastRowid : lastRowid - affected + 1;
+  }
+}

@@ -1,0 +1,31 @@
+/** The `raw` result of a write, in the form of the pg or mysql2 driver. */
+import type { EntityMetadata, ObjectLiteral } from 'typeorm';
+import { DqliteError } from '../../errors/index.js';
+
+/** Converts the values of RETURNING that have the name of a column. */
+export function toDriverRows(rows: ObjectLiteral[], entity?: EntityMetadata): ObjectLiteral[] {
+  void entity;
+  return rows;
+}
+
+/**
+ * The result of an INSERT on MySQL. Reading a field that SQLite cannot provide throws, because an application would
+ * take a wrong branch on undefined. Such a field is not enumerable, so that the result can be logged and serialized.
+ */
+export function resultSetHeader(fields: { insertId: unknown; affectedRows: unknown }): object {
+  const header = { ...fields };
+  for (const [name, value] of Object.entries(fields)) {
+    if (value !== undefined) continue;
+    Object.defineProperty(header, name, {
+      enumerable: false,
+      get(): never {
+        throw new DqliteError('MISUSE', {
+          what: `raw.${name} is unknown after this write`,
+          reason:
+            "SQLite does not report which rows are new; use the result's identifiers, or read the rows first in the same transaction",
+        });
+      },
+    });
+  }
+  return header;
+}
