@@ -92,6 +92,7 @@ export const REQUIRED_METHODS: readonly (readonly [
     [
       ...WHERE_METHODS,
       'createLockExpression',
+      'createSelectDistinctExpression',
       'delete',
       'insert',
       'restore',
@@ -219,6 +220,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'parameters',
     'queryType',
     'returning',
+    'selectDistinctOn',
     'updateEntity',
     'whereEntities',
     'wheres',
@@ -252,7 +254,7 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
   );
   const adjusted = adjustWrite(String(sql), dataSource.entityMetadatas);
   requireApi(
-    adjusted.includes('`count` = ') && adjusted.includes(`\`updated\` = ${NOW}`),
+    adjusted.includes('`count` = :orm_param_') && adjusted.includes(`\`updated\` = ${NOW}`),
     'the SQL of UpdateQueryBuilder',
   );
 }

@@ -64,6 +64,18 @@ export class DqliteSelectQueryBuilder<
     return super.getWherePredicateCondition(path, stored);
   }
 
+  /** @throws DqliteError `MISUSE` for `distinctOn()`, which TypeORM would ignore */
+  protected override createSelectDistinctExpression(): string {
+    if (this.expressionMap.selectDistinctOn.length > 0) {
+      throw new DqliteError('MISUSE', {
+        what: 'distinctOn()',
+        reason:
+          'SQLite has no DISTINCT ON; use groupBy(), or filter by ROW_NUMBER() OVER (PARTITION BY ...) in a subquery',
+      });
+    }
+    return super.createSelectDistinctExpression();
+  }
+
   /**
    * A write transaction excludes all other writers from its start, which is stronger than any row lock. A lock
    * therefore needs no SQL, and no row is ever locked by another transaction. TypeORM itself rejects a lock outside a
