@@ -4,10 +4,12 @@
  */
 import type { ObjectLiteral } from 'typeorm';
 import { formatUtc } from '../parameters.js';
+import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
 
 interface Query {
   readonly sql: string;
   readonly values: readonly unknown[];
+  readonly convertRow?: RowConversion | undefined;
 }
 
 /** Keyed by the parameter array, because TypeORM passes that array to the query runner along with the display SQL. */
@@ -23,13 +25,13 @@ const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
  * Replaces named parameters as TypeORM's SQLite drivers do, and records the parameterized form for {@link
  * parameterizedSql}.
  *
- * @param adjust returns the SQL to send instead of `sql`, with the same named parameters
+ * @param sent the statement to send instead of `sql`
  * @returns the display SQL and its parameters
  */
 export function displaySql(
   sql: string,
   parameters: ObjectLiteral,
-  adjust: (sql: string) => string,
+  sent: NamedStatement = { sql, parameters },
 ): [string, unknown[]] {
   const values: unknown[] = [];
   const display = replaceNames(sql, parameters, (value, isListed) => {
@@ -38,13 +40,13 @@ export function displaySql(
     return '?';
   });
   const boundValues: unknown[] = [];
-  const text = replaceNames(adjust(sql), parameters, (value) => {
+  const text = replaceNames(sent.sql, sent.parameters, (value) => {
     boundValues.push(value);
     return '?';
   });
   queries.set(values, {
     display: { sql: display, values: [...values] },
-    parameterized: { sql: text, values: boundValues },
+    parameterized: { sql: text, values: boundValues, convertRow: sent.convertRow },
   });
   return [display, values];
 }

@@ -1,10 +1,12 @@
 /** Makes the conditions of find options work on PostgreSQL and MySQL column types. */
-import { FindOperator, In, InstanceChecker, Raw } from 'typeorm';
+import { Equal, FindOperator, In, InstanceChecker, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { DqliteError } from '../../errors/index.js';
 import type { Codec } from '../dialects/types.js';
-import { codecOf, isArrayColumn } from '../dialects/values.js';
+import { codecOf, isArrayColumn, valueTypeOf } from '../dialects/values.js';
+import { portOperator } from '../ported/operators.js';
+import { portedFrom } from '../ported/ported-from.js';
 
 /** The operators whose operands are values of the column. */
 const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
@@ -32,7 +34,11 @@ export function storedCondition(
 ): unknown {
   const column = findColumn(expressionMap, path);
   const codec = column && codecOf(column);
-  if (!InstanceChecker.isFindOperator(condition)) return encode(condition, column, codec);
+  const entity = expressionMap.aliases.find(({ hasMetadata }) => hasMetadata)?.metadata;
+  const database = entity && portedFrom(entity.dataSource);
+  if (!InstanceChecker.isFindOperator(condition)) {
+    return storedCondition(expressionMap, path, Equal(condition), bind);
+  }
   if (condition.child !== undefined) return condition;
   const { type, useParameter, multipleParameters } = condition;
   const operand: unknown = condition.value;
@@ -47,9 +53,12 @@ export function storedCondition(
     if (column === undefined || !isArrayColumn(column)) {
       throw unsupported('An array operator', path, "it needs a column with 'array: true'");
     }
-    const sql = test(elementsOf(path), elementsOf(bind(encode(operand, column, codec))));
+    const elements = database === undefined ? elementsOf : portedElementsOf;
+    const array = valueTypeOf(column)?.operand(operand, false) ?? encode(operand, column, codec);
+    const sql = test(elements(path), elements(bind(array)));
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
+  if (database !== undefined) return portOperator(condition, { database, path, column, bind });
   if (codec === undefined || !COMPARISON.test(type)) return condition;
   const stored =
     multipleParameters && Array.isArray(operand)
@@ -67,6 +76,11 @@ function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Code
 /** The inner SELECT keeps a column named `value` or `key` from being read as a column of `json_each`. */
 function elementsOf(array: string): string {
   return `SELECT "each"."value" FROM (SELECT ${array} AS "json") "array", json_each("array"."json") "each"`;
+}
+
+/** PostgreSQL searches all dimensions of an array, and a NULL element equals nothing, like a random blob. */
+function portedElementsOf(array: string): string {
+  return `SELECT coalesce("each"."atom", randomblob(16)) FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
 }
 
 function findColumn(map: QueryExpressionMap, path: string): ColumnMetadata | undefined {

@@ -23,7 +23,7 @@ import {
   wasDeclaredAs,
 } from '../column-types.js';
 import { asHydrated } from './hydrated-values.js';
-import { translateDefault } from '../dialects/defaults.js';
+import { holdsTime, translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
   ENUM_TYPE,
@@ -36,6 +36,10 @@ import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
+import { InvalidValue } from '../parameters.js';
+import { portStatement } from '../ported/ported-statements.js';
+import { typeName } from '../ported/declarations.js';
+import { portedFrom } from '../ported/ported-from.js';
 import { currentOptions } from '../query-options.js';
 import { ambientLevel } from '../transaction-scope.js';
 import { displaySql } from './display-sql.js';
@@ -113,6 +117,9 @@ export class PooledDriver extends AbstractSqliteDriver {
     if ('isArray' in column && column.isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
     // SQLite auto-increments only a column that is declared exactly `integer`.
     if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
+    // A column of any other numeric type stores 10.00 as an integer, which SQLite divides without a remainder.
+    const database = portedFrom(this.dataSource);
+    if (database !== undefined && typeName(column, database) === 'decimal') return 'real';
     if (type === BigInt) return 'bigint';
     if (typeof type === 'function' && type.prototype instanceof Uint8Array) return 'blob';
     return mappedType(type) ?? declaredType(super.normalizeType(column));
@@ -161,6 +168,10 @@ export class PooledDriver extends AbstractSqliteDriver {
     const codec = codecOf(column);
     if (codec !== undefined) return encodeValue(value, column, codec);
     const prepared: unknown = super.preparePersistentValue(value, column);
+    // TypeORM formats an invalid date like any other.
+    if (holdsTime(column) && typeof prepared === 'string' && /^0?N?aN\b/.test(prepared)) {
+      return new InvalidValue('it is an invalid date', 'time');
+    }
     // A property declared string may hold a 64-bit integer, which must be stored and compared as an integer.
     return isBigint(column) && typeof prepared === 'string' && /^-?\d{1,19}$/.test(prepared)
       ? BigInt(prepared)
@@ -177,8 +188,11 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   /** Returns the same SQL as the base class. See {@link displaySql} for the SQL that is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    return displaySql(sql, parameters, (text) =>
-      adjustWrite(text, this.dataSource.entityMetadatas),
+    const adjusted = adjustWrite(sql, this.dataSource.entityMetadatas);
+    return displaySql(
+      sql,
+      parameters,
+      portStatement({ sql: adjusted, parameters }, this.dataSource),
     );
   }
 

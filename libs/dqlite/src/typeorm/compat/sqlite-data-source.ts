@@ -1,8 +1,11 @@
 /** Installs our driver in TypeORM's `DataSource`, and takes over the building of entity metadata. */
 import { DataSource, type EntityMetadata } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
+import { typeName } from '../ported/declarations.js';
+import { type PortedFrom, portedFrom } from '../ported/ported-from.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
 import { PooledDriver } from './pooled-driver.js';
@@ -73,7 +76,9 @@ function adaptEntity(entity: EntityMetadata): void {
   }
   // SQLite has no schemas. If the entity has one, TypeORM omits the foreign keys from the migration that creates the table.
   delete entity.schema;
+  const database = portedFrom(entity.dataSource);
   for (const column of entity.columns) {
+    if (database !== undefined) adaptPortedColumn(column, database);
     const strategy: unknown = column.generationStrategy;
     if (strategy === 'identity') column.generationStrategy = 'increment';
     if (column.type === 'set') column.isArray = true;
@@ -84,5 +89,14 @@ function adaptEntity(entity: EntityMetadata): void {
     if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
       column.default = (): string => `'${text}'`;
     }
+  }
+}
+
+function adaptPortedColumn(column: ColumnMetadata, database: PortedFrom): void {
+  const type = typeName(column, database) ?? String(column.type);
+  // The original database ignores the option on other types. On SQLite, TypeORM would declare the column as text.
+  if (type !== 'enum') delete column.enum;
+  if (database === 'mysql' && /^(?:char|varchar|text|uuid|enum|simple-\w+)$/.test(type)) {
+    column.collation ??= column.charset === 'binary' ? 'binary' : 'utf8mb4_0900_ai_ci';
   }
 }

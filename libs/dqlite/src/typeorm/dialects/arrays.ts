@@ -5,9 +5,7 @@ import { isBigint, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
 import { type Codec, mappedType } from './types.js';
 
-/** @param members the codec of the elements, if they belong to an enum */
-export function arrayCodec(column: ColumnMetadata, members: Codec | undefined): Codec {
-  const element = members ?? elementCodec(column);
+export function arrayCodec(column: ColumnMetadata, element: Codec = elementCodec(column)): Codec {
   const isSet = column.type === 'set';
   const parse = (text: string): unknown[] | undefined =>
     parseArray(text) ?? (isSet ? text.split(',').filter(Boolean) : undefined);
@@ -121,7 +119,7 @@ export function parseBoolean(value: unknown): boolean | undefined {
   return /^(?:f|false|n|no|off|0)$/i.test(text) ? false : undefined;
 }
 
-function isValidDate(value: unknown): value is Date {
+export function isValidDate(value: unknown): value is Date {
   return value instanceof Date && !Number.isNaN(value.getTime());
 }
 

@@ -5,9 +5,10 @@ import { isPunctuation, tokens } from '../../client/sql/sql-tokens.js';
 import { toLiteral } from '../../engine/rewrites/literals.js';
 import { NOW, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
+import { timestampSql } from '../ported/times.js';
 import { parseBoolean } from './arrays.js';
 import { columnError, mappedType } from './types.js';
-import { codecOf, isArrayColumn } from './values.js';
+import { codecOf, isArrayColumn, valueTypeOf } from './values.js';
 
 /** A version 4 UUID. */
 const RANDOM_UUID =
@@ -49,7 +50,9 @@ export function translateDefault(column: ColumnMetadata, sql: string): string {
     const now = currentTime(column, given) ?? currentTime(column, sql);
     if (now !== undefined) return now;
   }
-  return toStoredLiteral(column, given) ?? sql;
+  // TypeORM puts a string in quotes without escaping it, so applications double their quotes.
+  const isQuoted = typeof given === 'string' && valueTypeOf(column) !== undefined;
+  return toStoredLiteral(column, isQuoted ? unquoteString(sql) : given) ?? sql;
 }
 
 /** Whether every UPDATE of a row sets the column to the current time, as MySQL's `ON UPDATE` does. */
@@ -67,7 +70,8 @@ export function isSetOnUpdate(column: ColumnMetadata): boolean {
 function translateExpression(column: ColumnMetadata, sql: string): string {
   // SQLite also has CURRENT_TIMESTAMP, without milliseconds. Columns of SQLite's own types keep that meaning.
   const isSqlite = /^[\s(]*current_timestamp[\s)]*$/i.test(sql);
-  if (isSqlite && mappedType(column.type) === undefined) return sql;
+  if (isSqlite && (valueTypeOf(column) ?? mappedType(column.type)) === undefined) return sql;
+  if (sql === NOW) return timestampSql("'now'", valueTypeOf(column)?.declaration.precision);
   const uncast = sql.replace(ON_UPDATE, '').replace(STRING_OR_CAST, '$1');
   const expression = uncast.trim().replace(/^\((.*)\)$/s, '$1');
   if (UUID_CALL.test(expression)) return RANDOM_UUID;
@@ -86,16 +90,19 @@ function translateExpression(column: ColumnMetadata, sql: string): string {
   );
 }
 
-function currentTime({ type }: ColumnMetadata, expression: string): string | undefined {
+function currentTime(column: ColumnMetadata, expression: string): string | undefined {
+  const { type } = column;
   const match = CURRENT_TIME.exec(expression);
   if (match === null) return undefined;
   const { sign, amount, unit } = match.groups ?? {};
   const time = unit === undefined ? "'now'" : `'now', '${sign}${amount} ${unit.toLowerCase()}s'`;
   if (type === 'date') return `date(${time})`;
-  return (mappedType(type) ?? type) === 'time' ? `time(${time})` : NOW.replace("'now'", time);
+  return (mappedType(type) ?? type) === 'time'
+    ? `time(${time})`
+    : timestampSql(time, valueTypeOf(column)?.declaration.precision);
 }
 
-function holdsTime({ type, isArray }: ColumnMetadata): boolean {
+export function holdsTime({ type, isArray }: ColumnMetadata): boolean {
   return !isArray && (type === Date || /^(?:date|time)/.test(String(type)));
 }
 
@@ -111,7 +118,9 @@ function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undef
     return isEmpty && (type === 'json' || type === 'jsonb') ? "'[]'" : undefined;
   }
   // The schema must not depend on the time zone of the machine that generates it.
-  const stored = codecOf(column)?.encode(holdsTime(column) ? toUtcDate(value) : value);
+  const stored = codecOf(column)?.encode(
+    holdsTime(column) && type !== 'date' ? toUtcDate(value) : value,
+  );
   if (stored instanceof InvalidValue) {
     throw columnError(column, `its default is invalid: ${stored.reason}`);
   }
@@ -119,6 +128,7 @@ function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undef
     if (Number.isNaN(stored.getTime())) throw columnError(column, 'its default is not a date');
     return toLiteral(formatUtc(stored));
   }
+  if (typeof stored === 'number' && stored !== Number(value)) return String(stored);
   return typeof stored === 'string' || Buffer.isBuffer(stored) ? toLiteral(stored) : undefined;
 }
 

@@ -87,8 +87,10 @@ export function sqliteCollation(column: {
   return type === 'citext' || /_ci$/i.test(collation) ? 'NOCASE' : undefined;
 }
 
-/** Converts the values of a column. Neither function is called with null or undefined. */
+/** Converts the values of a column. No function is called with null or undefined. */
 export interface Codec {
+  /** What TypeORM's driver for the original database does with a property's value before it is encoded. */
+  prepare?(value: unknown): unknown;
   /** @returns an `InvalidValue` for a value that the column cannot hold */
   encode(value: unknown): unknown;
   /** Idempotent, because `save()` converts the values that it has read back twice. */

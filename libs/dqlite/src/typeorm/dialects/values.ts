@@ -7,17 +7,37 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { toDate } from '../column-types.js';
 import { ApplyValueTransformers } from '../compat/utilities.js';
 import { InvalidValue } from '../parameters.js';
-import { arrayCodec } from './arrays.js';
+import { createValueType } from '../ported/declarations.js';
+import { portedFrom } from '../ported/ported-from.js';
+import type { ValueType } from '../ported/value-type.js';
+import { arrayCodec, isValidDate } from './arrays.js';
 import { type Codec, mappedType } from './types.js';
 
 const INTEGER_TYPE = /^(?:tiny|small|medium)?int(?:eger|2|4)?$/;
 
 const codecs = new WeakMap<ColumnMetadata, Codec | undefined>();
+const valueTypes = new WeakMap<ColumnMetadata, ValueType | undefined>();
 
 /** @returns undefined if TypeORM's own conversion for SQLite applies */
 export function codecOf(column: ColumnMetadata): Codec | undefined {
-  if (!codecs.has(column)) codecs.set(column, createCodec(column));
+  if (!codecs.has(column)) codecs.set(column, valueTypeOf(column) ?? createCodec(column));
   return codecs.get(column);
+}
+
+/** The column's conversion under `portedFrom`, if it has one. */
+export function valueTypeOf(column: ColumnMetadata): ValueType | undefined {
+  if (valueTypes.has(column)) return valueTypes.get(column);
+  const { dataSource, tableType } = column.entityMetadata;
+  const database = portedFrom(dataSource);
+  // The type of such a column is that of its SQL, and TypeORM only guesses it from the property.
+  const isGuessed =
+    (tableType === 'view' || column.isVirtualProperty) &&
+    (column.type === Number || column.type === String);
+  const isConverted =
+    database !== undefined && !isGuessed && !(column.isArray && serializesItself(column));
+  const type = isConverted ? createValueType(column, database) : undefined;
+  valueTypes.set(column, type);
+  return type;
 }
 
 /** Whether the column stores its array as JSON through a codec. */
@@ -30,7 +50,7 @@ export function encodeValue(value: unknown, column: ColumnMetadata, codec: Codec
   const transformed = transformTo(value, column);
   return transformed === null || transformed === undefined
     ? transformed
-    : codec.encode(transformed);
+    : codec.encode(codec.prepare ? codec.prepare(transformed) : transformed);
 }
 
 /** The inverse of {@link encodeValue}. */
@@ -111,7 +131,7 @@ const TIMESTAMP: Codec = {
 };
 
 const TIME: Codec = {
-  encode: (value) => (value instanceof Date ? DateUtils.mixedDateToTimeString(value) : value),
+  encode: (value) => (isValidDate(value) ? DateUtils.mixedDateToTimeString(value) : value),
   decode: (stored) => stored,
 };
 

@@ -1,0 +1,169 @@
+/** Determines how PostgreSQL or MySQL would declare a column, and which conversion belongs to that type. */
+import { DateUtils } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { arrayCodec } from '../dialects/arrays.js';
+import { InvalidValue } from '../parameters.js';
+import { booleanType, decimalType, floatType, integerType } from './numbers.js';
+import type { PortedFrom } from './ported-from.js';
+import {
+  bytesType,
+  enumType,
+  ipAddressType,
+  jsonType,
+  macAddressType,
+  textType,
+  uuidType,
+} from './strings.js';
+import { dateType, timestampType, timeType } from './times.js';
+import { type Declaration, needs, type ValueType, valueType } from './value-type.js';
+
+type Conversion = (column: Declaration) => ValueType;
+
+/** The conversion of each type, followed by the synonyms of the type. */
+const TYPES: Readonly<Record<string, readonly [Conversion, ...unknown[]]>> = {
+  tinyint: [integerType],
+  smallint: [integerType, 'int2'],
+  mediumint: [integerType],
+  integer: [integerType, Number, 'int', 'int4'],
+  bigint: [integerType, 'int8'],
+  year: [integerType],
+  boolean: [booleanType, Boolean, 'bool'],
+  decimal: [decimalType, 'numeric', 'dec', 'fixed'],
+  float: [floatType, 'float4'],
+  double: [floatType, 'double precision', 'float8'],
+  date: [dateType],
+  datetime: [timestampType, Date],
+  timestamp: [timestampType, 'timestamp without time zone'],
+  timestamptz: [timestampType, 'timestamp with time zone'],
+  time: [timeType, 'time without time zone'],
+  timetz: [timeType, 'time with time zone'],
+  char: [textType, 'character', 'nchar', 'national char'],
+  varchar: [textType, String, 'character varying', 'nvarchar', 'national varchar'],
+  text: [textType, 'tinytext', 'mediumtext', 'longtext', 'citext', 'xml'],
+  binary: [bytesType],
+  blob: [bytesType, Buffer, 'bytea', 'varbinary', 'tinyblob', 'mediumblob', 'longblob'],
+  enum: [enumType, 'simple-enum', 'set'],
+  uuid: [uuidType],
+  inet: [ipAddressType, 'inet4', 'inet6'],
+  cidr: [ipAddressType],
+  macaddr: [macAddressType],
+  macaddr8: [macAddressType],
+  json: [jsonType],
+  jsonb: [jsonType],
+};
+
+/** The length of a MySQL column that declares none. */
+const MYSQL_LENGTHS: readonly (readonly [types: RegExp, length: number])[] = [
+  [/^(?:varchar|varbinary|tinytext|tinyblob)$/, 255],
+  [/^(?:text|blob)$/, 65_535],
+  [/^medium(?:text|blob)$/, 16_777_215],
+];
+
+/** The name of the column's type in {@link TYPES}. */
+export function typeName(
+  column: { readonly type?: unknown; readonly precision?: number | null; readonly scale?: number },
+  database: PortedFrom,
+): string | undefined {
+  const { type, precision, scale } = column;
+  if (type === 'real') return database === 'postgres' ? 'float' : 'double';
+  if (type === 'float' && scale === undefined) {
+    // The precision of a float counts bits.
+    return (precision ?? (database === 'postgres' ? 53 : 24)) > 24 ? 'double' : 'float';
+  }
+  return Object.keys(TYPES).find((name) => name === type || TYPES[name]?.includes(type));
+}
+
+/** @returns undefined for a type that TypeORM converts in the same way on every database, such as `simple-json` */
+export function createValueType(
+  column: ColumnMetadata,
+  database: PortedFrom,
+): ValueType | undefined {
+  const name = typeName(column, database);
+  const type = name === undefined ? undefined : TYPES[name]?.[0](declare(column, database, name));
+  if (type === undefined) return undefined;
+  if (column.isArray) return arrayType(column, type);
+  return { ...type, prepare: (value) => prepare(value, column, type.declaration) };
+}
+
+function declare(column: ColumnMetadata, database: PortedFrom, type: string): Declaration {
+  const isMysql = database === 'mysql';
+  const precision = column.precision ?? (isMysql ? mysqlPrecision(column, type) : undefined);
+  // TypeORM ignores a scale without a precision.
+  const scale = typeof column.precision === 'number' ? column.scale : undefined;
+  return {
+    database,
+    name: `${column.entityMetadata.name}.${column.propertyPath}`,
+    type,
+    length: column.length ? Number(column.length) : defaultLength(column, database, type),
+    precision,
+    scale: type === 'decimal' && precision !== undefined ? (scale ?? 0) : scale,
+    unsigned: isMysql && column.unsigned,
+    members: column.enum,
+  };
+}
+
+function mysqlPrecision(column: ColumnMetadata, type: string): number {
+  if (type === 'decimal') return 10;
+  return column.isCreateDate || column.isUpdateDate || column.isDeleteDate ? 6 : 0;
+}
+
+function defaultLength(
+  column: ColumnMetadata,
+  database: PortedFrom,
+  type: string,
+): number | undefined {
+  if (type === 'char' || type === 'binary') return 1;
+  if (database !== 'mysql') return undefined;
+  const name = type === 'varchar' || typeof column.type !== 'string' ? type : column.type;
+  return MYSQL_LENGTHS.find(([types]) => types.test(name))?.[1];
+}
+
+/** What `preparePersistentValue()` of TypeORM's driver for the database does with the value of a property. */
+function prepare(value: unknown, column: ColumnMetadata, { database, type }: Declaration): unknown {
+  if (column.type === Boolean) return value === true;
+  if (column.type === Number && database === 'mysql' && !Number.isNaN(Number(value))) {
+    return Number.parseInt(String(value), 10);
+  }
+  if (type === 'json' || type === 'jsonb') return JSON.stringify(value);
+  if (value instanceof Date) {
+    if (type === 'date') return DateUtils.mixedDateToDateString(value, { utc: column.utc });
+    return type === 'time' ? DateUtils.mixedDateToTimeString(value) : value;
+  }
+  const isTimestamp = TYPES[type]?.[0] === timestampType;
+  return isTimestamp && typeof value === 'string' ? DateUtils.mixedDateToDate(value) : value;
+}
+
+/** The elements have the same form in JSON as without `portedFrom`. */
+function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
+  const { declaration } = element;
+  const { type } = declaration;
+  const toJson = (stored: unknown): unknown => {
+    if (stored instanceof InvalidValue) return stored;
+    if (stored instanceof Uint8Array) return Buffer.from(stored).toString('hex');
+    if (stored === Infinity || stored === -Infinity) return needs(declaration, 'finite numbers');
+    if (type === 'boolean') return stored === 1;
+    return type === 'bigint' ? String(stored) : stored;
+  };
+  const decode = (json: unknown): unknown => {
+    if (type === 'blob') return Buffer.from(String(json), 'hex');
+    // PostgreSQL's driver returns the elements of a decimal array as numbers.
+    if (type === 'decimal') return json;
+    return column.type !== 'set' && type === 'enum'
+      ? element.decode(json)
+      : element.driverValue(json);
+  };
+  const stored = arrayCodec(column, { encode: (it) => toJson(element.encode(it)), decode });
+  const compared = arrayCodec(column, {
+    encode: (it) => toJson(element.operand(it, true)),
+    decode,
+  });
+  return valueType(
+    { ...declaration, type: 'array', members: undefined },
+    {
+      encode: stored.encode,
+      operand: column.type === 'set' ? stored.encode : compared.encode,
+      driverValue: stored.decode,
+      isUnordered: true,
+    },
+  );
+}

@@ -1,0 +1,43 @@
+/** Makes ORDER BY sort NULL and enums as the original database does. */
+import { DqliteError } from '../../errors/index.js';
+import type { Scope } from './scope.js';
+import type { StatementEditor } from './statement-editor.js';
+import { identifier, keyword, type Nodes } from './syntax.js';
+import type { ValueType } from './value-type.js';
+
+/** @param term one item of an ORDER BY clause */
+export function adjustOrder(term: Nodes, scope: Scope, editor: StatementEditor): void {
+  const words = term.map(keyword);
+  const end = words.findIndex((word) => /^(?:ASC|DESC|NULLS)$/.test(word));
+  const key = end === -1 ? term : term.slice(0, end);
+  // Here, the name of a result column takes precedence over that of a table's column.
+  const result = key.length === 1 ? scope.results.get(identifier(key[0]) ?? '') : undefined;
+  const { type, isNullable } = result ?? scope.resolve(key);
+  const members = type?.declaration.members;
+  if (members !== undefined) {
+    const positions = members.map((it, at) => `WHEN${editor.bind(() => String(it))}THEN ${at}`);
+    editor.replace(
+      key,
+      `CASE ${editor.textOf(result?.expression ?? key)} ${positions.join(' ')} END`,
+    );
+  } else if (type !== undefined) {
+    requireOrdered(type);
+  }
+  // SQLite can use an index for only one term with this clause, so it is added only where NULL can occur.
+  if (scope.database === 'postgres' && isNullable && !words.includes('NULLS')) {
+    editor.wrap(term, '', words.includes('DESC') ? ' NULLS FIRST' : ' NULLS LAST');
+  }
+}
+
+/** @throws DqliteError `MISUSE` if SQLite would order the stored values differently */
+export function requireOrdered({ isUnordered, declaration }: ValueType): void {
+  if (!isUnordered) return;
+  const { name, type, members } = declaration;
+  const advice = members
+    ? 'use orderBy(), or a find operator such as MoreThan()'
+    : 'sort or compare them in the application';
+  throw new DqliteError('MISUSE', {
+    what: `Comparing ${name} by order`,
+    reason: `SQLite would compare its ${type} values as text; ${advice}`,
+  });
+}

@@ -1,0 +1,173 @@
+/** The conversions of dates, timestamps and times. The original database is assumed to use this process's time zone. */
+import { DateUtils } from 'typeorm';
+import { currentDate } from '../../timers.js';
+import { toDate } from '../column-types.js';
+import { formatUtc } from '../parameters.js';
+import {
+  checked,
+  type Declaration,
+  needs,
+  offsetText,
+  padded,
+  parameterText,
+  type ValueType,
+  valueType,
+} from './value-type.js';
+
+const DAY = String.raw`(?<year>\d{4})[-/](?<month>\d\d?)[-/](?<day>\d\d?)`;
+const CLOCK = String.raw`(?<hour>\d\d?):(?<minute>[0-5]?\d)(?::(?<second>[0-5]?\d)(?<fraction>\.\d+)?)?`;
+const ZONE = String.raw`(?: ?(?<zone>Z|UTC|(?<sign>[+-])(?<zoneHour>[01]\d)(?::?(?<zoneMinute>[0-5]\d))?))?`;
+const TIMESTAMP = new RegExp(`^${DAY}(?:[T ]${CLOCK}${ZONE})?$`, 'i');
+const TIME = new RegExp(`^(?:${DAY} )?${CLOCK}${ZONE}$`, 'i');
+
+const SECOND_US = 1_000_000;
+const DAY_US = 86_400 * SECOND_US;
+const FIRST_MS = Date.parse('0001-01-01T00:00:00.000Z');
+const LAST_MS = Date.parse('9999-12-31T23:59:59.999Z');
+
+interface WrittenTime {
+  /** `YYYY-MM-DD`. */
+  readonly day: string;
+  /** Microseconds since midnight. */
+  readonly timeUs: number;
+  /** Minutes east of UTC, if the text has a zone that the database understands. */
+  readonly offset: number | undefined;
+}
+
+function parse(pattern: RegExp, value: unknown, column: Declaration): WrittenTime | undefined {
+  const fields = pattern.exec(parameterText(value, column)?.trim() ?? '')?.groups;
+  if (fields === undefined) return undefined;
+  const field = (name: string, fallback = 0): number => Number(fields[name] ?? fallback);
+  const day = `${padded(field('year', 1970), 4)}-${padded(field('month', 1), 2)}-${padded(field('day', 1), 2)}`;
+  const midnight = new Date(day);
+  if (midnight.getUTCDate() !== field('day', 1) || midnight.getTime() < FIRST_MS) return undefined;
+  const seconds = (field('hour') * 60 + field('minute')) * 60 + field('second');
+  const timeUs = seconds * SECOND_US + Math.round(field('fraction') * SECOND_US);
+  // A time of MySQL can also be a duration.
+  if (timeUs > DAY_US && (pattern !== TIME || column.database !== 'mysql')) return undefined;
+  // MySQL ignores the Z of an ISO string.
+  const hasZone = fields[column.database === 'mysql' ? 'sign' : 'zone'] !== undefined;
+  const offset = (field('zoneHour') * 60 + field('zoneMinute')) * (fields['sign'] === '-' ? -1 : 1);
+  return { day, timeUs, offset: hasZone ? offset : undefined };
+}
+
+function roundTo(precision: number, timeUs: number): number {
+  const unit = 10 ** (6 - precision);
+  return Math.round(timeUs / unit) * unit;
+}
+
+/** Without trailing zeros in the fraction, so that equal times have equal text. */
+function formatTime(timeUs: number): string {
+  const seconds = timeUs / SECOND_US;
+  const clock = [seconds / 3600, (seconds / 60) % 60, seconds % 60].map((it) => padded(it, 2));
+  return clock.join(':') + `.${padded(timeUs % SECOND_US, 6)}`.replace(/\.?0+$/, '');
+}
+
+/** An operand beyond the years that are stored, as text that sorts before or after every stored value. */
+function beyondRange(value: unknown, { database }: Declaration): string | undefined {
+  if (database !== 'postgres' || !(value instanceof Date)) return undefined;
+  if (value.getTime() > LAST_MS) return '9999-99-99';
+  return value.getTime() < FIRST_MS ? '0000-00-00' : undefined;
+}
+
+export function dateType(column: Declaration): ValueType {
+  const invalid = needs(column, 'a valid date, such as 2026-01-31', 'time');
+  return valueType(column, {
+    encode: (value) => parse(TIMESTAMP, value, column)?.day ?? invalid,
+    operand(value) {
+      const time = parse(TIMESTAMP, value, column);
+      if (time === undefined) return beyondRange(value, column) ?? invalid;
+      // PostgreSQL drops the operand's time. MySQL compares it with midnight.
+      const hasTime = column.database === 'mysql' && time.timeUs > 0;
+      return hasTime ? `${time.day} ${formatTime(time.timeUs)}` : time.day;
+    },
+    driverValue: (stored) =>
+      /^\d{4}-\d\d-\d\d$/.test(String(stored)) ? new Date(`${String(stored)}T00:00`) : stored,
+    decode(stored) {
+      // The query cache returns the driver's Date as an ISO string.
+      const date = toDate(stored);
+      return date instanceof Date ? DateUtils.mixedDateToDateString(date) : stored;
+    },
+    encodeSql: ({ value }) => checked(isTimeText(value), `date(${value})`, invalid),
+  });
+}
+
+/** A timestamp is stored in UTC with milliseconds, followed by microseconds if it has any. */
+export function timestampType(column: Declaration): ValueType {
+  const { database, type, precision = 6 } = column;
+  const invalid = needs(column, 'a valid date, such as 2026-01-31T12:00:00Z', 'time');
+  const [firstMs, lastMs] =
+    database === 'mysql' && type === 'timestamp' ? [1000, 2 ** 31 * 1000 - 1] : [FIRST_MS, LAST_MS];
+  const convert = (value: unknown, digits: number, minMs: number, maxMs: number): unknown => {
+    const [secondMs, fractionUs] = instantOf(value, column);
+    const roundedUs = roundTo(digits, fractionUs);
+    const ms = secondMs + Math.floor(roundedUs / 1000);
+    if (Number.isNaN(ms)) return invalid;
+    if (ms < minMs || ms > maxMs) {
+      const [first, last] = [minMs, maxMs].map((limit) => new Date(limit).toISOString());
+      return needs(column, `a time from ${first} to ${last}`, 'time');
+    }
+    return formatUtc(new Date(ms)) + padded(roundedUs % 1000, 3).replace(/0+$/, '');
+  };
+  return valueType(column, {
+    encode: (value) => convert(value, precision, firstMs, lastMs),
+    operand: (value) => beyondRange(value, column) ?? convert(value, 6, FIRST_MS, LAST_MS),
+    driverValue(stored) {
+      const date = toDate(stored);
+      return typeof date === 'string' ? new Date(date) : date;
+    },
+    encodeSql: ({ value }) => checked(isTimeText(value), timestampSql(value, precision), invalid),
+  });
+}
+
+/** The stored form of a time, given the arguments of an SQLite date function. It truncates, as MySQL's clock does. */
+export function timestampSql(time: string, precision = 3): string {
+  const text = `strftime('%Y-%m-%d %H:%M:%f', ${time})`;
+  if (precision >= 3) return text;
+  return `substr(${text}, 1, ${20 + precision}) || '${'0'.repeat(3 - precision)}'`;
+}
+
+/** @returns NaN for an invalid value */
+function instantOf(value: unknown, column: Declaration): [secondMs: number, fractionUs: number] {
+  if (value instanceof Date) {
+    return [value.getTime() - value.getUTCMilliseconds(), value.getUTCMilliseconds() * 1000];
+  }
+  const time = parse(TIMESTAMP, value, column);
+  if (time === undefined) return [Number.NaN, 0];
+  const { day, timeUs, offset } = time;
+  const fractionUs = timeUs % SECOND_US;
+  // PostgreSQL ignores the zone in the text of a timestamp without time zone.
+  const ignoresZone = column.database === 'postgres' && column.type !== 'timestamptz';
+  const zone = offset === undefined || ignoresZone ? '' : offsetText(offset);
+  return [Date.parse(`${day}T${formatTime(timeUs - fractionUs)}${zone}`), fractionUs];
+}
+
+export function timeType(column: Declaration): ValueType {
+  const { database, type, precision = 6 } = column;
+  const invalid = needs(column, 'a valid time of day, such as 09:30:00', 'time');
+  const convert = (value: unknown, digits: number): unknown => {
+    const time = parse(TIME, value, column);
+    if (time === undefined) return invalid;
+    const text = formatTime(roundTo(digits, time.timeUs));
+    if (type !== 'timetz') return text;
+    return text + offsetText(time.offset ?? -currentDate().getTimezoneOffset()).replace(/:00$/, '');
+  };
+  return valueType(column, {
+    encode: (value) => convert(value, precision),
+    operand: (value) => convert(value, 6),
+    driverValue(stored) {
+      if (database !== 'mysql' || precision === 0) return stored;
+      const [clock, fraction = ''] = String(stored).split('.');
+      return `${clock}.${fraction.padEnd(precision, '0')}`;
+    },
+    isUnordered: type === 'timetz',
+    ...(type === 'time' && {
+      encodeSql: ({ value }) => checked(isTimeText(value), `time(${value})`, invalid),
+    }),
+  });
+}
+
+/** SQLite computes `day + 1` as a number, which its date functions would read as a Julian day. */
+function isTimeText(value: string): string {
+  return `typeof(${value}) = 'text' AND julianday(${value}) IS NOT NULL`;
+}
