@@ -1,8 +1,8 @@
 /** Tests how errors from every source are reported to a client. */
 import { BadRequestException, HttpException, NotFoundException } from '@nestjs/common';
-import { DqliteError } from '@microcluster/dqlite';
+import { DqliteDataSource, DqliteError, SqliteEngine } from '@microcluster/dqlite';
 import { EntityNotFoundError, QueryFailedError } from 'typeorm';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { MICROCLUSTER_ERRORS } from './catalog.js';
 import { MicroclusterClientError } from './client-error.js';
 import { describeError, messageOf, statusOf } from './error-mapping.js';
@@ -11,6 +11,7 @@ import { MicroclusterError, isMicroclusterError } from './microcluster-error.js'
 import { noLeader } from './no-leader.js';
 import { ERROR_REASONS } from './reasons.js';
 import { specificError } from './specific-error.js';
+import { describeUncaught } from './uncaught-error.js';
 
 describe('the catalog', () => {
   it.each(Object.entries(MICROCLUSTER_ERRORS))('%s has a status and a message', (_code, entry) => {
@@ -44,6 +45,21 @@ const unique = new DqliteError(
   { reason: 'UNIQUE constraint failed: core_token_records.name' },
   { sqliteCode: 2067 },
 );
+
+describe.each(['postgres', 'mysql'] as const)('an error with a code of %s', (portedFrom) => {
+  it.each([
+    [1, 409, 'CONSTRAINT'],
+    [null, 400, 'CONSTRAINT'],
+    [Number.NaN, 400, 'INVALID_PARAMETER'],
+  ])('for the value %s keeps the status %i', async (value, status, code) => {
+    const engine = new SqliteEngine({ file: ':memory:' });
+    const db = await new DqliteDataSource({ engine, portedFrom }).initialize();
+    onTestFinished(() => db.destroy());
+    await db.query('CREATE TABLE t (n NOT NULL UNIQUE)');
+    const report = await db.query('INSERT INTO t VALUES (1), (?)', [value]).catch(describeUncaught);
+    expect(report).toMatchObject({ status, code, visibleTo: 'none' });
+  });
+});
 
 describe('the reason of an error', () => {
   it.each<[string, unknown]>([

@@ -11,6 +11,7 @@ import type {
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
+import { isBigint } from '../column-types.js';
 import type { Inserted } from '../insert-and-read.js';
 import type { InsertedValue } from '../inserted-keys.js';
 import { InvalidValue } from '../parameters.js';
@@ -22,7 +23,7 @@ import {
   postgresConflictClause,
   type Upsert,
 } from '../ported/upserts.js';
-import { resultSetHeader, toDriverRows } from '../ported/write-results.js';
+import { resultSetHeader } from '../ported/result-set-header.js';
 import type { BuiltQuery } from '../read-back.js';
 import { interceptQuery } from './execute-hooks.js';
 import { storedCondition } from './find-conditions.js';
@@ -179,19 +180,22 @@ class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder
       // As on PostgreSQL, the returned rows go to the first entities, even if one of those was skipped.
       return super.complete({ write, rows: rows.length === 0 ? write.records : rows });
     }
-    // Generated UUIDs are not read back, but `raw` has them.
-    const withUuids = this.rows.map((row, at) => {
-      const uuids = [...row]
-        .filter(([column, { kind }]) => column.generationStrategy === 'uuid' && kind === 'constant')
-        .map(([{ databaseName }, value]) => [databaseName, this.constantOf(value)]);
-      return { ...Object.fromEntries(uuids), ...rows[at] };
+    // Generated keys alone are not read back, but `raw` has them in the driver's form.
+    const withKeys = this.rows.map((row, at) => {
+      const stored = { ...rows[at] };
+      for (const [column, value] of row) {
+        const { databaseName: name, generationStrategy: strategy } = column;
+        if (strategy === 'uuid' && value.kind === 'constant')
+          stored[name] ??= this.constantOf(value);
+        if (strategy === 'increment' && isBigint(column)) stored[name] &&= String(stored[name]);
+      }
+      return stored;
     });
-    return super.complete({ write, rows: withUuids });
+    return super.complete({ write, rows: withKeys });
   }
 
   protected toDriverResult({ records }: QueryResult, raw: unknown): unknown {
-    const rows = this.hasReturning && Array.isArray(raw) ? raw : records.filter(Boolean);
-    return toDriverRows(rows, this.entity);
+    return this.hasReturning && Array.isArray(raw) ? raw : records.filter(Boolean);
   }
 
   private upsertsKeyTwice(): boolean {
@@ -247,7 +251,7 @@ class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E>
 
   protected toDriverResult({ affected = this.rows.length }: QueryResult, raw: unknown): unknown {
     // Only MariaDB has RETURNING.
-    if (this.hasReturning && Array.isArray(raw)) return toDriverRows(raw, this.entity);
+    if (this.hasReturning && Array.isArray(raw)) return raw;
     // MySQL counts an updated row twice.
     const affectedRows = this.mayUpdate ? undefined : affected;
     return resultSetHeader({ affectedRows, insertId: this.insertId(affected, raw) });
@@ -267,7 +271,8 @@ class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E>
     const isMixed = generated.includes(true) && generated.includes(false);
     const isComplete = !this.hasConflictClause || affected === rows.length;
     if (id && stored.length > 0 && (isComplete || !isMixed)) {
-      return stored.at(generated.indexOf(true))?.[id.databaseName];
+      const value: unknown = stored.at(generated.indexOf(true))?.[id.databaseName];
+      return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
     }
     if (mayUpdate || isMixed || !isComplete || typeof lastRowid !== 'number') return undefined;
     return generated.includes(false) ? lastRowid : lastRowid - affected + 1;

@@ -1,12 +1,4 @@
-/** The `raw` result of a write, in the form of the pg or mysql2 driver. */
-import type { EntityMetadata, ObjectLiteral } from 'typeorm';
 import { DqliteError } from '../../errors/index.js';
-
-/** Converts the values of RETURNING that have the name of a column. */
-export function toDriverRows(rows: ObjectLiteral[], entity?: EntityMetadata): ObjectLiteral[] {
-  void entity;
-  return rows;
-}
 
 /**
  * The result of an INSERT on MySQL. Reading a field that SQLite cannot provide throws, because an application would
