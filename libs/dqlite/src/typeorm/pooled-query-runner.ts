@@ -51,6 +51,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const result = await runWithEvents(this, sql, values, () =>
       this.execute(sql, values, following),
     );
+    const { convertRow } = parameterizedSql(sql, values);
+    if (convertRow !== undefined) result.records.forEach(convertRow);
     return useStructuredResult ? result : result.raw;
   }
 
@@ -226,8 +228,12 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     parameters: unknown[],
     open: () => AsyncIterable<SqlRow>,
   ): AsyncGenerator<SqlRow, void, undefined> {
+    const { convertRow } = parameterizedSql(sql, parameters);
     try {
-      yield* open();
+      for await (const row of open()) {
+        convertRow?.(row);
+        yield row;
+      }
     } catch (thrown) {
       throw toQueryFailedError(this, sql, parameters, thrown);
     }
