@@ -1,5 +1,6 @@
 /** Classifies a statement: everything that the client must know about it before sending it. */
 import { DqliteError } from '../../errors/index.js';
+import { parameterNumber, withSqliteNumbering } from './numbered-parameters.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
@@ -17,7 +18,7 @@ export type StatementKind =
 
 /** A classified statement. */
 export interface Statement {
-  /** Without the final semicolon and the comments around it. */
+  /** Without the final semicolon and the comments around it, and with `?n` in place of `$n`. */
   readonly sql: string;
   readonly kind: StatementKind;
   /** Whether it has a RETURNING clause. */
@@ -138,7 +139,7 @@ function describe({ sql, tokens }: StatementText): Statement {
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
   const verb = mainVerb(tokens);
   const base: Statement = {
-    sql,
+    sql: withSqliteNumbering(sql),
     kind: 'write',
     returning: false,
     useQuery: false,
@@ -258,8 +259,9 @@ function countParameters(tokens: readonly Token[]): number {
   const names = new Set<string>();
   for (const { kind, text } of tokens) {
     if (kind !== 'parameter') continue;
+    const number = parameterNumber(text);
     if (text === '?') largest++;
-    else if (text.startsWith('?')) largest = Math.max(largest, Number(text.slice(1)));
+    else if (number !== undefined) largest = Math.max(largest, number);
     else if (!names.has(text)) {
       names.add(text);
       largest++;

@@ -14,8 +14,9 @@
  * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
  *   sqlite3 may have rounded (`../sqlite/exact-integers.ts`). This needs the result.
  *
- * The client never rewrites a statement. It only removes the final semicolon and the surrounding comments.
+ * The client only removes the final semicolon and the surrounding comments, and replaces `$n` with `?n`.
  */
+import { withSqliteNumbering } from '../../client/sql/numbered-parameters.js';
 import type { BoundStatement } from './bound-statement.js';
 import { shortenColumnNames } from './column-names.js';
 import { limitExpressionDepth } from './expression-depth.js';
@@ -62,7 +63,7 @@ const REWRITES: readonly Rewrite[] = [
   // names of the outermost SELECT, and step 2 adds one with the long names.
   { stages: ['dqlite'], apply: shortenColumnNames },
 
-  // The remaining steps write parameter values into the SQL, which then differs from call to call. They come last
+  // Steps 4 to 6 write parameter values into the SQL, which then differs from call to call. They come late
   // because step 2 caches its result by SQL.
 
   // 4. Inlines strings that contain NUL, which the protocol would truncate.
@@ -73,6 +74,9 @@ const REWRITES: readonly Rewrite[] = [
 
   // 6. Inlines the values that the sqlite3 package binds incorrectly.
   { stages: ['sqlite'], apply: adaptToSqlite3 },
+
+  // 7. Replaces `$n` with `?n`, as the client does for dqlite.
+  { stages: ['sqlite'], apply: (statement) => statement.with(withSqliteNumbering(statement.sql)) },
 ];
 
 const ofStage = (stage: Stage): readonly Rewrite[] =>
