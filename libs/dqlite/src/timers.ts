@@ -7,8 +7,11 @@
  */
 import { inRootContext } from './root-context.js';
 import { systemClock, wait } from './system-clock.js';
+import { withoutFake } from './without-fake.js';
 
-export { withoutFake } from './without-fake.js';
+export { withoutFake };
+
+const nextTick = withoutFake(process.nextTick, 'nextTick');
 
 export function setTimeout(callback: () => void, ms: number): NodeJS.Timeout {
   return inRootContext(() => systemClock.setTimeout(callback, ms));
@@ -33,6 +36,11 @@ export function setImmediate(callback: () => void): void {
 /** Resolves in the next turn of the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Called from a promise callback, resolves once no other such callback is queued. Unlike a turn, it waits for no I/O. */
+export function afterMicrotasks(): Promise<void> {
+  return new Promise((resolve) => nextTick(resolve));
 }
 
 export interface SleepOptions {

@@ -11,12 +11,14 @@ import {
   QueryRunnerProviderAlreadyReleasedError,
   type SaveOptions,
   type SelectQueryBuilder,
+  type TreeRepository,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../errors/index.js';
 import { whilePersisting } from './compat/hydrated-values.js';
 import { asDqliteBuilder } from './compat/select-query-builder.js';
 import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
+import { AmbientTreeRepository } from './compat/unawaited-operations.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
@@ -36,6 +38,13 @@ export class AmbientTransactionManager extends EntityManager {
   /** Returns our query builder, even if a library has replaced the data source's `createQueryBuilder()`. */
   override createQueryBuilder(...args: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
     return asDqliteBuilder(Reflect.apply(super.createQueryBuilder, this, args));
+  }
+
+  override getTreeRepository<Entity extends ObjectLiteral>(
+    target: EntityTarget<Entity>,
+  ): TreeRepository<Entity> {
+    // TypeORM creates and caches the repository, and has no option for its class.
+    return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
   }
 
   override save<E>(entities: E[], options?: SaveOptions): Promise<E[]>;

@@ -15,6 +15,7 @@ import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
+import { trackCacheCalls } from './compat/unawaited-operations.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
@@ -79,6 +80,11 @@ export class DqliteDataSource extends SqliteDataSource {
     super(options, engine);
     warnAboutIgnoredOptions(options);
     this.sharedOptions = options;
+  }
+
+  override async initialize(): Promise<this> {
+    trackCacheCalls(this);
+    return super.initialize();
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
 import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
 import type { SqlStatement } from '../client/connection/sequence.js';
+import { rejectParameterCasts } from '../client/sql/numbered-parameters.js';
 import type { Statement } from '../client/sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
@@ -12,11 +13,12 @@ import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
+import { portedFrom } from './ported/ported-from.js';
+import { outlivedTransaction } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
-import { portedFrom } from './ported/ported-from.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
@@ -67,6 +69,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const createdIn = this.levelOfRead();
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
+      if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
       const sent = toEngineStatement(sql, parameters);
       const source = executor.stream(sent.sql, sent.parameters, this.readOptions());
       // The statement starts with the first read, which may come from a nested transaction.
@@ -107,6 +110,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     values: readonly unknown[],
     following?: readonly BuiltQuery[],
   ): Promise<QueryResult> {
+    if (portedFrom(this.dataSource)) rejectParameterCasts(given);
     const bound = toEngineStatement(given, values);
     const { sql, parsed: statement } = bound;
     if (this.isSingleUse && !this.isTransactionActive && changesConnectionState(statement)) {
@@ -152,9 +156,9 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   private run(...call: Parameters<PooledQueryRunner['runNow']>): Promise<SqlResult> {
     const level = call[0].parsed.kind === 'read' ? this.levelOfRead() : this.currentLevel();
-    return level
-      ? level.run(this.createDeadline, () => this.runNow(...call))
-      : this.runNow(...call);
+    const send = (): Promise<SqlResult> => this.runNow(...call);
+    if (level) return level.run(this.createDeadline, send);
+    return outlivedTransaction(this.driver, this.createDeadline)?.then(send) ?? send();
   }
 
   /**

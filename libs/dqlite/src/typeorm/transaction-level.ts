@@ -9,13 +9,14 @@ import type { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlConnection, SqlRow } from '../engine/engine.js';
 import { DqliteError } from '../errors/index.js';
-import { nextTurn } from '../timers.js';
+import { afterMicrotasks, nextTurn } from '../timers.js';
 import { BufferedRows } from './buffered-rows.js';
 
 /** Subjects of the message when a wait times out. */
 const WAITING_FOR_CHILD =
   'Waiting for a nested transaction, which must not itself wait for its parent or a sibling,';
 const WAITING_FOR_WORK = 'Work that a transaction started and did not await';
+const WAITING_FOR_END = 'Waiting for the end of the transaction that started this query';
 
 /** The query runner that opened a level, and how. */
 export interface LevelOwner {
@@ -42,6 +43,10 @@ export class TransactionLevel {
   private readonly lock = new FifoLock(WAITING_FOR_CHILD);
   /** Operations that may send further statements, such as a `save()`. */
   private participants = 0;
+  /** What operations wait for between their statements, such as the calls to subscribers. */
+  private readonly pending = new Set<Promise<unknown>>();
+  /** The functions to call when the level ends. Defined from the end of its callback until then. */
+  private endListeners: (() => void)[] | undefined;
   /** Requests in progress on the connection; shared by all levels. Each has its own deadline. */
   private readonly running: Set<Promise<unknown>>;
   /** Open streams of the connection; shared by all levels. */
@@ -82,7 +87,7 @@ export class TransactionLevel {
 
   /** Whether the end of this level has anything to wait for. */
   get isBusy(): boolean {
-    return this.participants > 0 || this.lock.taken > 0;
+    return this.participants + this.pending.size + this.running.size + this.lock.taken > 0;
   }
 
   isWithin(other: TransactionLevel | undefined): boolean {
@@ -105,6 +110,34 @@ export class TransactionLevel {
     return () => {
       this.participants -= 1;
     };
+  }
+
+  /** Registers work that {@link finish} waits for, even while that work sends no statement. */
+  addPending(work: unknown): void {
+    if (work instanceof Promise) void keepUntilSettled(this.pending, work);
+  }
+
+  /**
+   * Waits for the work that the level's callback has started and not awaited. A commit cannot wait for pending work
+   * itself, because a subscriber may be the caller of that commit.
+   *
+   * @throws DqliteError `TIMEOUT` or `ABORTED`, after which the level has failed
+   */
+  async finish(createDeadline: DeadlineFactory): Promise<void> {
+    if (!this.isOpen) return;
+    this.endListeners ??= [];
+    // Lets an operation that is between two steps reach its next statement.
+    await afterMicrotasks();
+    if (this.isBusy) await this.settle(createDeadline, this.pending);
+  }
+
+  /** Waits for the end of the outermost level. @returns undefined if its callback is running, or if it has ended */
+  ending(createDeadline: DeadlineFactory): Promise<void> | undefined {
+    if (this.parent) return this.parent.ending(createDeadline);
+    const listeners = this.endListeners;
+    if (listeners === undefined) return undefined;
+    const ended = new Promise<void>((resolve) => listeners.push(resolve));
+    return waitUntil(createDeadline(), ended, WAITING_FOR_END);
   }
 
   /** Runs a statement as soon as no child is open. */
@@ -132,7 +165,7 @@ export class TransactionLevel {
         this.streams.add(rows);
         return rows.next();
       });
-      for (; next.done !== true; next = await rows.next()) yield next.value;
+      for (; next.done !== true; next = await this.track(rows.next())) yield next.value;
     } finally {
       this.streams.delete(rows);
       await rows.close();
@@ -156,12 +189,15 @@ export class TransactionLevel {
   }
 
   /**
-   * Waits for all children, and for participants until they finish or go idle. It cannot wait for idle participants,
+   * Waits for all children, for `pending`, and until the connection is idle. It cannot wait for idle participants,
    * because a query runner may never be released.
    *
    * @throws DqliteError `TIMEOUT` or `ABORTED`, after which the level has failed
    */
-  async settle(createDeadline: DeadlineFactory): Promise<void> {
+  private async settle(
+    createDeadline: DeadlineFactory,
+    pending: ReadonlySet<Promise<unknown>> = new Set(),
+  ): Promise<void> {
     if (!this.isBusy || !this.isOpen) return;
     const deadline = createDeadline();
     try {
@@ -170,9 +206,11 @@ export class TransactionLevel {
         this.lock.release();
         deadline.check(WAITING_FOR_WORK);
         await Promise.allSettled(this.running);
+        if (pending.size > 0)
+          await waitUntil(deadline, Promise.allSettled(pending), WAITING_FOR_WORK);
         // After one turn of the event loop, an active participant has started its next statement.
         await nextTurn();
-      } while (this.isOpen && (this.lock.taken > 0 || this.running.size > 0));
+      } while (this.isOpen && this.lock.taken + this.running.size + pending.size > 0);
     } catch (error) {
       this.fail(error);
       throw error;
@@ -259,6 +297,8 @@ export class TransactionLevel {
 
   private close(state: State): void {
     this.state = state;
+    this.endListeners?.forEach((listener) => listener());
+    this.endListeners = undefined;
     // Creating an error costs more than the rest of an empty transaction.
     if (this.lock.waiting > 0) this.lock.close(this.rejection());
     this.child?.fail(transactionEnded(this.failure));
@@ -279,11 +319,22 @@ export class TransactionLevel {
   }
 
   private track<T>(request: Promise<T>): Promise<T> {
-    const forget = (): void => void this.running.delete(request);
-    this.running.add(request);
-    request.then(forget, forget);
-    return request;
+    return keepUntilSettled(this.running, request);
   }
+}
+
+function keepUntilSettled<T>(set: Set<Promise<unknown>>, promise: Promise<T>): Promise<T> {
+  const forget = (): void => void set.delete(promise);
+  set.add(promise);
+  promise.then(forget, forget);
+  return promise;
+}
+
+async function waitUntil(deadline: Deadline, event: Promise<unknown>, what: string): Promise<void> {
+  await new Promise((resolve, reject) => {
+    const disarm = deadline.onOver(() => reject(deadline.error(what)));
+    event.finally(disarm).then(resolve, reject);
+  });
 }
 
 export function transactionEnded(cause?: unknown): DqliteError {

@@ -6,7 +6,7 @@
  */
 import type { Driver, QueryRunner } from 'typeorm';
 import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
-import type { TransactionLevel } from './transaction-level.js';
+import type { DeadlineFactory, TransactionLevel } from './transaction-level.js';
 
 /** A query runner whose transaction other runners can join. */
 export interface ScopeRunner extends QueryRunner {
@@ -26,11 +26,40 @@ export const transactionScopes = new OnDemandAsyncStorage<TransactionScope>();
 
 /** The transaction that a new query runner of `driver` joins. Read transactions are never joined. */
 export function ambientLevel(driver: Driver): TransactionLevel | undefined {
-  const scope = transactionScopes.find(
-    ({ runner }, hasEnded) =>
-      !hasEnded && runner.driver === driver && runner.getReplicationMode() !== 'slave',
-  );
+  const scope = ambientScope(driver);
   return scope?.runner.levelToJoin(scope.level);
+}
+
+/** Runs all of `operation` in the ambient transaction, even if the transaction's callback returns first. */
+export function keepAmbientTransaction<T>(driver: Driver, operation: () => Promise<T>): Promise<T> {
+  const scope = ambientScope(driver);
+  if (scope === undefined) return operation();
+  const result = transactionScopes.run(scope, operation);
+  ambientLevel(driver)?.addPending(result);
+  return result;
+}
+
+/**
+ * Code that outlives a transaction's callback is independent of the transaction, but expects to see its rows. Its
+ * statements therefore wait for the commit.
+ *
+ * @returns undefined if there is nothing to wait for
+ */
+export function outlivedTransaction(
+  driver: Driver,
+  createDeadline: DeadlineFactory,
+): Promise<void> | undefined {
+  if (ambientLevel(driver)) return undefined;
+  const scope = transactionScopes.find((it) => it.level !== undefined && writesTo(driver, it));
+  return scope?.level?.ending(createDeadline);
+}
+
+function ambientScope(driver: Driver): TransactionScope | undefined {
+  return transactionScopes.find((scope, hasEnded) => !hasEnded && writesTo(driver, scope));
+}
+
+function writesTo(driver: Driver, { runner }: TransactionScope): boolean {
+  return runner.driver === driver && runner.getReplicationMode() !== 'slave';
 }
 
 /** Calls `fn` without an ambient transaction. */

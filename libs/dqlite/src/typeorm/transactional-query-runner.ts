@@ -232,8 +232,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   private async runOutermost<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
     try {
       await this.startTransaction(call.isolation);
-      // A read transaction needs no scope, which would slow down every promise of the process.
-      const level = this.mode === 'slave' ? undefined : this.base;
+      const level = this.base;
       const result = await (level ? this.runWork(level, work) : work(this.manager));
       await this.commitTransaction();
       return result;
@@ -267,16 +266,19 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   /** Calls the callback of a transaction, and waits for the work that it has started. */
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
+    // A read transaction needs no scope, which would slow down every promise of the process.
+    const isScoped = this.mode !== 'slave' || level.parent !== undefined;
     // Code that outlives the callback must still be recognized, for as long as it can use this runner.
-    if (!this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
+    if (isScoped && !this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
     let result: T;
     try {
-      result = await this.within(level, () => work(this.manager));
+      result = await (isScoped ? this.within(level, () => work(this.manager)) : work(this.manager));
     } catch (error) {
       this.failIfUnbalanced(level);
+      await level.finish(this.createDeadline).catch(() => undefined);
       throw error;
     }
-    if (level.isBusy) await this.asQueryError('COMMIT', level.settle(this.createDeadline));
+    await this.asQueryError('COMMIT', level.finish(this.createDeadline));
     return result;
   }
 

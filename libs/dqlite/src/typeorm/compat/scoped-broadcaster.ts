@@ -1,12 +1,13 @@
 /** Wraps TypeORM's `Broadcaster`, which calls subscribers and entity listeners. */
 import type { DataSource } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
 import { type ScopeRunner, transactionScopes } from '../transaction-scope.js';
 import { outsidePersisting } from './hydrated-values.js';
 
 /**
  * Calls subscribers and listeners inside the transaction of `runner`, which is often a transaction that `save()` has
- * begun.
+ * begun. The transaction waits for the asynchronous ones.
  */
 export function scopedBroadcaster(runner: ScopeRunner): Broadcaster {
   return new Proxy(new Broadcaster(runner), {
@@ -17,7 +18,12 @@ export function scopedBroadcaster(runner: ScopeRunner): Broadcaster {
         const call = (): unknown => Reflect.apply(member, broadcaster, args);
         if (!hasListeners(runner.dataSource)) return call();
         const scope = { runner, level: runner.currentLevel() };
-        return outsidePersisting(() => transactionScopes.run(scope, call));
+        // A method either returns a promise, or appends promises to its first argument.
+        const promises = args[0] instanceof BroadcasterResult ? args[0].promises : [];
+        const earlier = promises.length;
+        const result = outsidePersisting(() => transactionScopes.run(scope, call));
+        for (const work of [result, ...promises.slice(earlier)]) scope.level?.addPending(work);
+        return result;
       };
     },
   });

@@ -4,6 +4,7 @@ import {
   type EntityTarget,
   type InsertQueryBuilder,
   type ObjectLiteral,
+  type RelationQueryBuilder,
   SelectQueryBuilder,
   type UpdateQueryBuilder,
 } from 'typeorm';
@@ -14,6 +15,7 @@ import { DqliteError } from '../../errors/index.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { storedCondition } from './find-conditions.js';
 import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
+import { ambientRelationBuilder } from './unawaited-operations.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -44,6 +46,10 @@ export class DqliteSelectQueryBuilder<
 
   override delete(): DeleteQueryBuilder<Entity> {
     return new DqliteDeleteQueryBuilder<Entity>(super.delete());
+  }
+
+  override relation<T extends ObjectLiteral = Entity>(...args: unknown[]): RelationQueryBuilder<T> {
+    return ambientRelationBuilder(Reflect.apply(super.relation, this, args));
   }
 
   override softDelete(): SoftDeleteQueryBuilder<Entity> {

@@ -1,0 +1,46 @@
+/**
+ * A transaction sees its running statements and subscribers, and waits for them. This file reports the rest of TypeORM's
+ * work: calls to the result cache, and the two operations that use one query runner after another.
+ */
+import {
+  type DataSource,
+  type FindTreeOptions,
+  type ObjectLiteral,
+  type RelationQueryBuilder,
+  TreeRepository,
+} from 'typeorm';
+import { keepAmbientTransaction } from '../transaction-scope.js';
+import { TransactionalQueryRunner } from '../transactional-query-runner.js';
+
+export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRepository<Entity> {
+  override findTrees(options?: FindTreeOptions): Promise<Entity[]> {
+    return keepAmbientTransaction(this.manager.dataSource.driver, () => super.findTrees(options));
+  }
+}
+
+export function ambientRelationBuilder<Entity extends ObjectLiteral>(
+  builder: RelationQueryBuilder<Entity>,
+): RelationQueryBuilder<Entity> {
+  const addAndRemove = builder.addAndRemove.bind(builder);
+  builder.addAndRemove = (added: unknown, removed: unknown): Promise<void> =>
+    keepAmbientTransaction(builder.dataSource.driver, () => addAndRemove(added, removed));
+  return builder;
+}
+
+/** Applications can share one cache between data sources. */
+const trackedCaches = new WeakSet<object>();
+
+/** A cache such as Redis makes a query wait between its statements. */
+export function trackCacheCalls({ queryResultCache: cache }: DataSource): void {
+  if (cache === undefined || trackedCaches.has(cache)) return;
+  trackedCaches.add(cache);
+  for (const name of ['getFromCache', 'storeInCache'] as const) {
+    const method = cache[name];
+    Reflect.set(cache, name, (...args: readonly unknown[]): unknown => {
+      const call: unknown = Reflect.apply(method, cache, args);
+      const runner = args.at(-1);
+      if (runner instanceof TransactionalQueryRunner) runner.currentLevel()?.addPending(call);
+      return call;
+    });
+  }
+}
