@@ -14,8 +14,8 @@ import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js'
 import { DqliteError } from '../../errors/index.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { storedCondition } from './find-conditions.js';
-import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
+import { createInsertBuilder } from './ported-insert-builders.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -26,7 +26,7 @@ export class DqliteSelectQueryBuilder<
 > extends SelectQueryBuilder<Entity> {
   override insert(): InsertQueryBuilder<Entity> {
     this.expressionMap.queryType = 'insert';
-    return new DqliteInsertQueryBuilder<Entity>(this);
+    return createInsertBuilder<Entity>(this);
   }
 
   override update(): UpdateQueryBuilder<Entity>;

@@ -80,7 +80,11 @@ function adaptEntity(entity: EntityMetadata): void {
   for (const column of entity.columns) {
     if (database !== undefined) adaptPortedColumn(column, database);
     const strategy: unknown = column.generationStrategy;
-    if (strategy === 'identity') column.generationStrategy = 'increment';
+    if (strategy === 'identity') {
+      column.generationStrategy = 'increment';
+      // Unlike a serial column, it accepts explicit values on PostgreSQL.
+      column.generatedIdentity ??= 'BY DEFAULT';
+    }
     if (column.type === 'set') column.isArray = true;
     // TypeORM converts generated keys of type 'bigint' to strings, but not those of the synonym 'int8'.
     if (column.type === 'bigint' && column.isGenerated) column.type = 'int8';
