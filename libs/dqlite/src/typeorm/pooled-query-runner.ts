@@ -50,11 +50,11 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!Array.isArray(parameters)) throw new NamedPlaceholdersNotSupportedError();
     void this.driver.engine;
     const values: unknown[] = parameters;
-    const result = await runWithEvents(this, sql, values, () =>
+    const result: FollowedResult = await runWithEvents(this, sql, values, () =>
       this.execute(sql, values, following),
     );
-    const { convertRow } = parameterizedSql(sql, values);
-    if (convertRow !== undefined) result.records.forEach(convertRow);
+    convertRows([sql, values], result);
+    following?.forEach((query, at) => convertRows(query, result.following?.[at]));
     return useStructuredResult ? result : result.raw;
   }
 
@@ -254,6 +254,12 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatement {
   const query = parameterizedSql(sql, values);
   return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
+}
+
+/** With `portedFrom`, gives the rows of a query builder the values of that database's driver. */
+function convertRows(query: BuiltQuery, result: QueryResult | undefined): void {
+  const { convertRow } = parameterizedSql(...query);
+  if (convertRow !== undefined) result?.records.forEach(convertRow);
 }
 
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';

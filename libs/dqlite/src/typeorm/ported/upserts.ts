@@ -35,7 +35,7 @@ export function postgresConflictClause(
 ): string {
   const { overwrite = [], indexPredicate, skipUpdateIfNoValuesChanged } = upsert;
   const target = conflictColumns(upsert, entity).map(quoted).join(', ');
-  const predicate = indexPredicate ? ` WHERE ${indexPredicate}` : '';
+  const predicate = indexPredicate ? ` WHERE (${indexPredicate})` : '';
   const onConflict = target ? `ON CONFLICT (${target})${predicate}` : 'ON CONFLICT';
   if (overwrite.length === 0) return `${onConflict} DO NOTHING`;
   const dates = otherColumns(entity, overwrite)
