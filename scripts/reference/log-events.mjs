@@ -323,6 +323,11 @@ export const WARNING_EVENTS = {
       "The key pair of an additional server uses this member's private key, so it was not sent to a joining member.",
     hint: 'Run `microctl certificates set` with another key for that server.',
   },
+  'ported-from-missing': {
+    description:
+      "An entity has a column type of PostgreSQL or MySQL, but queries follow SQLite's rules.",
+    hint: 'Set `typeorm.portedFrom`, and generate a migration.',
+  },
   'private-key-exposed': {
     description: "Accounts other than the daemon's can read a private key.",
     hint: 'Change the mode as the line says, and rotate the key: [Rotate certificates](how-to/rotate-certificates.md).',

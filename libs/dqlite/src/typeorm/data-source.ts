@@ -17,6 +17,7 @@ import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
+import { checkPortedFrom, suggestPortedFrom } from './ported/option-checks.js';
 import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './retry-calls.js';
@@ -77,6 +78,7 @@ export class DqliteDataSource extends SqliteDataSource {
         reason: 'the engine determines the database and how to connect to it; remove this option',
       });
     }
+    checkPortedFrom(options.portedFrom);
     super(options, engine);
     warnAboutIgnoredOptions(options);
     this.sharedOptions = options;
@@ -84,7 +86,9 @@ export class DqliteDataSource extends SqliteDataSource {
 
   override async initialize(): Promise<this> {
     trackCacheCalls(this);
-    return super.initialize();
+    await super.initialize();
+    suggestPortedFrom(this);
+    return this;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Creates the daemon's two data sources, which share the application's entities and TypeORM options. */
 import type { ModulesContainer } from '@nestjs/core';
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { suggestPortedFrom } from '@microcluster/dqlite/internal';
 import type { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../cluster/member/daemon-state.js';
 import {
@@ -19,7 +20,7 @@ const TOO_EARLY =
 
 /** The dependencies of both data sources. */
 export interface DataSourceDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'typeorm' | 'entities'>;
+  readonly args: Pick<ParsedDaemonArgs, 'typeorm' | 'entities' | 'logger'>;
   readonly slot: EngineSlot;
   readonly modules: ModulesContainer;
 }
@@ -42,7 +43,11 @@ export async function createApplicationDataSource(
     waitInBackground: (reason, signal) => hookGate.waitInBackground(reason, signal),
     reason: () => (hookGate.beforeHooks ? TOO_EARLY : life.databaseStatus().text),
   });
-  return ApplicationDataSource.create(gate, settingsOf(deps));
+  const dataSource = await ApplicationDataSource.create(gate, settingsOf(deps));
+  suggestPortedFrom(dataSource, (advice) =>
+    deps.args.logger.warn({ event: 'ported-from-missing', advice }),
+  );
+  return dataSource;
 }
 
 function settingsOf({ args, modules }: DataSourceDeps): DataSourceSettings {
