@@ -15,6 +15,9 @@ import {
 } from './schema-model.js';
 import { counterpart, isSameConstraint } from './target-schema.js';
 
+/** The number of decimal digits that a REAL always keeps. */
+const REAL_DIGITS = 15;
+
 /** Each change is a clause, such as `add the column "notes"."due"`. */
 export function describeChanges(from: SchemaModel, to: SchemaModel): string[] {
   const objects = [
@@ -132,7 +135,22 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
   const nowComputed = from.columns.filter(
     ({ name }) => clauseOf(to, name, 'expression') && !clauseOf(from, name, 'expression'),
   );
+  const nowRounded = from.columns.filter(({ name, type }) => {
+    const real = /^real(?:\((\d+))?/i.exec(named(to.columns, name)?.type ?? '');
+    return real !== null && !/^real/i.test(type) && Number(real[1] ?? Infinity) > REAL_DIGITS;
+  });
+  const ignoresCase = gained.some(
+    ({ kind, owner = '', sql }) =>
+      kind === 'collation' && /nocase/i.test(sql) && !named(added, owner),
+  );
   return [
+    ...nowRounded.map(
+      ({ name }) =>
+        `Values in ${label(to.name, name)} that have more than ${REAL_DIGITS} digits are rounded.`,
+    ),
+    ...(ignoresCase
+      ? [`The migration fails if unique values in ${label(to.name)} differ only in letter case.`]
+      : []),
     ...dropped.map(({ name }) => `Dropping the column ${label(to.name, name)} deletes its data.`),
     ...nowComputed.map(
       ({ name }) => `Computed values replace the data in ${label(to.name, name)}.`,

@@ -306,3 +306,29 @@ it('reports invalid SQL in an entity', async () => {
 
   expect(plan.blockers.join()).toMatch(/no such column: missing.*CREATE TABLE "notes"/s);
 });
+
+it.each([
+  ['postgres', 0, [/"total".*15 digits/]],
+  ['mysql', 1, [/"total".*15 digits/, /letter case/]],
+] as const)(
+  'needs one migration after portedFrom is set to %s',
+  async (portedFrom, matches, warnings) => {
+    using project = new Project();
+    const entities = notes({
+      price: { type: 'decimal', precision: 10, scale: 2 },
+      total: { type: 'decimal', precision: 20, scale: 0, default: 0 },
+    });
+    await project.generate(entities);
+    await project.query("INSERT INTO notes (text, price) VALUES ('Abc', 10)");
+    project.options = { portedFrom };
+    const plan = await project.generate(entities);
+    expect(kindsOf(plan)).toBe('unmarked rebuild');
+    expect(plan.warnings).toEqual(warnings.map((pattern) => expect.stringMatching(pattern)));
+    expect((await project.plan(entities)).differences).toEqual([]);
+    expect(await project.typeormDifference(entities)).toEqual([]);
+    const rows = await project.query(
+      "SELECT price / 4 AS part, text = 'abc' AS matches FROM notes",
+    );
+    expect(rows).toEqual([{ part: 2.5, matches }]);
+  },
+);

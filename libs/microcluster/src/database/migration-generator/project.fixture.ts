@@ -1,5 +1,5 @@
 /** An application whose entities change from release to release, and a database with its data. */
-import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
+import { DqliteDataSource, type DqliteDataSourceOptions, SqliteEngine } from '@microcluster/dqlite';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { EntitySchema, type EntitySchemaOptions } from 'typeorm';
@@ -34,6 +34,7 @@ export function sql(...statements: string[]): SchemaUpdate {
 export class Project implements Disposable {
   readonly migrations: ExternalUpdate[];
   features: Feature[] = [];
+  options: Pick<DqliteDataSourceOptions, 'portedFrom'> = {};
   /** In memory, because the tests would otherwise spend most of their time in fsync. */
   private readonly folder = mkdtempSync('/dev/shm/microcluster-generator-');
   private databases = 0;
@@ -96,6 +97,7 @@ export class Project implements Disposable {
     work: (source: DqliteDataSource) => Promise<T>,
   ): Promise<T> {
     const source = await new DqliteDataSource({
+      ...this.options,
       engine: new SqliteEngine({ file: join(this.folder, name) }),
       entities: [
         ...entities.map((it) => new EntitySchema(it)),
