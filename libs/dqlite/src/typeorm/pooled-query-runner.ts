@@ -1,5 +1,5 @@
 /** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
-import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
+import { type ObjectLiteral, QueryResult } from 'typeorm';
 import type { SqlStatement } from '../client/connection/sequence.js';
 import { rejectParameterCasts } from '../client/sql/numbered-parameters.js';
 import type { Statement } from '../client/sql/statement.js';
@@ -9,6 +9,7 @@ import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
 import { cacheable } from './compat/bigint-json.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
+import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
@@ -47,7 +48,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     following?: readonly BuiltQuery[],
   ): Promise<unknown> {
     this.assertNotReleased();
-    if (!Array.isArray(parameters)) throw new NamedPlaceholdersNotSupportedError();
+    if (!Array.isArray(parameters)) throw namedPlaceholdersError();
     void this.driver.engine;
     const values: unknown[] = parameters;
     const result: FollowedResult = await runWithEvents(this, sql, values, () =>

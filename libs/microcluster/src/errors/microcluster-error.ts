@@ -12,6 +12,8 @@ const BRAND = Symbol.for('@microcluster/nest/error');
 /** Details that extend or override the catalog entry. */
 export interface MicroclusterErrorDetails {
   readonly cause?: unknown;
+  /** Overrides the catalog's message. */
+  readonly message?: string;
   /** Overrides the catalog's HTTP status, for example with the status of a peer's response. */
   readonly status?: number;
   /** The specific problem, which refines a generic code. */
@@ -35,7 +37,7 @@ export class MicroclusterError<
   /**
    * @param code an entry of {@link MICROCLUSTER_ERRORS}
    * @param parameters the values of the placeholders in its template
-   * @param details the cause, the reason, and an override for the status
+   * @param details the cause, the reason, and overrides for the message and the status
    */
   constructor(
     code: C,
@@ -44,7 +46,7 @@ export class MicroclusterError<
   ) {
     const entry = MICROCLUSTER_ERRORS[code];
     super(
-      fillTemplate(entry.template, parameters),
+      details.message ?? fillTemplate(entry.template, parameters),
       details.cause === undefined ? undefined : { cause: details.cause },
     );
     this.name = 'MicroclusterError';

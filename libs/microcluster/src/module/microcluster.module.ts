@@ -1,5 +1,6 @@
 /** The module that an application imports to become a member of a cluster. */
 import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/common';
+import { checkDependencyVersions } from '../compat/dependency-versions.js';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
@@ -110,6 +111,7 @@ export class MicroclusterModule {
     imports: NonNullable<DynamicModule['imports']>,
     providers: readonly Provider[],
   ): DynamicModule {
+    checkDependencyVersions();
     pinTickObjectShape();
     return {
       module: MicroclusterModule,

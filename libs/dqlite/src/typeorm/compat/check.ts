@@ -31,7 +31,7 @@ import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { isDqliteError } from '../../errors/index.js';
 import { NOW } from '../column-types.js';
 import { adjustWrite } from './built-writes.js';
-import { incompatible, requireApi } from './require-api.js';
+import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
 import { columnProbe } from './schema-probes.js';
 
 /**
@@ -133,6 +133,7 @@ export const REQUIRED_METHODS: readonly (readonly [
 
 /** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` for the first required method that is missing */
 export function checkMembers(): void {
+  requireMajorVersion();
   for (const [owner, target, methods] of REQUIRED_METHODS) {
     for (const method of methods) {
       requireApi(typeof Reflect.get(target, method) === 'function', `${owner}.${method}()`);

@@ -13,13 +13,18 @@ export function requireApi(isCompatible: boolean, api: string): asserts isCompat
   if (!isCompatible) throw incompatible(api);
 }
 
+/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` on TypeORM 0.3 and earlier */
+export function requireMajorVersion(): void {
+  requireApi(!loadedVersion()?.startsWith('0.'), 'the API of TypeORM 1 (npm install typeorm@1)');
+}
+
 export function incompatible(api: string, cause?: unknown): DqliteError {
   const parameters = { dependency: 'typeorm', version: loadedVersion() ?? 'unknown version', api };
   return new DqliteError('INCOMPATIBLE_DEPENDENCY', parameters, { cause });
 }
 
 /**
- * TypeORM does not export its version, so this reads its `package.json`. Only the error message depends on the result.
+ * TypeORM does not export its version, so this reads its `package.json`.
  *
  * @returns undefined in a bundle, where that file is absent or belongs to another copy of TypeORM
  */
