@@ -96,6 +96,7 @@ export const REQUIRED_METHODS: readonly (readonly [
       'delete',
       'insert',
       'restore',
+      'relation',
       'softDelete',
       'update',
     ],
