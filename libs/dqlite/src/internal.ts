@@ -95,3 +95,6 @@ export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export { suggestPortedFrom } from './typeorm/ported/option-checks.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';
+export { toDate } from './typeorm/column-types.js';
+export { codecOf } from './typeorm/dialects/values.js';
+export { InvalidValue } from './typeorm/parameters.js';

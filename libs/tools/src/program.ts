@@ -8,6 +8,10 @@ export function createProgram(): Command {
   const program = new Command('microcluster')
     .description('Develop and package the application in the current folder.')
     .version(version)
+    // A mistyped option is repeated with its value, which can be a URL with a password.
+    .configureOutput({
+      outputError: (text, write) => write(text.replace(/:\/\/.*(?=')/, '://...')),
+    })
     .showHelpAfterError('Run with --help for usage.');
 
   program
@@ -47,6 +51,35 @@ export function createProgram(): Command {
     .description('Fail if a migration is missing, or is wrongly marked with expand()')
     .option('--no-build', 'do not run "npm run build" first')
     .action(async (flags) => (await import('./commands/migration.js')).check(flags));
+
+  const data = program
+    .command('data')
+    .description("Copy the entities' rows between a running cluster and another database");
+
+  const importData = data
+    .command('import')
+    .description('Copy the rows from PostgreSQL or MySQL, and report schema differences')
+    .requiredOption('--from <url>', 'postgres://USER:PASSWORD@HOST/DATABASE, or mysql://...')
+    .option('--replace', 'delete the rows that the imported tables have')
+    .action(async (flags) => (await import('./commands/data.js')).importData(flags));
+
+  const exportData = data
+    .command('export')
+    .description('Copy the rows into an empty PostgreSQL database, or into its empty tables')
+    .requiredOption('--to <url>', 'postgres://USER:PASSWORD@HOST/DATABASE')
+    .action(async (flags) => (await import('./commands/data.js')).exportData(flags));
+
+  for (const command of [importData, exportData]) {
+    command
+      .addOption(
+        new Option(
+          '--state-dir <dir>',
+          "a running member's state directory; by default, that of the development cluster",
+        ).env('STATE_DIR'),
+      )
+      .option('--exclude <table>', 'leave a table out (repeatable)', collect)
+      .option('--no-build', 'do not run "npm run build" first');
+  }
 
   program
     .command('bundle')

@@ -1,11 +1,11 @@
 /** The application that a command works on. */
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { ToolError } from './tool-error.js';
 
 const manifestSchema = z.looseObject({
-  name: z.string().min(1),
+  name: z.string().min(1).optional(),
   version: z.string().optional(),
   description: z.string().optional(),
   scripts: z.record(z.string(), z.string()).default({}),
@@ -14,7 +14,7 @@ const manifestSchema = z.looseObject({
 export interface Project {
   /** The absolute path of the folder that holds `package.json`. */
   readonly directory: string;
-  /** The package name without its scope. */
+  /** The package name without its scope, or the folder's name if the package has none. */
   readonly name: string;
   readonly manifest: z.infer<typeof manifestSchema>;
 }
@@ -37,5 +37,9 @@ export async function readProject(directory: string = process.cwd()): Promise<Pr
   }
   const { data: manifest, error } = manifestSchema.safeParse(json);
   if (error) throw new ToolError(`${path} is invalid:\n${z.prettifyError(error)}`);
-  return { directory, name: manifest.name.replace(/^@[^/]+\//, ''), manifest };
+  return {
+    directory,
+    name: manifest.name?.replace(/^@[^/]+\//, '') ?? basename(directory),
+    manifest,
+  };
 }

@@ -85,7 +85,7 @@ async function build(project: string, cluster: DevCluster, signal: AbortSignal):
 /** @returns the lines to print */
 async function checkMigrations(project: Project, signal: AbortSignal): Promise<string[]> {
   try {
-    return describeProblems(await requestPlan(project.directory, DAEMON, {}, signal), project);
+    return describeProblems(await requestPlan(project, {}, signal, DAEMON), project);
   } catch (error) {
     // Further lines repeat what the members have printed.
     return [`Cannot check the migrations: ${(error as Error).message.split('\n', 1).join()}`];

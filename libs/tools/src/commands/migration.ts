@@ -1,8 +1,5 @@
 /** `microcluster migration generate` and `microcluster migration check`. */
-import { z } from 'zod';
-import { DAEMON } from '../dev/environment.js';
-import { withBuildLock } from '../dev/project-lock.js';
-import { isPartOfBuild, runBuild } from '../dev/run-build.js';
+import { withBuild } from '../application.js';
 import { stopSignal } from '../dev/stop-signal.js';
 import {
   describeFile,
@@ -17,8 +14,6 @@ import { requestPlan, type MigrationPlan, type PlanRequest } from '../migration/
 import { writeSources } from '../migration/write-sources.js';
 import { readProject, type Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
-
-const settingsSchema = z.object({ main: z.string() }).catch({ main: DAEMON });
 
 export async function generate(name: string, request: PlanRequest): Promise<void> {
   const words = parseName(name);
@@ -60,23 +55,16 @@ function write(project: string, plan: MigrationPlan, words: readonly string[]): 
   ];
 }
 
-/** Builds the project, and calls `use` before another command can build it again. */
 async function withPlan(
-  { directory, manifest }: Project,
+  project: Project,
   { build, ...request }: PlanRequest & { readonly build: boolean },
   use: (plan: MigrationPlan) => void,
 ): Promise<void> {
   const signal = stopSignal();
-  const { main } = settingsSchema.parse(manifest['microcluster']);
-  const compare = async (): Promise<void> =>
-    use(await requestPlan(directory, main, request, signal));
   try {
-    if (!build || isPartOfBuild(directory)) return await compare();
-    await withBuildLock(directory, signal, console.warn, async () => {
-      const { isSuccess, description } = await runBuild(directory, signal, console.warn);
-      if (!isSuccess) throw new ToolError(`"npm run build" ${description}. Fix the build first.`);
-      await compare();
-    });
+    await withBuild(project, build, signal, async () =>
+      use(await requestPlan(project, request, signal)),
+    );
   } catch (cause) {
     throw signal.aborted ? new ToolError('Interrupted. Nothing was written.', { cause }) : cause;
   }

@@ -88,12 +88,14 @@ export async function schemaObjects(
   connection: AnyConnection,
   options: CallOptions,
 ): Promise<SchemaObject[]> {
-  const { rows } = await connection.run(
-    `SELECT type, name, tbl_name, sql FROM sqlite_master
-       WHERE name NOT LIKE 'sqlite~_%' ESCAPE '~' AND sql IS NOT NULL ORDER BY rowid`,
-    [],
-    options,
-  );
+  return parseSchemaObjects((await connection.run(SCHEMA_QUERY, [], options)).rows);
+}
+
+export const SCHEMA_QUERY = `SELECT type, name, tbl_name, sql FROM sqlite_master
+  WHERE name NOT LIKE 'sqlite~_%' ESCAPE '~' AND sql IS NOT NULL ORDER BY rowid`;
+
+/** @param rows the result of {@link SCHEMA_QUERY} */
+export function parseSchemaObjects(rows: readonly unknown[]): SchemaObject[] {
   const objects = rows.map((row): SchemaObject => {
     const [type, name, table, sql] = objectRow.parse(row);
     return { kind: 'object', type, name, table, sql };

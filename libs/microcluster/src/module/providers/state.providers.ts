@@ -22,11 +22,11 @@ export const STATE_PROVIDERS: Provider[] = [
     provide: StateDirectory,
     inject: [DAEMON_ARGS, ModulesContainer],
     useFactory: async (args: ParsedDaemonArgs, modules: ModulesContainer) => {
-      // `microcluster migration` stops the application here, where it has its options but has not touched the disk.
+      // The `microcluster` tool stops the application here, where it has its options but has not touched the disk.
       const planDirectory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
       if (!planDirectory) return openState(args);
-      const { writeMigrationPlan } = await import('../write-migration-plan.js');
-      return writeMigrationPlan(planDirectory, args, modules);
+      const { answerTool } = await import('../answer-tool.js');
+      return answerTool(planDirectory, args, modules);
     },
   },
   {

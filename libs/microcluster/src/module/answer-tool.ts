@@ -1,5 +1,5 @@
-/** Answers `microcluster migration`, which runs the application's own main file to get its entities and migrations. */
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+/** Answers `microcluster migration` and `microcluster data`, which run the application's main file to get its entities. */
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { ModulesContainer } from '@nestjs/core';
@@ -9,6 +9,7 @@ import { withCopy } from '../database/migration-dry-run/database-copy.js';
 import {
   planMigrations,
   type MigrationPlan,
+  type PlanRequest,
 } from '../database/migration-generator/plan-migrations.js';
 import { errorMessage } from '../errors/causes.js';
 import { buildExtensions } from '../protocol/extensions.js';
@@ -17,30 +18,44 @@ import { createInternalDataSource } from './data-sources.js';
 import { declaredFeatures } from './feature.module.js';
 
 const requestSchema = z.object({
+  transfer: z.looseObject({}).optional(),
   rename: z.array(z.string()).default([]),
   drop: z.array(z.string()).default([]),
 });
 
 /** Reads `request.json` in `directory`, writes `response.json` there, and exits. The tool deletes the directory. */
-export async function writeMigrationPlan(
+export async function answerTool(
   directory: string,
   args: ParsedDaemonArgs,
   modules: ModulesContainer,
 ): Promise<never> {
-  const response = await plan(directory, args, modules).catch((error: unknown) => ({
+  const response = await answer(directory, args, modules).catch((error: unknown) => ({
     error: errorMessage(error),
   }));
   await writeFile(path.join(directory, 'response.json'), JSON.stringify(response));
   process.exit(0);
 }
 
+async function answer(
+  directory: string,
+  args: ParsedDaemonArgs,
+  modules: ModulesContainer,
+): Promise<object> {
+  const file = path.join(directory, 'request.json');
+  const { transfer, ...request } = requestSchema.parse(JSON.parse(await readFile(file, 'utf8')));
+  // The request can contain a password.
+  await rm(file);
+  if (transfer === undefined) return plan(request, directory, args, modules);
+  const { transferData } = await import('./transfer-data.js');
+  return transferData(transfer, directory, args, modules);
+}
+
 async function plan(
+  request: PlanRequest,
   directory: string,
   args: ParsedDaemonArgs,
   modules: ModulesContainer,
 ): Promise<MigrationPlan> {
-  const text = await readFile(path.join(directory, 'request.json'), 'utf8');
-  const request = requestSchema.parse(JSON.parse(text));
   const template = await createInternalDataSource({ args, modules, slot: new EngineSlot() });
   const release = {
     extensions: buildExtensions(args.apiExtensions),

@@ -1,0 +1,78 @@
+/** Connects to PostgreSQL or MySQL through TypeORM, which loads the application's own driver. */
+import {
+  DriverPackageNotInstalledError,
+  type DataSource,
+  type DataSourceOptions,
+  type QueryRunner,
+} from 'typeorm';
+import { UnvalidatedDataSource } from '../../compat/typeorm/unvalidated-data-source.js';
+import { errorMessage } from '../../errors/causes.js';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import type { ServerTable } from './catalog.js';
+
+export type ServerType = 'postgres' | 'mysql';
+
+const CONNECT_TIMEOUT_MS = 15_000;
+/** Keepalive probes detect a lost server. A statement has no timeout, because its duration depends on the data. */
+const KEEPALIVE_MS = 10_000;
+export const LOCK_TIMEOUT_SECONDS = 30;
+
+/** The data source has the entities and names of `application`, but none of its subscribers or loggers. */
+export async function connect(
+  type: ServerType,
+  url: URL,
+  application: DataSource,
+): Promise<DataSource> {
+  const { entities = [], entityPrefix = '' } = application.options;
+  const { namingStrategy, metadataTableName } = application;
+  const shared = { entities, entityPrefix, namingStrategy, metadataTableName };
+  try {
+    return await new UnvalidatedDataSource({ ...optionsOf(type, url), ...shared }).initialize();
+  } catch (cause) {
+    const driver = type === 'postgres' ? 'pg' : 'mysql2';
+    // A host name with several addresses fails with an AggregateError, which has no message.
+    const reason = errorMessage(cause instanceof AggregateError ? cause.errors[0] : cause);
+    throw new InvalidValueError(
+      cause instanceof DriverPackageNotInstalledError
+        ? `The project has no driver for this database. Run "npm install --save-dev ${driver}".`
+        : `Cannot connect to ${url.host}${url.pathname}: ${reason.replace(/\.$/, '')}. Check the URL, and pass the driver's options as its parameters.`,
+      { cause },
+    );
+  }
+}
+
+function optionsOf(type: ServerType, url: URL): DataSourceOptions {
+  if (type === 'mysql') {
+    return {
+      type,
+      connectTimeout: CONNECT_TIMEOUT_MS,
+      // TypeORM's own parser ignores the parameters of the URL, such as `ssl`.
+      extra: {
+        uri: url.href,
+        charset: 'utf8mb4',
+        keepAliveInitialDelay: KEEPALIVE_MS,
+        password: url.password === '' ? process.env['MYSQL_PWD'] : undefined,
+      },
+    };
+  }
+  const schema = url.searchParams.get('schema');
+  return {
+    type,
+    ...(schema && { schema }),
+    connectTimeoutMS: CONNECT_TIMEOUT_MS,
+    applicationName: 'microcluster data',
+    installExtensions: false,
+    // Selects gen_random_uuid(), which needs no extension since PostgreSQL 13.
+    uuidExtension: 'pgcrypto',
+    extra: {
+      connectionString: url.href,
+      keepAlive: true,
+      keepAliveInitialDelayMillis: KEEPALIVE_MS,
+    },
+  };
+}
+
+export async function countServerRows(server: QueryRunner, { path }: ServerTable): Promise<number> {
+  const [{ n }]: [{ n: unknown }] = await server.query(`SELECT count(*) AS n FROM ${path}`);
+  return Number(n);
+}

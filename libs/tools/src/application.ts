@@ -1,0 +1,109 @@
+/** Runs a request inside the built application, which alone knows its entities and migrations. */
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { Child } from './dev/child.js';
+import { DAEMON, inheritedEnvironment } from './dev/environment.js';
+import { withBuildLock } from './dev/project-lock.js';
+import { isPartOfBuild, runBuild } from './dev/run-build.js';
+import type { Project } from './project.js';
+import { ToolError } from './tool-error.js';
+
+const TIMEOUT_MS = 120_000;
+const STARTUP_ADVICE =
+  ' It must create an application that imports MicroclusterModule, so set the environment variables that it needs.';
+/** Removes a folder when its input closes, even if this process gets SIGKILL. The application may still be writing. */
+const CLEANUP = 'read -r _; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
+
+const settingsSchema = z.object({ main: z.string() }).catch({ main: DAEMON });
+const failureSchema = z.object({ error: z.string() });
+
+export interface ApplicationRequest {
+  readonly body: object;
+  /** Relative to the project. Default: the main file in its settings. */
+  readonly main?: string | undefined;
+  /** Completes "before it had", such as `copied the data`. */
+  readonly goal: string;
+  /** Returns true if the message shows that the work has begun. From then on, only the signal limits the time. */
+  readonly onMessage?: (message: unknown) => boolean;
+}
+
+/** Builds the project, and calls `use` before another command can build it again. */
+export async function withBuild(
+  { directory }: Project,
+  build: boolean,
+  signal: AbortSignal,
+  use: () => Promise<void>,
+): Promise<void> {
+  if (!build || isPartOfBuild(directory)) return use();
+  await withBuildLock(directory, signal, console.warn, async () => {
+    const { isSuccess, description } = await runBuild(directory, signal, console.warn);
+    if (!isSuccess) throw new ToolError(`"npm run build" ${description}. Fix the build first.`);
+    await use();
+  });
+}
+
+/** Runs the daemon's main file. `MicroclusterModule` responds and exits before it opens a state directory or a port. */
+export async function askApplication(
+  project: Project,
+  request: ApplicationRequest,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const settings = settingsSchema.parse(project.manifest['microcluster']);
+  const { body, goal, onMessage, main = settings.main } = request;
+  if (!existsSync(join(project.directory, main))) {
+    throw new ToolError(
+      `${main} does not exist. Build the project, or set "microcluster": { "main": "..." } in package.json.`,
+    );
+  }
+  return withTemporaryFolder(async (directory) => {
+    await writeFile(join(directory, 'request.json'), JSON.stringify(body));
+    const output: string[] = [];
+    const timeout = new AbortController();
+    let hasBegun = false;
+    setTimeout(() => hasBegun || timeout.abort(), TIMEOUT_MS).unref();
+    const child = new Child(process.execPath, ['--enable-source-maps', main], {
+      cwd: project.directory,
+      env: {
+        ...inheritedEnvironment(),
+        STATE_DIR: directory,
+        MICROCLUSTER_PLAN_DIRECTORY: directory,
+      },
+      onLine: (line) => output.push(line),
+      ...(onMessage && { onMessage: (message) => (hasBegun = onMessage(message) || hasBegun) }),
+    });
+    const { isSuccess, description } = await child.wait(AbortSignal.any([signal, timeout.signal]));
+    signal.throwIfAborted();
+    const file = join(directory, 'response.json');
+    if (!isSuccess || !existsSync(file)) {
+      const outcome = timeout.signal.aborted
+        ? `timed out after ${TIMEOUT_MS / 1_000} s`
+        : description;
+      const summary = `${main} ${outcome} before it had ${goal}.${hasBegun ? '' : STARTUP_ADVICE}`;
+      throw new ToolError([summary, ...output].join('\n'));
+    }
+    const response: unknown = JSON.parse(await readFile(file, 'utf8'));
+    const { data: failure } = failureSchema.safeParse(response);
+    if (failure) throw new ToolError(failure.error);
+    return response;
+  });
+}
+
+/** Only this user can read the folder. */
+async function withTemporaryFolder<T>(use: (directory: string) => Promise<T>): Promise<T> {
+  const directory = await mkdtemp(join(tmpdir(), 'microcluster-plan-'));
+  const cleanup = spawn('/bin/sh', ['-c', CLEANUP, directory], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  try {
+    return await use(directory);
+  } finally {
+    await rm(directory, { recursive: true, force: true, maxRetries: 5 }).finally(() =>
+      cleanup.stdin.destroy(),
+    );
+  }
+}
