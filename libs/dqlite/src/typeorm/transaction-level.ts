@@ -194,7 +194,7 @@ export class TransactionLevel {
    *
    * @throws DqliteError `TIMEOUT` or `ABORTED`, after which the level has failed
    */
-  private async settle(
+  async settle(
     createDeadline: DeadlineFactory,
     pending: ReadonlySet<Promise<unknown>> = new Set(),
   ): Promise<void> {
