@@ -44,6 +44,7 @@ export const WRITE_ENTITIES = [
       item: { type: 'varchar', primary: true },
       count: { type: 'int', default: 1 },
       price: { type: 'decimal', precision: 6, scale: 2, default: 1.5 },
+      doubled: { type: 'int', asExpression: 'shop * 2', generatedType: 'STORED' },
       isOpen: { type: 'boolean', default: true },
       extra: { type: 'json', nullable: true, default: null },
     },

@@ -87,6 +87,13 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
     return this.withConflictClause(insert, upsert);
   }
 
+  /** For a computed column without a value, TypeORM would send DEFAULT, which SQLite lacks. */
+  protected override getInsertedColumns(): ColumnMetadata[] {
+    const hasValue = (column: ColumnMetadata): boolean =>
+      this.getValueSets().some((valueSet) => column.getEntityValue(valueSet) !== undefined);
+    return super.getInsertedColumns().filter((it) => it.asExpression === undefined || hasValue(it));
+  }
+
   protected override createColumnValueExpression(
     valueSets: ObjectLiteral[],
     index: number,
