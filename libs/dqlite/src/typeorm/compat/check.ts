@@ -91,9 +91,12 @@ export const REQUIRED_METHODS: readonly (readonly [
     SelectQueryBuilder.prototype,
     [
       ...WHERE_METHODS,
+      'computeDistinctCountExpression',
       'createLockExpression',
       'createSelectDistinctExpression',
       'delete',
+      'getQueryAndParameters',
+      'getSql',
       'insert',
       'restore',
       'relation',

@@ -64,6 +64,14 @@ export function parameterizedSql(sql: string, values: readonly unknown[]): Query
   return isSame ? known.parameterized : { sql, values };
 }
 
+/** Replaces a result of {@link displaySql} with the parameterized form, which stays correct within other SQL. */
+export function sentSql([sql, values]: [string, unknown[]]): [string, unknown[]] {
+  const parameterized = parameterizedSql(sql, values);
+  const sent = [...parameterized.values];
+  queries.set(sent, { display: parameterized, parameterized });
+  return [parameterized.sql, sent];
+}
+
 function replaceNames(
   sql: string,
   parameters: ObjectLiteral,

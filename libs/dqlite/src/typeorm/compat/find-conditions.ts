@@ -34,7 +34,7 @@ export function storedCondition(
 ): unknown {
   const column = findColumn(expressionMap, path);
   const codec = column && codecOf(column);
-  const entity = expressionMap.aliases.find(({ hasMetadata }) => hasMetadata)?.metadata;
+  const entity = aliasesOf(expressionMap).find(({ hasMetadata }) => hasMetadata)?.metadata;
   const database = entity && portedFrom(entity.dataSource);
   if (!InstanceChecker.isFindOperator(condition)) {
     return storedCondition(expressionMap, path, Equal(condition), bind);
@@ -58,6 +58,8 @@ export function storedCondition(
     const sql = test(elements(path), elements(bind(array)));
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
+  // For a virtual column, nestjs-paginate passes a name that it replaces afterwards.
+  if (column === undefined && /^[\w.]+$/.test(path)) return condition;
   if (database !== undefined) return portOperator(condition, { database, path, column, bind });
   if (codec === undefined || !COMPARISON.test(type)) return condition;
   const stored =
@@ -83,8 +85,19 @@ function portedElementsOf(array: string): string {
   return `SELECT coalesce("each"."atom", randomblob(16)) FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
 }
 
+/** The builder within `Brackets` has only the main alias and the joins. */
+function aliasesOf({
+  aliases,
+  mainAlias,
+  joinAttributes,
+}: QueryExpressionMap): QueryExpressionMap['aliases'] {
+  return aliases.length > 0 || !mainAlias
+    ? aliases
+    : [mainAlias, ...joinAttributes.map(({ alias }) => alias)];
+}
+
 function findColumn(map: QueryExpressionMap, path: string): ColumnMetadata | undefined {
-  for (const alias of map.aliases) {
+  for (const alias of aliasesOf(map)) {
     const prefix = map.aliasNamePrefixingEnabled ? `${alias.name}.` : '';
     if (!alias.hasMetadata || !path.startsWith(prefix)) continue;
     const column = alias.metadata.findColumnWithPropertyPath(path.slice(prefix.length));

@@ -3,6 +3,7 @@ import {
   type DeleteQueryBuilder,
   type EntityTarget,
   type InsertQueryBuilder,
+  InstanceChecker,
   type ObjectLiteral,
   type RelationQueryBuilder,
   SelectQueryBuilder,
@@ -12,7 +13,9 @@ import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialE
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
+import { portedFrom } from '../ported/ported-from.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
+import { sentSql } from './display-sql.js';
 import { storedCondition } from './find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
 import { createInsertBuilder } from './ported-insert-builders.js';
@@ -60,6 +63,17 @@ export class DqliteSelectQueryBuilder<
     return new DqliteSoftDeleteQueryBuilder<Entity>(super.restore());
   }
 
+  /** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
+  override getQueryAndParameters(): [string, unknown[]] {
+    const display = super.getQueryAndParameters();
+    return portedFrom(this.dataSource) === undefined ? display : sentSql(display);
+  }
+
+  /** The caller gets no values, so the SQL must not have the parameters that `portedFrom` adds. */
+  override getSql(): string {
+    return super.getQueryAndParameters()[0];
+  }
+
   protected override getWherePredicateCondition(
     path: string,
     value: unknown,
@@ -67,7 +81,10 @@ export class DqliteSelectQueryBuilder<
     const stored = storedCondition(this.expressionMap, path, value, (it) =>
       this.createParameter(it),
     );
-    return super.getWherePredicateCondition(path, stored);
+    const condition = super.getWherePredicateCondition(path, stored);
+    // nestjs-paginate overwrites the operands of the result with those of the original operator.
+    const isReplaced = InstanceChecker.isFindOperator(value) && stored !== value;
+    return isReplaced ? { operator: 'brackets', condition } : condition;
   }
 
   /** @throws DqliteError `MISUSE` for `distinctOn()`, which TypeORM would ignore */
@@ -102,6 +119,16 @@ export class DqliteSelectQueryBuilder<
     return '';
   }
 }
+
+// TypeORM declares this method private. It counts the distinct concatenations of the selected columns, which omits
+// every row with a NULL. PostgreSQL counts those rows.
+Object.defineProperty(DqliteSelectQueryBuilder.prototype, 'computeDistinctCountExpression', {
+  value(this: SelectQueryBuilder<ObjectLiteral>, columns: readonly string[]): string {
+    const countsNull = columns.length > 1 && portedFrom(this.dataSource) === 'postgres';
+    const values = columns.map((column) => (countsNull ? `quote(${column})` : column));
+    return SelectQueryBuilder.prototype['computeDistinctCountExpression'].call(this, values);
+  },
+});
 
 /**
  * Converts a TypeORM query builder to ours. Libraries such as `typeorm-transactional` replace a data source's
