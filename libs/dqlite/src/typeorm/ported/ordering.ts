@@ -1,6 +1,7 @@
 /** Makes ORDER BY sort NULL and enums as the original database does. */
 import { DqliteError } from '../../errors/index.js';
-import type { Scope } from './scope.js';
+import { resolve } from './expression-types.js';
+import { type Column, columnNamed, type Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { identifier, keyword, type Nodes } from './syntax.js';
 import type { ValueType } from './value-type.js';
@@ -10,15 +11,15 @@ export function adjustOrder(term: Nodes, scope: Scope, editor: StatementEditor):
   const words = term.map(keyword);
   const end = words.findIndex((word) => /^(?:ASC|DESC|NULLS)$/.test(word));
   const key = end === -1 ? term : term.slice(0, end);
-  // Here, the name of a result column takes precedence over that of a table's column.
-  const result = key.length === 1 ? scope.results.get(identifier(key[0]) ?? '') : undefined;
-  const { type, isNullable } = result ?? scope.resolve(key);
+  const result = resultNamed(key, scope);
+  const { type, isNullable } = result ?? resolve(key, scope);
   const members = type?.declaration.members;
-  if (members !== undefined) {
+  // SQLite cannot sort a UNION by an expression.
+  if (members !== undefined && !scope.isCompound) {
     const positions = members.map((it, at) => `WHEN${editor.bind(() => String(it))}THEN ${at}`);
     editor.replace(
       key,
-      `CASE ${editor.textOf(result?.expression ?? key)} ${positions.join(' ')} END`,
+      ` CASE ${result?.sql ?? editor.editedTextOf(key)} ${positions.join(' ')} END `,
     );
   } else if (type !== undefined) {
     requireOrdered(type);
@@ -27,6 +28,14 @@ export function adjustOrder(term: Nodes, scope: Scope, editor: StatementEditor):
   if (scope.database === 'postgres' && isNullable && !words.includes('NULLS')) {
     editor.wrap(term, '', words.includes('DESC') ? ' NULLS FIRST' : ' NULLS LAST');
   }
+}
+
+/** ORDER BY can refer to a column of the result by position, or by a name that hides that of a table's column. */
+function resultNamed([key, next]: Nodes, { results, isCompound }: Scope): Column | undefined {
+  if (next !== undefined) return undefined;
+  if (key?.kind !== 'number') return columnNamed(results, identifier(key));
+  // The order of the columns of `*` is unknown.
+  return isCompound || results.every(({ sql }) => sql) ? results[Number(key.text) - 1] : undefined;
 }
 
 /** @throws DqliteError `MISUSE` if SQLite would order the stored values differently */

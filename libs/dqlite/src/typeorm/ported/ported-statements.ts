@@ -3,13 +3,12 @@
  * also covers subqueries, and the queries that TypeORM builds for pagination and relations.
  */
 import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
-import { valueTypeOf } from '../dialects/values.js';
-import { type PortedFrom, portedFrom } from './ported-from.js';
-import { Scope } from './scope.js';
+import { entityScope } from './entity-scope.js';
+import { portedFrom } from './ported-from.js';
+import type { Columns, Scope } from './scope.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
 import { keyword, parseNodes } from './syntax.js';
-import type { ValueType } from './value-type.js';
 
 /** Replaces the stored values in a row with those that the original database's driver returns. */
 export type RowConversion = (row: Record<string, unknown>) => void;
@@ -28,19 +27,20 @@ interface Plan {
   readonly convertRow: RowConversion;
 }
 
-/** The total length of the statements whose plans a data source keeps. */
-const CACHED_CHARACTERS = 500_000;
+/** The total length of the statements whose plans a data source keeps, before and after the changes. */
+const CACHED_CHARACTERS = 1_000_000;
 
 const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
 /**
  * @returns the statement itself if the data source has no `portedFrom`
- * @throws DqliteError `MISUSE` if the statement relies on an order that SQLite cannot reproduce
+ * @throws DqliteError `MISUSE` if the statement relies on an order, a cast or arithmetic that SQLite cannot reproduce
  */
 export function portStatement(statement: NamedStatement, dataSource: DataSource): NamedStatement {
   const database = portedFrom(dataSource);
   if (database === undefined) return statement;
-  const planner = planners.get(dataSource.entityMetadatas) ?? new Planner(dataSource, database);
+  const planner =
+    planners.get(dataSource.entityMetadatas) ?? new Planner(entityScope(dataSource, database));
   planners.set(dataSource.entityMetadatas, planner);
   const plan = planner.plan(statement.sql);
   const parameters =
@@ -50,27 +50,10 @@ export function portStatement(statement: NamedStatement, dataSource: DataSource)
 }
 
 class Planner {
-  private readonly schema: Scope;
   private readonly plans = new Map<string, Plan>();
   private cachedCharacters = 0;
 
-  constructor({ entityMetadatas, driver }: DataSource, database: PortedFrom) {
-    this.schema = new Scope(database);
-    for (const { tablePath, tableType, columns } of entityMetadatas) {
-      // The entities of an inheritance hierarchy share a table.
-      const table = new Map(this.schema.table(tablePath.toLowerCase()));
-      this.schema.tables.set(tablePath.toLowerCase(), table);
-      for (const column of columns) {
-        let defaultSql: string | undefined;
-        table.set(column.databaseName.toLowerCase(), {
-          name: column.databaseName,
-          type: valueTypeOf(column),
-          isNullable: column.isNullable || tableType === 'view',
-          defaultSql: () => (defaultSql ??= driver.normalizeDefault(column)),
-        });
-      }
-    }
-  }
+  constructor(private readonly schema: Scope) {}
 
   plan(sql: string): Plan {
     const known = this.plans.get(sql);
@@ -78,32 +61,32 @@ class Planner {
     const nodes = parseNodes(sql);
     const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
     const editor = new StatementEditor(sql, isWrite);
-    const results = [...new StatementWalker(editor).visit(nodes, this.schema).values()];
-    const types = results.flatMap(({ name, type }) =>
-      name && type ? [[name, type] as const] : [],
-    );
+    const results = new StatementWalker(editor).visit(nodes, this.schema);
     const plan = {
-      sql: editor.apply(),
+      sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
       parameters: editor.parameters,
-      convertRow: rowConversion(types),
+      convertRow: rowConversion(results),
     };
-    this.plans.set(sql, plan);
-    this.cachedCharacters += sql.length;
+    const size = sql.length + plan.sql.length;
+    // A bulk write must not evict all other plans.
+    if (size > CACHED_CHARACTERS / 4) return plan;
+    this.cachedCharacters += size;
     if (this.cachedCharacters > CACHED_CHARACTERS) {
       this.plans.clear();
-      this.cachedCharacters = 0;
+      this.cachedCharacters = size;
     }
+    this.plans.set(sql, plan);
     return plan;
   }
 }
 
-function rowConversion(
-  types: readonly (readonly [name: string, type: ValueType])[],
-): RowConversion {
+function rowConversion(results: Columns): RowConversion {
+  // A row has the last of several columns with the same name.
+  const types = new Map(results.map(({ name = '', type }) => [name, type]));
   return (row) => {
     for (const [name, type] of types) {
       const stored = row[name];
-      if (stored !== null && stored !== undefined) row[name] = type.driverValue(stored);
+      if (type && stored !== null && stored !== undefined) row[name] = type.driverValue(stored);
     }
   };
 }

@@ -2,21 +2,24 @@
 import type { ObjectLiteral } from 'typeorm';
 import { unquoteString } from '../../client/sql/sql-lists.js';
 import { InvalidValue } from '../parameters.js';
-import type { Nodes } from './syntax.js';
+import type { Nodes, SqlNode } from './syntax.js';
 
 /** Computes an added parameter from the parameters of the query builder. */
 export type Derivation = (parameters: ObjectLiteral) => unknown;
 
+type Conversion = (value: unknown) => unknown;
+
 interface Edit {
-  readonly start: number;
   readonly end: number;
   readonly text: string;
 }
 
+/** A change hides all other changes within its nodes, so change the inner nodes first. */
 export class StatementEditor {
   /** The added parameters, by name. Each use of a parameter gets its own, because the columns may differ. */
   readonly parameters = new Map<string, Derivation>();
-  private readonly edits: Edit[] = [];
+  /** Keyed by the first node that is replaced. */
+  private readonly edits = new Map<SqlNode | undefined, Edit>();
 
   constructor(
     private readonly sql: string,
@@ -28,14 +31,30 @@ export class StatementEditor {
     return this.sql.slice(start, end);
   }
 
-  replace(nodes: Nodes, text: string): void {
-    this.edits.push({ ...spanOf(nodes), text });
+  /** The SQL of the nodes with the changes so far. */
+  editedTextOf(nodes: Nodes, { start, end } = spanOf(nodes)): string {
+    const parts: string[] = [];
+    let copied = start;
+    const copy = (node: SqlNode): void => {
+      if (node.start < copied) return;
+      const edit = this.edits.get(node);
+      if (edit !== undefined) {
+        parts.push(this.sql.slice(copied, node.start), edit.text);
+        copied = edit.end;
+      } else if (node.kind === 'group') {
+        node.nodes.forEach(copy);
+      }
+    };
+    nodes.forEach(copy);
+    return parts.join('') + this.sql.slice(copied, end);
   }
 
-  /** Unlike `replace()`, this allows further changes within the nodes. */
+  replace(nodes: Nodes, text: string): void {
+    this.edits.set(nodes[0], { end: spanOf(nodes).end, text });
+  }
+
   wrap(nodes: Nodes, before: string, after: string): void {
-    const { start, end } = spanOf(nodes);
-    this.edits.push({ start, end: start, text: before }, { start: end, end, text: after });
+    this.replace(nodes, before + this.editedTextOf(nodes) + after);
   }
 
   /** @returns the placeholder of a new parameter */
@@ -48,9 +67,10 @@ export class StatementEditor {
   /**
    * Converts the value of a parameter, of a list such as `:...ids`, or of a string literal.
    *
+   * @param isList whether an array is a list even without the three dots
    * @returns false if the nodes are any other expression
    */
-  convert(nodes: Nodes, conversion: (value: unknown) => unknown): boolean {
+  convert(nodes: Nodes, conversion: Conversion, isList = false): boolean {
     if (nodes.length !== 1) return false;
     const text = this.textOf(nodes);
     if (text.startsWith("'")) {
@@ -60,32 +80,22 @@ export class StatementEditor {
       );
       return true;
     }
-    const [, spread, name] = /^:(\.\.\.)?([\w.]+)$/.exec(text) ?? [];
+    const [, spread = isList ? '...' : '', name] = /^:(\.\.\.)?([\w.]+)$/.exec(text) ?? [];
     if (name === undefined) return false;
-    const convertOne = (value: unknown): unknown =>
-      value === null || value === undefined ? value : conversion(value);
-    const derive: Derivation = (parameters) => {
-      if (!Object.hasOwn(parameters, name))
-        return new InvalidValue(`the query has no value for :${name}`);
-      const value: unknown = parameters[name];
-      return spread && Array.isArray(value) ? value.map(convertOne) : convertOne(value);
-    };
-    this.replace(nodes, this.bind(derive, spread));
+    this.replace(nodes, this.bind(converted(name, spread !== '', conversion), spread));
     return true;
   }
+}
 
-  /** The SQL with all changes. */
-  apply(): string {
-    let result = '';
-    let copied = 0;
-    for (const { start, end, text } of this.edits.toSorted(
-      (a, b) => a.start - b.start || a.end - b.end,
-    )) {
-      result += this.sql.slice(copied, start) + text;
-      copied = end;
-    }
-    return result + this.sql.slice(copied);
-  }
+function converted(name: string, isList: boolean, conversion: Conversion): Derivation {
+  return (parameters) => {
+    if (!Object.hasOwn(parameters, name))
+      return new InvalidValue(`the query has no value for :${name}`);
+    const convert = (value: unknown): unknown =>
+      value === null || value === undefined ? value : conversion(value);
+    const value: unknown = parameters[name];
+    return isList && Array.isArray(value) ? value.map(convert) : convert(value);
+  };
 }
 
 function spanOf(nodes: Nodes): { start: number; end: number } {

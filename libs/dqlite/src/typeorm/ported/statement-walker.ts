@@ -1,15 +1,18 @@
 /** Finds the places where a statement compares, assigns, sorts or returns a column. */
-import { quoted } from '../read-back.js';
+import { DqliteError } from '../../errors/index.js';
 import { exactTotalSql } from './aggregates.js';
-import { convertAssignment } from './assignments.js';
+import { convertAssignment, convertInsertedRows, convertSelectedValues } from './assignments.js';
 import { convertComparisons } from './comparisons.js';
+import { commonType, resolve, TIME_TYPE } from './expression-types.js';
 import { adjustOrder, requireOrdered } from './ordering.js';
-import { type Column, type Columns, Scope } from './scope.js';
+import { columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
+import { selectedColumns } from './select-list.js';
 import type { StatementEditor } from './statement-editor.js';
 import {
   clausesOf,
   type Group,
   identifier,
+  isSubquery,
   itemsOf,
   keyword,
   type Nodes,
@@ -18,171 +21,173 @@ import {
 
 const NOT_AN_ALIAS = /^(?:ON|USING|INNER|LEFT|RIGHT|FULL|CROSS|NATURAL|DEFAULT)$/;
 
+/** It changes the parts of an expression before the whole, as the editor requires. */
 export class StatementWalker {
-  /** The result columns of the groups that were visited. */
-  private readonly visited = new Map<Group, Columns>();
-
   constructor(private readonly editor: StatementEditor) {}
 
-  /** Visits a statement, a subquery or an expression. @returns the columns of its result */
-  visit(nodes: Nodes, outer: Scope): Columns {
+  /**
+   * Visits a statement or a subquery, and returns the columns of its result.
+   *
+   * @param define is called after each part of a UNION, because the next part of a recursive query reads the result
+   */
+  visit(nodes: Nodes, outer: Scope, define?: (results: Columns) => void): Columns {
     const shared = new Scope(outer.database, outer);
-    const [first] = split(nodes, /^(?:UNION|INTERSECT|EXCEPT)$/).map((part) =>
-      this.visitQuery(part, shared),
-    );
-    return first ?? new Map();
+    const isInsert = nodes.some((node) => keyword(node) === 'INTO');
+    let results: Columns = [];
+    for (const part of isInsert ? [nodes] : split(nodes, /^(?:UNION|INTERSECT|EXCEPT)$/)) {
+      results = this.visitQuery(part, shared, results);
+      define?.(results);
+    }
+    return results;
   }
 
-  private visitGroup(group: Group, scope: Scope): Columns {
-    const columns = this.visited.get(group) ?? this.visit(group.nodes, scope);
-    this.visited.set(group, columns);
-    return columns;
-  }
-
-  private visitQuery(query: Nodes, outer: Scope): Columns {
+  /** @param earlier the result of the preceding parts of a UNION */
+  private visitQuery(query: Nodes, outer: Scope, earlier: Columns): Columns {
     const scope = new Scope(outer.database, outer);
+    scope.isCompound = earlier.length > 0;
     const clauses = clausesOf(query);
     for (const [name, nodes] of clauses) {
       if (name === 'WITH') this.addCommonTables(nodes, outer);
-      if (/^(?:FROM|INTO|UPDATE)$/.test(name)) this.addSources(nodes, scope, false);
+      if (name === 'INTO') this.addSources(nodes.slice(0, 3), scope, false);
+      if (name === 'FROM' || name === 'UPDATE') this.addSources(nodes, scope, false);
     }
     const [target] = scope.sources.values();
-    const inserted = itemsOf(clauses.find(([name]) => name === 'INTO')?.[1].at(-1));
     for (const [name, nodes] of clauses) {
-      if (name === 'SET') {
+      if (name === 'INTO') {
+        this.visitInsert(nodes, target, outer);
+      } else if (name === 'SET') {
         for (const assignment of split(nodes)) this.visitAssignment(assignment, target, scope);
-        continue;
+      } else if (name !== 'WITH') {
+        this.visitClause(name, nodes, scope);
       }
-      if (name === 'SELECT' || name === 'RETURNING') {
-        const list = keyword(nodes[0]) === 'DISTINCT' ? nodes.slice(1) : nodes;
-        for (const item of split(list)) this.addResult(item, scope);
-      } else if (name === 'ORDER' && scope.sources.size > 0) {
-        for (const term of split(nodes.slice(1))) adjustOrder(term, scope, this.editor);
-      } else if (name === 'VALUES') {
-        const columns = inserted.map(([column]) => target?.get(identifier(column) ?? ''));
-        for (const [row] of split(nodes)) {
-          itemsOf(row).forEach((it, at) => convertAssignment(columns[at], it, 'NULL', this.editor));
-        }
-      }
-      this.visitExpressions(nodes, scope);
+      if (name !== 'SELECT' && name !== 'RETURNING') continue;
+      const own = selectedColumns(nodes, scope, this.editor);
+      scope.results = scope.isCompound
+        ? earlier.map((column, at) => ({
+            ...UNKNOWN,
+            name: column.name,
+            type: commonType([column, own[at] ?? UNKNOWN], scope.database),
+          }))
+        : own;
     }
     return scope.results;
   }
 
+  /** @param into the table, the list of columns, and VALUES or a query */
+  private visitInsert(into: Nodes, table: Columns | undefined, scope: Scope): void {
+    const start = into.findIndex((node) => /^(?:VALUES|SELECT|WITH)$/.test(keyword(node)));
+    const columns = itemsOf(into[start - 1]).map(
+      ([name]) => columnNamed(table, identifier(name)) ?? UNKNOWN,
+    );
+    const rows = into.slice(start);
+    if (keyword(rows[0]) !== 'VALUES') {
+      convertSelectedValues(columns, rows, this.editor);
+      this.visit(rows, scope);
+      convertInsertedRows(columns, rows, this.editor);
+      return;
+    }
+    for (const row of rows) {
+      itemsOf(row).forEach((value, at) => {
+        this.visitExpressions(value, scope);
+        convertAssignment(columns[at], value, 'NULL', this.editor);
+      });
+    }
+  }
+
   private visitAssignment(assignment: Nodes, table: Columns | undefined, scope: Scope): void {
-    const column = table?.get(identifier(assignment[0]) ?? '');
+    const column = columnNamed(table, identifier(assignment[0]));
     const value = assignment.slice(2);
-    convertAssignment(column, value, this.editor.textOf(assignment.slice(0, 1)), this.editor);
     this.visitExpressions(value, scope);
+    convertAssignment(column, value, this.editor.textOf(assignment.slice(0, 1)), this.editor);
+  }
+
+  private visitClause(name: string, nodes: Nodes, scope: Scope): void {
+    // The target of an upsert must keep the text of its index.
+    if (name === 'CONFLICT') return;
+    this.visitExpressions(nodes, scope);
+    if (name !== 'ORDER') return;
+    for (const term of split(nodes.slice(1))) adjustOrder(term, scope, this.editor);
   }
 
   private visitExpressions(nodes: Nodes, scope: Scope): void {
-    convertComparisons(nodes, scope, this.editor);
     nodes.forEach((node, at) => {
       if (node.kind !== 'group') return;
-      this.visitGroup(node, scope);
-      const call = keyword(nodes[at - 1]);
-      const { type } = scope.resolve(node.nodes);
-      if (type === undefined) return;
-      if (call === 'MIN' || call === 'MAX') requireOrdered(type);
-      if ((call !== 'SUM' && call !== 'AVG') || /^(?:OVER|FILTER)$/.test(keyword(nodes[at + 1])))
+      if (isSubquery(node)) {
+        this.visitSubquery(node, scope);
         return;
-      const exact = exactTotalSql(call, this.editor.textOf(node.nodes), type.declaration);
-      if (exact !== undefined) this.editor.replace(nodes.slice(at - 1, at + 1), exact);
+      }
+      // Windows and filters have clauses too.
+      for (const [name, inner] of clausesOf(node.nodes)) this.visitClause(name, inner, scope);
+      if (at > 0) this.visitCall(nodes.slice(at - 1, at + 2), node.nodes, scope);
     });
+    convertComparisons(nodes, scope, this.editor);
+  }
+
+  /** @param nodes the name of the function, its parentheses, and the next node */
+  private visitCall(nodes: Nodes, argument: Nodes, scope: Scope): void {
+    const [call = '', , next = ''] = nodes.map(keyword);
+    if (call === 'CAST') requireSqliteCast(keyword(split(argument, /^AS$/)[1]?.[0]));
+    const { type } = /^(?:MIN|MAX|SUM|AVG)$/.test(call) ? resolve(argument, scope) : UNKNOWN;
+    if (type === undefined) return;
+    if (call !== 'SUM' && call !== 'AVG') {
+      requireOrdered(type);
+    } else if (!/^(?:OVER|FILTER)$/.test(next) && keyword(argument[0]) !== 'DISTINCT') {
+      const exact = exactTotalSql(
+        call,
+        `(${this.editor.editedTextOf(argument)})`,
+        type.declaration,
+      );
+      if (exact !== undefined) this.editor.replace(nodes.slice(0, 2), exact);
+    }
+  }
+
+  private visitSubquery(group: Group, scope: Scope): Columns {
+    const columns = scope.subqueries.get(group) ?? this.visit(group.nodes, scope);
+    scope.subqueries.set(group, columns);
+    return columns;
   }
 
   private addCommonTables(clause: Nodes, scope: Scope): void {
     for (const definition of split(keyword(clause[0]) === 'RECURSIVE' ? clause.slice(1) : clause)) {
-      const query = definition.findLast((node) => node.kind === 'group');
-      // A list of column names replaces those of the query.
-      const isKnown = query !== undefined && keyword(definition[1]) === 'AS';
-      scope.tables.set(
-        identifier(definition[0]) ?? '',
-        isKnown ? this.visitGroup(query, scope) : new Map(),
+      const names = itemsOf(definition[1]).map(([name]) =>
+        name?.kind === 'quoted' ? name.text : identifier(name),
       );
+      const query = definition.findLast((node) => node.kind === 'group');
+      this.visit(query?.nodes ?? [], scope, (results) => {
+        const columns = results.map((it, at) => ({ ...it, name: names[at] ?? it.name }));
+        scope.tables.set(identifier(definition[0]) ?? '', () => columns);
+      });
     }
   }
 
   /** @param isJoined whether an outer join may make every column NULL */
   private addSources(clause: Nodes, scope: Scope, isJoined: boolean): void {
+    const isOptional = isJoined || clause.some((node) => /^(?:RIGHT|FULL)$/.test(keyword(node)));
     split(clause, /^(?:,|JOIN)$/).forEach(([table, ...rest], at) => {
       if (table === undefined) return;
-      if (table.kind === 'group' && table.nodes[0]?.kind === 'quoted') {
-        // TypeORM puts an inner join in parentheses if it follows a left join.
-        this.addSources(table.nodes, scope, true);
+      if (table.kind === 'group' && !isSubquery(table)) {
+        // A nested join, or a subquery in a second pair of parentheses.
+        this.addSources([...table.nodes, ...rest], scope, true);
         return;
       }
       const name = identifier(table) ?? '';
-      const columns = table.kind === 'group' ? this.visitGroup(table, scope) : scope.table(name);
+      const columns = table.kind === 'group' ? this.visitSubquery(table, scope) : scope.table(name);
       const next = rest[keyword(rest[0]) === 'AS' ? 1 : 0];
       const alias = (NOT_AN_ALIAS.test(keyword(next)) ? undefined : identifier(next)) ?? name;
-      scope.sources.set(alias, columns && (isJoined || at > 0) ? allNullable(columns) : columns);
+      scope.sources.set(
+        alias,
+        isOptional || at > 0 ? columns?.map((it) => ({ ...it, isNullable: true })) : columns,
+      );
     });
   }
-
-  private addResult(item: Nodes, scope: Scope): void {
-    const last = item.at(-1);
-    if (keyword(last) === '*') {
-      const sources = [...scope.sources].filter(
-        ([alias]) => item.length === 1 || alias === identifier(item[0]),
-      );
-      for (const [name, column] of sources.flatMap(([, columns = []]) => [...columns])) {
-        scope.results.set(name, { ...column, expression: undefined });
-      }
-      return;
-    }
-    const expression = withoutAlias(item);
-    const [first] = expression;
-    const isSubquery =
-      expression.length === 1 && first?.kind === 'group' && keyword(first.nodes[0]) === 'SELECT';
-    const column = isSubquery
-      ? onlyColumn(this.visitGroup(first, scope))
-      : scope.resolve(expression);
-    const name =
-      expression === item
-        ? (column.name ?? this.nameCall(item, scope))
-        : this.aliasOf(item.slice(-1), scope);
-    scope.results.set(name.toLowerCase(), { ...column, name, expression });
-  }
-
-  /** PostgreSQL converts a name without quotes to lower case. */
-  private aliasOf(alias: Nodes, { database }: Scope): string {
-    if (alias[0]?.kind === 'quoted') return alias[0].text;
-    const written = this.editor.textOf(alias);
-    if (database === 'mysql') return written;
-    this.editor.replace(alias, written.toLowerCase());
-    return written.toLowerCase();
-  }
-
-  /** PostgreSQL names the result of a function after the function. MySQL and SQLite use the text of the call. */
-  private nameCall(item: Nodes, { database }: Scope): string {
-    const [call, list] = item;
-    const text = this.editor.textOf(item);
-    if (item.length !== 2 || call?.kind !== 'word' || list?.kind !== 'group') return text;
-    if (database === 'mysql' && text.includes(':')) return text;
-    const name = database === 'postgres' ? call.text.toLowerCase() : text.replaceAll('"', '`');
-    this.editor.wrap(item, '', ` AS ${quoted(name)}`);
-    return name;
-  }
 }
 
-/** An alias without AS is recognized only after a quoted name or parentheses. */
-function withoutAlias(item: Nodes): Nodes {
-  const [before, last] = item.slice(-2);
-  if (identifier(last) === undefined) return item;
-  if (keyword(before) === 'AS') return item.slice(0, -2);
-  const isAlias =
-    (before?.kind === 'group' || before?.kind === 'quoted') &&
-    !/^(?:END|ISNULL|NOTNULL)$/.test(keyword(last));
-  return isAlias ? item.slice(0, -1) : item;
-}
-
-function allNullable(columns: Columns): Columns {
-  return new Map([...columns].map(([name, column]) => [name, { ...column, isNullable: true }]));
-}
-
-function onlyColumn(columns: Columns): Column {
-  const [column] = columns.values();
-  return { type: column?.type, isNullable: true };
+/** SQLite casts to a number if it does not know the type, so a date would become its year. */
+function requireSqliteCast(type: string): void {
+  if (!TIME_TYPE.test(type) && !/^(?:UUID|JSONB?)$/.test(type)) return;
+  throw new DqliteError('MISUSE', {
+    what: `CAST(... AS ${type})`,
+    reason:
+      'SQLite would convert the value to a number; remove the cast, or use date(), time() or json()',
+  });
 }

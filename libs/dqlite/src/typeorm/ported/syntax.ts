@@ -1,4 +1,4 @@
-/** Nests the tokens of a query builder's statement by their parentheses. It does not parse expressions. */
+/** Nests the tokens of a query builder's statement by parentheses and CASE. It does not parse expressions. */
 import { type Token, tokens } from '../../client/sql/sql-tokens.js';
 
 export interface Group {
@@ -13,24 +13,41 @@ export type Nodes = readonly SqlNode[];
 
 const OPERATOR = /^(?:[<>!=]=|<>|<<|>>|->>?)$/;
 
-/** Operators of several characters, and parameters such as `:...ids`, become single tokens. */
+/**
+ * Operators of several characters, and parameters such as `:...ids`, become single tokens. The group of a CASE
+ * expression contains CASE, but not END.
+ */
 export function parseNodes(sql: string): Nodes {
   const root: SqlNode[] = [];
   const open: Group[] = [];
-  for (const token of tokens(sql.replaceAll(/:[\w.]+/g, (name) => name.replaceAll('.', '_')))) {
+  for (const token of tokens(
+    sql.replaceAll(/:\w*\.[\w.]*/g, (name) => name.replaceAll('.', '_')),
+  )) {
     const { kind, text, start, end } = token;
     const nodes = open.at(-1)?.nodes ?? root;
     const last = nodes.at(-1);
-    if (kind !== 'punctuation') {
-      nodes.push(token);
-    } else if (text === '(') {
-      const group: Group = { kind: 'group', nodes: [], start, end: sql.length };
+    const word = keyword(token);
+    if (kind === 'word' && keyword(last) === '.') {
+      // A column may be named like a keyword, as in `i.end`.
+      nodes.push({ ...token, kind: 'quoted' });
+    } else if (word === '(' || word === 'CASE') {
+      const group: Group = {
+        kind: 'group',
+        nodes: word === '(' ? [] : [token],
+        start,
+        end: sql.length,
+      };
       nodes.push(group);
       open.push(group);
-    } else if (text === ')') {
+    } else if (word === ')' || (word === 'END' && keyword(nodes[0]) === 'CASE')) {
       const group = open.pop();
       if (group !== undefined) group.end = end;
-    } else if (last?.kind === kind && last.end === start && OPERATOR.test(last.text + text)) {
+    } else if (
+      kind === 'punctuation' &&
+      last?.kind === kind &&
+      last.end === start &&
+      OPERATOR.test(last.text + text)
+    ) {
       nodes[nodes.length - 1] = { ...last, text: last.text + text, end };
     } else {
       nodes.push(token);
@@ -63,18 +80,58 @@ export function itemsOf(node: SqlNode | undefined): Nodes[] {
   return node?.kind === 'group' ? split(node.nodes) : [];
 }
 
-const CLAUSE =
-  /^(?:WITH|SELECT|FROM|WHERE|GROUP|HAVING|ORDER|LIMIT|INTO|VALUES|UPDATE|DELETE|SET|RETURNING)$/;
+export function isSubquery({ nodes }: Group): boolean {
+  return /^(?:SELECT|WITH|VALUES)$/.test(keyword(nodes[0]));
+}
 
-/** The nodes that follow each clause's keyword. Nodes before the first clause have the name ''. */
+/** The expressions that follow the matching keywords of a CASE expression. */
+export function partsOfCase(nodes: Nodes, wanted: RegExp): Nodes[] {
+  const separator = /^(?:CASE|WHEN|THEN|ELSE)$/;
+  const words = nodes.map(keyword).filter((word) => separator.test(word));
+  return split(nodes, separator).filter((_, at) => wanted.test(words[at - 1] ?? ''));
+}
+
+/** The expressions whose value CASE, COALESCE() or parentheses pass on. Any other expression is its only branch. */
+export function branchesOf(expression: Nodes): Nodes[] {
+  const [first, second] = expression;
+  if (expression.length === 2 && /^(?:COALESCE|IFNULL)$/.test(keyword(first))) {
+    return itemsOf(second).flatMap(branchesOf);
+  }
+  if (second !== undefined || first?.kind !== 'group' || isSubquery(first)) return [expression];
+  if (keyword(first.nodes[0]) !== 'CASE') return branchesOf(first.nodes);
+  return partsOfCase(first.nodes, /THEN|ELSE/).flatMap(branchesOf);
+}
+
+const CLAUSE =
+  /^(?:WITH|SELECT|FROM|WHERE|GROUP|HAVING|ORDER|LIMIT|INTO|UPDATE|DELETE|SET|RETURNING)$/;
+
+/**
+ * The nodes that follow each clause's keyword. Nodes before the first clause have the name ''. INTO includes the rows
+ * or the query, and CONFLICT extends to the assignments of an upsert.
+ */
 export function clausesOf(nodes: Nodes): [name: string, nodes: Nodes][] {
-  const clauses: [string, SqlNode[]][] = [['', []]];
+  let current: [string, SqlNode[]] = ['', []];
+  const clauses = [current];
   nodes.forEach((node, at) => {
-    const word = keyword(node);
-    // `IS DISTINCT FROM` and `i.order` begin no clause.
-    if (CLAUSE.test(word) && !/^(?:DISTINCT|\.)$/.test(keyword(nodes[at - 1])))
-      clauses.push([word, []]);
-    else clauses.at(-1)?.[1].push(node);
+    const name = clauseAt(nodes, at, current[0]);
+    if (name === undefined) current[1].push(node);
+    else clauses.push((current = [name, []]));
   });
   return clauses;
+}
+
+function clauseAt(nodes: Nodes, at: number, current: string): string | undefined {
+  const word = keyword(nodes[at]);
+  const next = nodes[at + 1];
+  if (word === 'ON' && keyword(next) === 'CONFLICT') return 'CONFLICT';
+  if (current === 'INTO' || current === 'CONFLICT')
+    return /^(?:SET|RETURNING)$/.test(word) ? word : undefined;
+  if (current === 'ORDER' && /^(?:ROWS|RANGE|GROUPS)$/.test(word)) {
+    // The frame of a window, unless it is the name of a column.
+    return nodes.some((node) => /^(?:PRECEDING|FOLLOWING|CURRENT)$/.test(keyword(node)))
+      ? word
+      : undefined;
+  }
+  // `IS DISTINCT FROM` begins no clause.
+  return CLAUSE.test(word) && keyword(nodes[at - 1]) !== 'DISTINCT' ? word : undefined;
 }

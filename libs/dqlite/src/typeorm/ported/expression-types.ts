@@ -1,0 +1,140 @@
+/** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
+import { DqliteError } from '../../errors/index.js';
+import { countType, totalType } from './aggregates.js';
+import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
+import type { PortedFrom } from './ported-from.js';
+import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
+import { branchesOf, identifier, keyword, type Nodes, split } from './syntax.js';
+import { dateType } from './times.js';
+import { type ValueType, valueType } from './value-type.js';
+
+type MaybeType = ValueType | undefined;
+
+export const TIME_TYPE = /^(?:date|datetime|time(?:stamp)?(?:tz)?)$/i;
+
+/** The name in error messages. */
+const name = 'that the query computes';
+
+/**
+ * @param expression its subqueries must have been visited
+ * @throws DqliteError `MISUSE` for arithmetic on dates
+ */
+export function resolve(expression: Nodes, scope: Scope): Column {
+  const [first, second, third] = expression;
+  if (first === undefined) return UNKNOWN;
+  if (/^(?:\+|DISTINCT)$/.test(keyword(first))) return resolve(expression.slice(1), scope);
+  const branches = branchesOf(expression);
+  if (branches[0] === expression) {
+    const word = identifier(first);
+    if (word !== undefined && second === undefined) return scope.unqualified(word) ?? UNKNOWN;
+    if (word !== undefined && keyword(second) === '.' && expression.length === 3) {
+      return columnNamed(scope.source(word), identifier(third)) ?? UNKNOWN;
+    }
+    return { type: computedType(expression, scope), isNullable: true };
+  }
+  if (branches.length === 1) return { ...resolve(branches.flat(), scope), isNullable: true };
+  const columns = branches.map((it) => ({ ...resolve(it, scope), sql: it.map(keyword).join(' ') }));
+  return { ...UNKNOWN, type: commonType(columns, scope.database) };
+}
+
+/** The type that holds the values of all these columns, as the result of UNION or CASE does. */
+export function commonType(columns: Columns, database: PortedFrom): MaybeType {
+  const types = columns.filter(({ sql }) => sql?.toUpperCase() !== 'NULL').map(({ type }) => type);
+  const kinds = new Set(types.map((type) => type?.declaration.type));
+  // MySQL turns enums into text here.
+  const isSame = kinds.size === 1 && !(database === 'mysql' && kinds.has('enum'));
+  const scale = Math.max(...types.map(scaleOf));
+  const isNumeric = scale >= 0 || ['number', 'float', 'double'].some((kind) => kinds.has(kind));
+  if (isSame && !kinds.has('decimal')) return types[0];
+  return isNumeric ? numericType(types, scale, database) : undefined;
+}
+
+function computedType(expression: Nodes, scope: Scope): MaybeType {
+  const [first, second, ...rest] = expression;
+  if (first !== undefined && second === undefined) {
+    if (first.kind === 'number') return literalType(first.text, scope.database);
+    return commonType(scope.subqueries.get(first) ?? [], scope.database);
+  }
+  if (isArithmetic(expression)) return arithmeticType(expression, scope);
+  const isCall = rest.every((node, at) => at % 2 === 1 || /^(?:FILTER|OVER)$/.test(keyword(node)));
+  return isCall && second?.kind === 'group'
+    ? callType(keyword(first), second.nodes, scope)
+    : undefined;
+}
+
+export function isArithmetic(expression: Nodes): boolean {
+  return expression.some((node) => /^[-+*/%]$/.test(keyword(node)));
+}
+
+function literalType(text: string, database: PortedFrom): MaybeType {
+  const [match, fraction] = /^\d{1,9}(?:\.(\d+))?$/.exec(text) ?? [];
+  if (match === undefined) return undefined;
+  if (fraction) return decimalType({ database, name, type: 'decimal', scale: fraction.length });
+  return integerType({ database, name, type: database === 'mysql' ? 'bigint' : 'integer' });
+}
+
+function callType(call: string, list: Nodes, scope: Scope): MaybeType {
+  const { database } = scope;
+  if (/^(?:COUNT|ROW_NUMBER|(?:DENSE_)?RANK)$/.test(call)) return countType(database);
+  if (call === 'LENGTH' || call === 'ROUND') return anyNumber(database);
+  if (call === 'DATE') return dateType({ database, name, type: 'date' });
+  const [argument = [], ...others] = split(list);
+  const { type } = resolve(argument, scope);
+  if (call === 'SUM' || call === 'AVG')
+    return (type && totalType(call, type.declaration)) ?? anyNumber(database);
+  // TypeORM selects a jsonb column through json().
+  return others.length === 0 && /^(?:MIN|MAX|ABS|LAG|LEAD|JSON)$/.test(call) ? type : undefined;
+}
+
+/** The scale of a product is the sum of the factors' scales, and that of a sum is the largest. */
+function arithmeticType(expression: Nodes, scope: Scope): MaybeType {
+  const terms = split(expression, /^[+-]$/)
+    .filter((term) => term.length > 0)
+    .map((term) => split(term, /^[*/%]$/).map((factor) => resolve(factor, scope).type));
+  const time = terms.flat().find((type) => TIME_TYPE.test(type?.declaration.type ?? ''));
+  if (time !== undefined) {
+    throw new DqliteError('MISUSE', {
+      what: `Arithmetic on the column ${time.declaration.name}`,
+      reason:
+        'SQLite stores dates and times as text; use julianday(), or compute the value in the application',
+    });
+  }
+  if (expression.some((node) => /^[/%]$/.test(keyword(node)))) return anyNumber(scope.database);
+  const scales = terms.map((factors) => factors.reduce((sum, type) => sum + scaleOf(type), 0));
+  return numericType(terms.flat(), Math.max(...scales), scope.database);
+}
+
+/** @returns Infinity for a decimal without a declared scale, and NaN unless the type is a decimal or an integer */
+function scaleOf(column: MaybeType): number {
+  const { type = '', scale = Infinity } = column?.declaration ?? {};
+  if (type === 'decimal') return scale;
+  return type in INTEGER_BITS ? 0 : Number.NaN;
+}
+
+function numericType(
+  operands: readonly MaybeType[],
+  scale: number,
+  database: PortedFrom,
+): MaybeType {
+  if (Number.isNaN(scale)) return anyNumber(database);
+  const has = (type: string): boolean => operands.some((it) => it?.declaration.type === type);
+  if (!has('decimal'))
+    return integerType({ database, name, type: has('bigint') ? 'bigint' : 'integer' });
+  // Like a sum, the result needs the error of floating-point arithmetic removed.
+  return totalType('SUM', {
+    database,
+    name,
+    type: 'decimal',
+    scale: scale < Infinity ? scale : undefined,
+  });
+}
+
+/** A number that is returned as SQLite computes it. SQLite would consider it less than any string, such as '10'. */
+function anyNumber(database: PortedFrom): ValueType {
+  return valueType({ database, name, type: 'number' }, { encode: parseNumber });
+}
+
+function parseNumber(value: unknown): unknown {
+  if (typeof value !== 'string' || !/^-?\d+(?:\.\d+)?$/.test(value)) return value;
+  return /^-?\d{16,19}$/.test(value) ? BigInt(value) : Number(value);
+}
