@@ -1,6 +1,6 @@
 /** Stores PostgreSQL arrays and MySQL sets as JSON, which SQLite's `json_each()` can search. */
-import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { DateUtils } from '../compat/utilities.js';
 import { isBigint, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
 import { type Codec, mappedType } from './types.js';

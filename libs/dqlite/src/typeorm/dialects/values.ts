@@ -2,10 +2,9 @@
  * Converts values of PostgreSQL and MySQL column types to their stored form, and back to the form that those drivers
  * return.
  */
-import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { toDate } from '../column-types.js';
-import { ApplyValueTransformers } from '../compat/utilities.js';
+import { ApplyValueTransformers, DateUtils } from '../compat/utilities.js';
 import { InvalidValue } from '../parameters.js';
 import { createValueType } from '../ported/declarations.js';
 import { portedFrom } from '../ported/ported-from.js';

@@ -12,12 +12,17 @@ export function totalType(aggregate: 'SUM' | 'AVG', column: Declaration): ValueT
   const { database, name, type } = column;
   if (type === 'float' || type === 'double') {
     const keepsType = aggregate === 'SUM' && database === 'postgres';
-    return floatType({ database, name, type: keepsType ? type : 'double' });
+    const scale =
+      aggregate === 'AVG' && column.scale !== undefined ? column.scale + 4 : column.scale;
+    return floatType({ database, name, type: keepsType ? type : 'double', scale });
   }
   if (type !== 'decimal' && INTEGER_BITS[type] === undefined) return undefined;
   const total = { database, name, type: 'decimal' };
   if (aggregate === 'AVG') {
     return decimalType({ ...total, scale: database === 'mysql' ? (column.scale ?? 0) + 4 : 16 });
+  }
+  if (database === 'postgres' && (type === 'smallint' || type === 'integer')) {
+    return integerType({ ...total, type: 'bigint' });
   }
   const sum = decimalType({ ...total, scale: column.scale });
   if (type !== 'decimal') return sum;

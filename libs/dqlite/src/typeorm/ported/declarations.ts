@@ -1,9 +1,9 @@
 /** Determines how PostgreSQL or MySQL would declare a column, and which conversion belongs to that type. */
-import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { DateUtils } from '../compat/utilities.js';
 import { arrayCodec } from '../dialects/arrays.js';
 import { InvalidValue } from '../parameters.js';
-import { booleanType, decimalType, floatType, integerType } from './numbers.js';
+import { booleanType, decimalType, floatType, integerType, yearType } from './numbers.js';
 import type { PortedFrom } from './ported-from.js';
 import {
   bytesType,
@@ -26,7 +26,7 @@ const TYPES: Readonly<Record<string, readonly [Conversion, ...unknown[]]>> = {
   mediumint: [integerType],
   integer: [integerType, Number, 'int', 'int4'],
   bigint: [integerType, 'int8'],
-  year: [integerType],
+  year: [yearType],
   boolean: [booleanType, Boolean, 'bool'],
   decimal: [decimalType, 'numeric', 'dec', 'fixed'],
   float: [floatType, 'float4'],
@@ -127,7 +127,7 @@ function prepare(value: unknown, column: ColumnMetadata, { database, type }: Dec
   if (type === 'json' || type === 'jsonb') return JSON.stringify(value);
   if (value instanceof Date) {
     if (type === 'date') return DateUtils.mixedDateToDateString(value, { utc: column.utc });
-    return type === 'time' ? DateUtils.mixedDateToTimeString(value) : value;
+    return column.type === 'time' ? DateUtils.mixedDateToTimeString(value) : value;
   }
   const isTimestamp = TYPES[type]?.[0] === timestampType;
   return isTimestamp && typeof value === 'string' ? DateUtils.mixedDateToDate(value) : value;
@@ -141,6 +141,7 @@ function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
     if (stored instanceof InvalidValue) return stored;
     if (stored instanceof Uint8Array) return Buffer.from(stored).toString('hex');
     if (stored === Infinity || stored === -Infinity) return needs(declaration, 'finite numbers');
+    if (String(stored).includes('\0')) return needs(declaration, 'text without NUL characters');
     if (type === 'boolean') return stored === 1;
     return type === 'bigint' ? String(stored) : stored;
   };
@@ -162,8 +163,19 @@ function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
     {
       encode: stored.encode,
       operand: column.type === 'set' ? stored.encode : compared.encode,
-      driverValue: stored.decode,
+      driverValue:
+        type === 'enum' ? (it) => membersText(stored.decode(it), declaration) : stored.decode,
+      decode: stored.decode,
       isUnordered: true,
     },
   );
+}
+
+/** The drivers do not parse a set or an array of an enum. */
+function membersText(value: unknown, column: Declaration): string {
+  if (column.database === 'mysql') return String(value);
+  if (Array.isArray(value)) return `{${value.map((it) => membersText(it, column)).join(',')}}`;
+  if (value === null) return 'NULL';
+  const text = String(value);
+  return /^(?:null)?$|[\s{},"\\]/i.test(text) ? `"${text.replaceAll(/["\\]/g, '\\$&')}"` : text;
 }

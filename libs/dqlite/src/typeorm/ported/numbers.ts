@@ -39,8 +39,8 @@ export function integerType(column: Declaration): ValueType {
     ...(!isPostgres && { operand: numericOperand(column) }),
     driverValue: (stored) => (column.type === 'bigint' ? String(stored) : stored),
     encodeSql({ value }) {
-      // An integer that overflows becomes a float of at least 2^63.
-      const rounded = `CASE WHEN typeof(${value}) = 'integer' THEN ${value} WHEN ${isNumber(value)} AND abs(${value}) < 9e18 THEN round(${value}) END`;
+      // A float beyond 2^53 has lost digits. An integer that overflows becomes such a float.
+      const rounded = `CASE WHEN typeof(${value}) = 'integer' THEN ${value} WHEN ${isNumber(value)} AND abs(${value}) < 9e15 THEN round(${value}) END`;
       return checked(`${rounded} BETWEEN ${min} AND ${max}`, rounded, outOfRange);
     },
   });
@@ -56,6 +56,19 @@ function integerRange({ type, unsigned }: Declaration): [min: bigint, max: bigin
 
 function toInteger(value: bigint): number | bigint {
   return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
+/** MySQL also has the year 0000, and adds a century to other numbers below 100. */
+export function yearType(column: Declaration): ValueType {
+  const integer = integerType(column);
+  const encode = (value: unknown): unknown =>
+    value === 0 || value === '0000' ? 0 : integer.encode(value);
+  return {
+    ...integer,
+    encode,
+    operand: (value, isWrite) =>
+      Number(value) >= 100 ? integer.operand(value, isWrite) : encode(value),
+  };
 }
 
 export function booleanType(column: Declaration): ValueType {
@@ -160,7 +173,10 @@ function numericOperand(column: Declaration): ValueType['operand'] {
 
 /** The type `float` has single precision. */
 export function floatType(column: Declaration): ValueType {
-  const { database, type, scale, unsigned } = column;
+  const { database, type, precision = Infinity, scale, unsigned } = column;
+  const typeLimit = type === 'float' ? 2 ** 128 : Infinity;
+  const limit = scale === undefined ? typeLimit : 10 ** (precision - scale);
+  const outOfRange = needs(column, 'a number in the range of its type', 'range');
   const isPostgres = database === 'postgres';
   const print = (float: number): number => {
     if (scale !== undefined) return Number(float.toFixed(scale));
@@ -176,11 +192,18 @@ export function floatType(column: Declaration): ValueType {
       // MySQL compares the single-precision value with an operand of double precision.
       const float =
         type === 'float' && !isPostgres && scale === undefined ? Math.fround(given) : given;
-      const fits = Number.isFinite(float) && !(unsigned && float < 0);
-      return fits ? float : needs(column, 'a number in the range of its type', 'range');
+      const fits = Math.abs(float) < limit && !(unsigned && float < 0);
+      return fits ? float : outOfRange;
     },
     ...(!isPostgres && { operand: numericOperand(column) }),
     driverValue: (stored) => (typeof stored === 'number' ? print(stored) : stored),
+    encodeSql({ value }) {
+      const rounded = scale === undefined ? value : `round(${value} * 1e${scale}) / 1e${scale}`;
+      const conditions = [isNumber(value)];
+      if (unsigned) conditions.push(`${value} >= 0`);
+      if (limit < Infinity) conditions.push(`abs(${rounded}) < ${limit}`);
+      return checked(conditions.join(' AND '), rounded, outOfRange);
+    },
   });
 }
 

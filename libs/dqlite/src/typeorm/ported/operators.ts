@@ -69,7 +69,8 @@ function matchPattern(pattern: unknown, ignoresCase: boolean, subject: Subject):
     });
   }
   const own = foldingOf(subject);
-  const glob = toGlob(pattern, ignoresCase && own === 'none' ? 'case' : own);
+  const caseless = /^(?:C|POSIX)$/.test(column?.collation ?? '') ? 'ASCII case' : 'case';
+  const glob = toGlob(pattern, ignoresCase && own === 'none' ? caseless : own);
   // PostgreSQL matches a char with its padding.
   const text =
     database === 'postgres' && type === 'char'

@@ -1,7 +1,7 @@
 /** Builds GLOB patterns. SQLite's LIKE always ignores the case of ASCII letters, and never that of other letters. */
 
 /** Which differences between letters a comparison ignores. */
-export type Folding = 'none' | 'case' | 'case and accents';
+export type Folding = 'none' | 'ASCII case' | 'case' | 'case and accents';
 
 /** SQLite's limit. */
 export const MAX_PATTERN_BYTES = 50_000;
@@ -31,9 +31,11 @@ function letterClasses(folding: Folding): ReadonlyMap<string, string> {
   if (known !== undefined) return known;
   // MySQL's default collation is the first level of the Unicode Collation Algorithm.
   const compare =
-    folding === 'case' ? byLowerCase : new Intl.Collator('en', { sensitivity: 'base' }).compare;
+    folding !== 'case and accents'
+      ? byLowerCase
+      : new Intl.Collator('en', { sensitivity: 'base' }).compare;
   const groups: string[][] = [];
-  for (const letter of casedLetters().toSorted(compare)) {
+  for (const letter of casedLetters(folding === 'ASCII case' ? 0x80 : 0x20000).toSorted(compare)) {
     const group = groups.at(-1);
     if (group?.[0] !== undefined && compare(group[0], letter) === 0) group.push(letter);
     else groups.push([letter]);
@@ -49,8 +51,8 @@ function byLowerCase(a: string, b: string): number {
   return (a.toLowerCase().codePointAt(0) ?? 0) - (b.toLowerCase().codePointAt(0) ?? 0);
 }
 
-/** Unicode has them only in its first two planes. */
-function casedLetters(): string[] {
-  const all = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code));
+/** The cased letters below a code point. Unicode has them only in its first two planes. */
+function casedLetters(end: number): string[] {
+  const all = Array.from({ length: end }, (_, code) => String.fromCodePoint(code));
   return all.filter((character) => /(?=\p{L})\p{Changes_When_Casemapped}/u.test(character));
 }

@@ -65,11 +65,10 @@ export function bytesType(column: Declaration): ValueType {
   const { database, type, length = Infinity } = column;
   const operand = (value: unknown): unknown => {
     if (value instanceof Uint8Array) return value;
-    const text = parameterText(value, column);
-    if (text === undefined) return needs(column, 'a Buffer');
-    if (database === 'mysql' || !text.includes('\\')) return Buffer.from(text);
-    const isHex = /^\\x[\da-fA-F]*$/.test(text) && text.length % 2 === 0;
-    return isHex ? Buffer.from(text.slice(2), 'hex') : needs(column, 'a Buffer');
+    if (typeof value !== 'string') return needs(column, 'a Buffer');
+    if (database === 'mysql' || !value.includes('\\')) return Buffer.from(value);
+    const isHex = /^\\x[\da-fA-F]*$/.test(value) && value.length % 2 === 0;
+    return isHex ? Buffer.from(value.slice(2), 'hex') : needs(column, 'a Buffer');
   };
   return valueType(column, {
     encode(value) {
@@ -127,10 +126,28 @@ export function ipAddressType(column: Declaration): ValueType {
       const bits = Number(prefix ?? size);
       if (isIP(given) === 0 || bits > size) return needs(column, 'an IP address');
       const { address } = new SocketAddress({ address: given, family });
+      if (column.type === 'cidr' && lastBits(address, size - bits) !== 0n) {
+        return needs(column, 'a network address without host bits, such as 10.0.0.0/8');
+      }
       return bits === size && column.type !== 'cidr' ? address : `${address}/${bits}`;
     },
     isUnordered: true,
   });
+}
+
+function lastBits(address: string, count: number): bigint {
+  // A URL writes the IPv4 part of an IPv6 address in hex.
+  const { hostname } = new URL(`http://[${isIP(address) === 4 ? '::' : ''}${address}]`);
+  const [head = '', tail = ''] = hostname
+    .slice(1, -1)
+    .split('::')
+    .map((half) =>
+      half
+        .split(':')
+        .map((group) => group.padStart(4, '0'))
+        .join(''),
+    );
+  return BigInt.asUintN(count, BigInt(`0x${head}${tail.padStart(32 - head.length, '0')}`));
 }
 
 export function macAddressType(column: Declaration): ValueType {
@@ -152,6 +169,9 @@ export function jsonType(column: Declaration): ValueType {
   const encode = (value: unknown): unknown => {
     const text = typeof value === 'string' ? value : JSON.stringify(value);
     if (parseJson(text) === undefined) return needs(column, 'valid JSON');
+    if (type === 'jsonb' && text.replaceAll('\\\\', '').includes('\\u0000')) {
+      return needs(column, 'JSON without NUL characters');
+    }
     return keepsText ? text : withSortedKeys(text);
   };
   const decode = (stored: unknown): unknown => {

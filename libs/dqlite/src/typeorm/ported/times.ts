@@ -1,5 +1,5 @@
 /** The conversions of dates, timestamps and times. The original database is assumed to use this process's time zone. */
-import { DateUtils } from 'typeorm';
+import { DateUtils } from '../compat/utilities.js';
 import { currentDate } from '../../timers.js';
 import { toDate } from '../column-types.js';
 import { formatUtc } from '../parameters.js';
@@ -25,6 +25,8 @@ const DAY_US = 86_400 * SECOND_US;
 const FIRST_MS = Date.parse('0001-01-01T00:00:00.000Z');
 const LAST_MS = Date.parse('9999-12-31T23:59:59.999Z');
 
+type Instant = readonly [secondMs: number, fractionUs: number];
+
 interface WrittenTime {
   /** `YYYY-MM-DD`. */
   readonly day: string;
@@ -34,7 +36,12 @@ interface WrittenTime {
   readonly offset: number | undefined;
 }
 
-function parse(pattern: RegExp, value: unknown, column: Declaration): WrittenTime | undefined {
+function parse(
+  pattern: RegExp,
+  value: unknown,
+  column: Declaration,
+  isWrite: boolean,
+): WrittenTime | undefined {
   const fields = pattern.exec(parameterText(value, column)?.trim() ?? '')?.groups;
   if (fields === undefined) return undefined;
   const field = (name: string, fallback = 0): number => Number(fields[name] ?? fallback);
@@ -43,12 +50,27 @@ function parse(pattern: RegExp, value: unknown, column: Declaration): WrittenTim
   if (midnight.getUTCDate() !== field('day', 1) || midnight.getTime() < FIRST_MS) return undefined;
   const seconds = (field('hour') * 60 + field('minute')) * 60 + field('second');
   const timeUs = seconds * SECOND_US + Math.round(field('fraction') * SECOND_US);
-  // A time of MySQL can also be a duration.
-  if (timeUs > DAY_US && (pattern !== TIME || column.database !== 'mysql')) return undefined;
-  // MySQL ignores the Z of an ISO string.
+  const isValid =
+    column.database === 'mysql'
+      ? isValidInMysql(pattern, timeUs, fields['zone'], isWrite)
+      : timeUs <= DAY_US;
+  if (!isValid) return undefined;
   const hasZone = fields[column.database === 'mysql' ? 'sign' : 'zone'] !== undefined;
   const offset = (field('zoneHour') * 60 + field('zoneMinute')) * (fields['sign'] === '-' ? -1 : 1);
   return { day, timeUs, offset: hasZone ? offset : undefined };
+}
+
+/** A time can also be a duration. A query ignores the Z of an ISO string, and a write rejects it. */
+function isValidInMysql(
+  pattern: RegExp,
+  timeUs: number,
+  zone: string | undefined,
+  isWrite: boolean,
+): boolean {
+  if (pattern === TIME) return zone === undefined;
+  return (
+    timeUs < DAY_US && (zone === undefined || zone.includes(':') || (zone === 'Z' && !isWrite))
+  );
 }
 
 function roundTo(precision: number, timeUs: number): number {
@@ -73,9 +95,15 @@ function beyondRange(value: unknown, { database }: Declaration): string | undefi
 export function dateType(column: Declaration): ValueType {
   const invalid = needs(column, 'a valid date, such as 2026-01-31', 'time');
   return valueType(column, {
-    encode: (value) => parse(TIMESTAMP, value, column)?.day ?? invalid,
-    operand(value) {
-      const time = parse(TIMESTAMP, value, column);
+    encode(value) {
+      const time = parse(TIMESTAMP, value, column, true);
+      if (column.database === 'postgres' || time?.offset === undefined) return time?.day ?? invalid;
+      // MySQL converts a time with an offset to its own zone.
+      const [secondMs] = instantOf(value, column, true);
+      return parse(TIMESTAMP, new Date(secondMs), column, true)?.day ?? invalid;
+    },
+    operand(value, isWrite) {
+      const time = parse(TIMESTAMP, value, column, isWrite);
       if (time === undefined) return beyondRange(value, column) ?? invalid;
       // PostgreSQL drops the operand's time. MySQL compares it with midnight.
       const hasTime = column.database === 'mysql' && time.timeUs > 0;
@@ -95,11 +123,11 @@ export function dateType(column: Declaration): ValueType {
 /** A timestamp is stored in UTC with milliseconds, followed by microseconds if it has any. */
 export function timestampType(column: Declaration): ValueType {
   const { database, type, precision = 6 } = column;
-  const invalid = needs(column, 'a valid date, such as 2026-01-31T12:00:00Z', 'time');
+  const invalid = needs(column, 'a valid date, such as 2026-01-31 12:00:00', 'time');
   const [firstMs, lastMs] =
     database === 'mysql' && type === 'timestamp' ? [1000, 2 ** 31 * 1000 - 1] : [FIRST_MS, LAST_MS];
-  const convert = (value: unknown, digits: number, minMs: number, maxMs: number): unknown => {
-    const [secondMs, fractionUs] = instantOf(value, column);
+  const convert = (instant: Instant, digits: number, minMs: number, maxMs: number): unknown => {
+    const [secondMs, fractionUs] = instant;
     const roundedUs = roundTo(digits, fractionUs);
     const ms = secondMs + Math.floor(roundedUs / 1000);
     if (Number.isNaN(ms)) return invalid;
@@ -110,8 +138,10 @@ export function timestampType(column: Declaration): ValueType {
     return formatUtc(new Date(ms)) + padded(roundedUs % 1000, 3).replace(/0+$/, '');
   };
   return valueType(column, {
-    encode: (value) => convert(value, precision, firstMs, lastMs),
-    operand: (value) => beyondRange(value, column) ?? convert(value, 6, FIRST_MS, LAST_MS),
+    encode: (value) => convert(instantOf(value, column, true), precision, firstMs, lastMs),
+    operand: (value, isWrite) =>
+      beyondRange(value, column) ??
+      convert(instantOf(value, column, isWrite), 6, FIRST_MS, LAST_MS),
     driverValue(stored) {
       const date = toDate(stored);
       return typeof date === 'string' ? new Date(date) : date;
@@ -128,11 +158,11 @@ export function timestampSql(time: string, precision = 3): string {
 }
 
 /** @returns NaN for an invalid value */
-function instantOf(value: unknown, column: Declaration): [secondMs: number, fractionUs: number] {
+function instantOf(value: unknown, column: Declaration, isWrite: boolean): Instant {
   if (value instanceof Date) {
     return [value.getTime() - value.getUTCMilliseconds(), value.getUTCMilliseconds() * 1000];
   }
-  const time = parse(TIMESTAMP, value, column);
+  const time = parse(TIMESTAMP, value, column, isWrite);
   if (time === undefined) return [Number.NaN, 0];
   const { day, timeUs, offset } = time;
   const fractionUs = timeUs % SECOND_US;
@@ -146,7 +176,7 @@ export function timeType(column: Declaration): ValueType {
   const { database, type, precision = 6 } = column;
   const invalid = needs(column, 'a valid time of day, such as 09:30:00', 'time');
   const convert = (value: unknown, digits: number): unknown => {
-    const time = parse(TIME, value, column);
+    const time = parse(TIME, value, column, true);
     if (time === undefined) return invalid;
     const text = formatTime(roundTo(digits, time.timeUs));
     if (type !== 'timetz') return text;
@@ -154,7 +184,8 @@ export function timeType(column: Declaration): ValueType {
   };
   return valueType(column, {
     encode: (value) => convert(value, precision),
-    operand: (value) => convert(value, 6),
+    // Unlike for a timestamp, MySQL rounds the operand.
+    operand: (value) => convert(value, database === 'mysql' ? precision : 6),
     driverValue(stored) {
       if (database !== 'mysql' || precision === 0) return stored;
       const [clock, fraction = ''] = String(stored).split('.');

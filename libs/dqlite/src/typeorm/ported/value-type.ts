@@ -1,5 +1,5 @@
 /** The conversion of one column type of PostgreSQL or MySQL, and the helpers that all conversions share. */
-import { DateUtils } from 'typeorm';
+import { DateUtils } from '../compat/utilities.js';
 import type { Codec } from '../dialects/types.js';
 import { type InvalidKind, InvalidValue } from '../parameters.js';
 import type { PortedFrom } from './ported-from.js';
@@ -79,7 +79,8 @@ export function parameterText(value: unknown, { database }: Declaration): string
 }
 
 function localText(date: Date, database: PortedFrom): string | undefined {
-  if (Number.isNaN(date.getTime())) return undefined;
+  // TypeORM would keep only the last four digits of the year.
+  if (!(date.getFullYear() >= 1 && date.getFullYear() <= 9999)) return undefined;
   const day = DateUtils.mixedDateToDateString(date);
   const time = `${DateUtils.mixedDateToTimeString(date)}.${padded(date.getMilliseconds(), 3)}`;
   if (database === 'mysql') return `${day} ${time}`;
