@@ -75,9 +75,11 @@ export const CALLS = {
         .getRawMany()
         .then((rows) => rows.map((it) => it.v)),
     updateEmbedded: (t, w) => affected(t.wrappers.update(1, { inner: { w } })),
+    isNull: (t) => t.find(Not(IsNull())),
+  },
+  expressions: {
     assignParameter: (t, a) => assign(t, ':a', a),
     assignItself: (t) => assign(t, 'v'),
-    isNull: (t) => t.find(Not(IsNull())),
   },
   equality: {
     find: (t, a) => t.find(a),
@@ -248,6 +250,7 @@ export type Aspect = keyof typeof CALLS;
 export function aspectsOf({ traits }: Column, server: ServerType): Aspect[] {
   const applies: Record<Aspect, boolean> = {
     storage: true,
+    expressions: !traits.includes('document'),
     equality: !traits.includes('document'),
     order: !traits.includes('document'),
     extremes: traits.includes('number') || traits.includes('time'),

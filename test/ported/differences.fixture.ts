@@ -1,4 +1,4 @@
-/** Every difference that the tests tolerate. Each is in the table of `portedFrom` in docs/reference/typeorm.md. */
+/** Every difference that the tests tolerate. Each is a row of "Remaining differences" in docs/reference/typeorm.md. */
 import { type Mismatch, show } from './comparison.fixture.js';
 
 /** Only the examples make such calls. */
@@ -26,7 +26,9 @@ const DIFFERENCES = {
         (hasType(it, /enum/) && isFragment(it)))),
 
   // We give another result.
-  'SQL text': notGenerated,
+  'SQL text': (it) =>
+    it.name === 'add' &&
+    (it.isUnusual === true || /^value .* out of range/.test(it.real.error?.message ?? '')),
   'caught errors': notGenerated,
   'generated ids': notGenerated,
   checks: (it) => it.server === 'mysql' && it.name === 'check' && rejects(it, /CHECK/i),
@@ -53,18 +55,28 @@ const DIFFERENCES = {
     const pads = it.column.collation !== undefined && involves(it, / $/);
     if (pads && (it.aspect !== 'equality' || /abc/i.test(show(it.operands)))) return true;
     const hasNumber = it.operands.some((value) => typeof value === 'number' || value === true);
-    return hasNumber && (isText(it) || (hasType(it, /enum/) && it.aspect === 'order'));
+    return (
+      hasNumber &&
+      (isText(it) ||
+        (hasType(it, /enum/) && (it.aspect === 'order' || it.aspect === 'expressions')))
+    );
   },
   'trailing zeros': (it) =>
     it.server === 'postgres' &&
     hasType(it, /decimal/) &&
     it.column.precision === undefined &&
     differsBy(it, 0),
-  'float arithmetic': (it) =>
-    it.aspect === 'arithmetic' &&
-    (hasType(it, /real|float|double/)
-      ? differsBy(it, 1e-5)
-      : it.name === 'average' && differsBy(it, 1e-14)),
+  'float arithmetic'(it) {
+    if (it.aspect !== 'arithmetic' || it.ours.error) return false;
+    if (hasType(it, /real|float|double/)) return differsBy(it, 1e-5);
+    const exceedsFloat = involves(it, /\d{16}/);
+    if (it.name === 'average') return exceedsFloat || differsBy(it, 1e-14);
+    // MySQL adds a string as a float.
+    return (
+      exceedsFloat &&
+      (hasType(it, /decimal/) ? differsBy(it, 1e-14) : it.server === 'mysql' && it.name === 'add')
+    );
+  },
   'upstream bugs': (it) => UPSTREAM_BUGS[it.server].some((applies) => applies(it)),
 } satisfies Record<string, (mismatch: Mismatch) => boolean>;
 
@@ -81,6 +93,8 @@ const UPSTREAM_BUGS: Record<Mismatch['server'], ((mismatch: Mismatch) => boolean
     // TypeORM cannot convert a bigint for a Number column, and parses a JSON string twice.
     (it) => it.real.error?.message === 'Cannot convert a BigInt value to a number',
     (it) => hasType(it, /^json$/) && String(it.operands).includes('{"'),
+    // TypeORM parses the text of a Date key for the INSERT, but not for the read that follows it.
+    (it) => it.aspect === 'keys' && hasType(it, /Date/) && it.real.error?.code === 'ER_WRONG_VALUE',
     // MySQL drops the sign when it truncates an operand to zero.
     (it) => it.aspect === 'order' && it.operands.includes('-0.001'),
     // MySQL ignores the offset of a time in IN and BETWEEN, and compares the MIN() of a time as text.

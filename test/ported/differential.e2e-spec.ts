@@ -10,7 +10,7 @@ import { SERVERS_ARE_INSTALLED } from './servers.fixture.js';
 import { LISTED_PATTERNS, PATTERNS, type Values } from './values.fixture.js';
 
 /** The average number of cases for each pair of a column and a call. The seed decides which pairs are left out. */
-const RUNS = Number(process.env['FUZZ_RUNS'] ?? 1) / 3;
+const RUNS = Number(process.env['FUZZ_RUNS'] ?? 1) / 2;
 
 /** With a common seed, all of these short runs would pick the same values. */
 const seedFor = (name: string): number =>

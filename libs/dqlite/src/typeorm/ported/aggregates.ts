@@ -3,6 +3,9 @@ import { decimalType, EXACT_DIGITS, floatType, INTEGER_BITS, integerType } from 
 import type { PortedFrom } from './ported-from.js';
 import type { Declaration, ValueType } from './value-type.js';
 
+/** The decimal places that are added exactly if a column has no scale, or one that exceeds a float. */
+const ASSUMED_SCALE = 8;
+
 export function countType(database: PortedFrom): ValueType {
   return integerType({ database, name: 'COUNT()', type: 'bigint' });
 }
@@ -42,7 +45,11 @@ export function exactTotalSql(
   column: string,
   { type, scale }: Declaration,
 ): string | undefined {
-  if (type !== 'decimal' || !scale || scale > EXACT_DIGITS) return undefined;
+  if (type !== 'decimal' || scale === 0) return undefined;
+  const factor = `1e${scale !== undefined && scale <= EXACT_DIGITS ? scale : ASSUMED_SCALE}`;
+  const units = `round(${column} * ${factor})`;
+  const remainder =
+    factor === `1e${scale}` ? '' : ` + sum(${column} - ${units} / ${factor}) * ${factor}`;
   const count = aggregate === 'AVG' ? ` * count(${column})` : '';
-  return `(sum(round(${column} * 1e${scale})) / (1e${scale}${count}))`;
+  return `((sum(${units})${remainder}) / (${factor}${count}))`;
 }

@@ -193,7 +193,12 @@ export function timeType(column: Declaration): ValueType {
     },
     isUnordered: type === 'timetz',
     ...(type === 'time' && {
-      encodeSql: ({ value }) => checked(isTimeText(value), `time(${value})`, invalid),
+      encodeSql: ({ value }) =>
+        checked(
+          isTimeText(value),
+          `rtrim(rtrim(substr(${timestampSql(value, precision)}, 12), '0'), '.')`,
+          invalid,
+        ),
     }),
   });
 }
