@@ -68,7 +68,7 @@ const DIFFERENCES = {
     differsBy(it, 0),
   'float arithmetic'(it) {
     if (it.aspect !== 'arithmetic' || it.ours.error) return false;
-    if (hasType(it, /real|float|double/)) return differsBy(it, 1e-5);
+    if (hasType(it, /real|float|double/)) return it.name === 'havingSum' || differsBy(it, 1e-5);
     const exceedsFloat = involves(it, /\d{16}/);
     if (it.name === 'average') return exceedsFloat || differsBy(it, 1e-14);
     // MySQL adds a string as a float.

@@ -1,4 +1,7 @@
-/** With `portedFrom`, every call gives the result of the real database, except for the documented differences. */
+/**
+ * With `portedFrom`, every call gives the result of the real database, except for the documented differences. For a
+ * longer search, run `FUZZ_SEED=1 FUZZ_RUNS=8 npm test -- test/ported/differential`.
+ */
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
