@@ -79,6 +79,7 @@ export const CALLS = {
   },
   expressions: {
     assignParameter: (t, a) => assign(t, ':a', a),
+    assignItself: (t) => assign(t, 'v'),
   },
   equality: {
     find: (t, a) => t.find(a),

@@ -15,7 +15,12 @@ const DIFFERENCES = {
         rejects(it, /needs .*(?:from|below|range|at most|valid date)/))),
   digits: (it) =>
     rejects(it, /15 significant digits|to 9223372036854775807|integer overflow/) &&
-    /[\d.]{16}/.test(show([it.operands, it.aspect === 'arithmetic' && [it.rows, it.real]])),
+    /[\d.]{16}/.test(
+      show([
+        it.operands,
+        (it.aspect === 'arithmetic' || it.aspect === 'expressions') && [it.rows, it.real],
+      ]),
+    ),
   'unsupported operations': (it) =>
     (it.name === 'jsonContains' && rejects(it, /JsonContains/)) ||
     (hasType(it, /^set$/) && rejects(it, /Like\(\) on/)) ||

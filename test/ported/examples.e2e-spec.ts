@@ -211,6 +211,8 @@ const MYSQL: Example[] = [
   [{ ...PRICE, type: 'double' }, [0.3], decrementTwice, [0.1]],
   [{ ...PRICE, type: 'double' }, [0.1, 0.2], sum],
   [{ type: 'double', unsigned: true }, [0], decrement, [1]],
+  [{ type: 'time', precision: 6 }, ['09:30:00.123456'], assign, ["coalesce(v, '10:00')"]],
+  [String, ['a'], assign, ['upper(v)']],
   ['int', [], insertResult],
   ['int', [1], query, ['UPDATE item SET v = 2'], 'SQL text'],
   ['int', [1, 2], query, ['SELECT v FROM item WHERE v IN (?)', [[1, 2]]], 'SQL text'],

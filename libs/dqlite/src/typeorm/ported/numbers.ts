@@ -66,6 +66,8 @@ export function yearType(column: Declaration): ValueType {
   return {
     ...integer,
     encode,
+    encodeSql: (computed) =>
+      `CASE ${computed.value} WHEN 0 THEN 0 ELSE ${integer.encodeSql?.(computed)} END`,
     operand: (value, isWrite) =>
       Number(value) >= 100 ? integer.operand(value, isWrite) : encode(value),
   };

@@ -2,9 +2,10 @@
 import { DateUtils } from '../compat/utilities.js';
 import { currentDate } from '../../timers.js';
 import { toDate } from '../column-types.js';
-import { formatUtc } from '../parameters.js';
+import { formatUtc, type InvalidValue } from '../parameters.js';
 import {
   checked,
+  type ComputedValue,
   type Declaration,
   needs,
   offsetText,
@@ -116,7 +117,7 @@ export function dateType(column: Declaration): ValueType {
       const date = toDate(stored);
       return date instanceof Date ? DateUtils.mixedDateToDateString(date) : stored;
     },
-    encodeSql: ({ value }) => checked(isTimeText(value), `date(${value})`, invalid),
+    encodeSql: (computed) => checkedTime(computed, `date(${computed.value})`, invalid),
   });
 }
 
@@ -146,7 +147,8 @@ export function timestampType(column: Declaration): ValueType {
       const date = toDate(stored);
       return typeof date === 'string' ? new Date(date) : date;
     },
-    encodeSql: ({ value }) => checked(isTimeText(value), timestampSql(value, precision), invalid),
+    encodeSql: (computed) =>
+      checkedTime(computed, timestampSql(computed.value, precision), invalid),
   });
 }
 
@@ -193,17 +195,23 @@ export function timeType(column: Declaration): ValueType {
     },
     isUnordered: type === 'timetz',
     ...(type === 'time' && {
-      encodeSql: ({ value }) =>
-        checked(
-          isTimeText(value),
-          `rtrim(rtrim(substr(${timestampSql(value, precision)}, 12), '0'), '.')`,
+      encodeSql: (computed) =>
+        checkedTime(
+          computed,
+          `rtrim(rtrim(substr(${timestampSql(computed.value, precision)}, 12), '0'), '.')`,
           invalid,
         ),
     }),
   });
 }
 
-/** SQLite computes `day + 1` as a number, which its date functions would read as a Julian day. */
-function isTimeText(value: string): string {
-  return `typeof(${value}) = 'text' AND julianday(${value}) IS NOT NULL`;
+function checkedTime(
+  { value, previous }: ComputedValue,
+  stored: string,
+  invalid: InvalidValue,
+): string {
+  // SQLite computes `day + 1` as a number, which its date functions would read as a Julian day.
+  const isTime = `typeof(${value}) = 'text' AND julianday(${value}) IS NOT NULL`;
+  // Those functions would also drop the microseconds of an unchanged value.
+  return `CASE WHEN ${value} = ${previous} THEN ${value} ELSE ${checked(isTime, stored, invalid)} END`;
 }
