@@ -206,6 +206,7 @@ const MYSQL: Example[] = [
   [{ ...unique(String), name: 'other_name' }, ['a'], orUpdate, ['a', ['v']]],
   [unique(String), ['a'], orUpdate, ['a']],
   ['date', [], insert, [NOON]],
+  ['date', [], insert, ['2026-03-01 23:59:59.6']],
   ['datetime', INSTANTS, CALLS.order.deleteBelow, [NOON]],
   ['bigint', ['9007199254740993'], assign, ['v * 1.5'], 'digits'],
   [{ ...PRICE, type: 'double' }, [0.3], decrementTwice, [0.1]],

@@ -98,10 +98,11 @@ export function dateType(column: Declaration): ValueType {
   return valueType(column, {
     encode(value) {
       const time = parse(TIMESTAMP, value, column, true);
-      if (column.database === 'postgres' || time?.offset === undefined) return time?.day ?? invalid;
-      // MySQL converts a time with an offset to its own zone.
-      const [secondMs] = instantOf(value, column, true);
-      return parse(TIMESTAMP, new Date(secondMs), column, true)?.day ?? invalid;
+      if (column.database === 'postgres' || time?.day === value) return time?.day ?? invalid;
+      // MySQL first converts the time to its own zone, and rounds it to seconds.
+      const [secondMs, fractionUs] = instantOf(value, column, true);
+      const rounded = new Date(secondMs + roundTo(0, fractionUs) / 1000);
+      return parse(TIMESTAMP, rounded, column, true)?.day ?? invalid;
     },
     operand(value, isWrite) {
       const time = parse(TIMESTAMP, value, column, isWrite);
