@@ -20,7 +20,7 @@ export const SAMPLES: Sample[] = [
   ...each('bigint,int8', '-9223372036854775808', '9223372036854775807', '5'),
   ...each('decimal,numeric', '0.000000012', '123456789.012345', '1000000000000000000000000'),
   [{ type: 'numeric', precision: 12, scale: 2, default: 0 }, '10.50', '3.00', '-9999999999.99'],
-  ...each('real,float4', '0.1', '3.4028235e38', '1e-37'),
+  ...each('real,float4', '0.1', '3.4028235e38', '1e-45'),
   ...each(
     'float,float8,double precision',
     '0.30000000000000004',

@@ -32,6 +32,7 @@ const STORED: [PortedFrom, Options, unknown, unknown][] = [
   ['mysql', { type: 'decimal' }, '-2.5', '-3'],
   ['postgres', { type: 'bigint' }, 5, '5'],
   ['mysql', { type: 'int' }, 1.5, 2],
+  ['postgres', { type: 'real' }, 1e-45, 1e-45],
   ['postgres', { type: 'boolean' }, 'true', true],
   ['postgres', { type: 'uuid' }, UUID.toUpperCase(), UUID],
   ['postgres', { type: 'uuid', array: true }, [UUID.toUpperCase(), null], [UUID, null]],
@@ -91,6 +92,7 @@ const COMPUTED: [PortedFrom, Options, unknown, string, unknown][] = [
   ['postgres', MONEY, '1.00', 'v + 0.005', '1.01'],
   ['postgres', MONEY, '9999999999.99', 'v + 0.01', /below 1e10/],
   ['postgres', { type: 'numeric' }, '1000000.1', 'v - 1000000', '0.1'],
+  ['mysql', { type: 'decimal', precision: 36, scale: 18 }, '1', 'v + 0.500000000000000000', '1.5'],
   ['postgres', { type: 'numeric' }, '1', 'v / 3', /15 significant digits/],
   [
     'postgres',

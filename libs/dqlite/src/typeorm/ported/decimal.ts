@@ -38,3 +38,10 @@ export function toExactFloat(decimal: Decimal): number | undefined {
   if (printed === undefined || printed.scale > decimal.scale) return undefined;
   return rescale(printed, decimal.scale).units === decimal.units ? float : undefined;
 }
+
+/** The number of digits after the point, without trailing zeros. */
+export function significantPlaces(text: string): number {
+  let { units = 0n, scale = 0 } = parseDecimal(text) ?? {};
+  for (; scale > 0 && units % 10n === 0n; scale -= 1) units /= 10n;
+  return scale;
+}

@@ -1,7 +1,14 @@
 /** The conversions of integers, booleans, decimals and floats. */
 import { parseBoolean } from '../dialects/arrays.js';
 import type { InvalidValue } from '../parameters.js';
-import { type Decimal, formatDecimal, parseDecimal, rescale, toExactFloat } from './decimal.js';
+import {
+  type Decimal,
+  formatDecimal,
+  parseDecimal,
+  rescale,
+  significantPlaces,
+  toExactFloat,
+} from './decimal.js';
 import {
   checked,
   type ComputedValue,
@@ -135,7 +142,7 @@ function roundedDecimalSql(column: Declaration, computed: ComputedValue): string
   const factor = `CAST('1e' || (${EXACT_DIGITS} - length(ltrim(${magnitude}, '0'))) AS real)`;
   const units = `round(${value} * factor)`;
   // The scale may exceed the available digits. The operands must then fit, and the result must end before the last two.
-  const written = Math.max(0, ...literals.map((literal) => parseDecimal(literal)?.scale ?? 0));
+  const written = Math.max(0, ...literals.map(significantPlaces));
   const isExact = `factor >= 1e${written} AND round(${previous} * factor) / factor = ${previous} AND ${units} % 100 = 0`;
   const rounded =
     `(SELECT CASE WHEN factor >= 1e${scale} THEN round(${units} / (factor / 1e${scale})) / 1e${scale} ` +
@@ -212,6 +219,9 @@ export function floatType(column: Declaration): ValueType {
 /** The shortest decimal that has the same single-precision value, which is what PostgreSQL prints. */
 function shortestSingle(float: number): number {
   const single = Math.fround(float);
-  const candidates = [6, 7, 8, 9].map((digits) => Number(single.toPrecision(digits)));
-  return candidates.find((candidate) => Math.fround(candidate) === single) ?? single;
+  for (let digits = 1; digits <= 9; digits += 1) {
+    const candidate = Number(single.toPrecision(digits));
+    if (Math.fround(candidate) === single) return candidate;
+  }
+  return single;
 }
