@@ -175,7 +175,7 @@ export function jsonType(column: Declaration): ValueType {
     return keepsText ? text : withSortedKeys(text);
   };
   const decode = (stored: unknown): unknown => {
-    const value = parseJson(stored);
+    const value = parseJson(stored, database === 'mysql' ? keepDigits : undefined);
     return value === undefined ? stored : value;
   };
   return valueType(column, {
@@ -195,9 +195,16 @@ export function jsonType(column: Declaration): ValueType {
   });
 }
 
-function parseJson(text: unknown): unknown {
+/** Like mysql2, returns a large integer as a string. Node passes the source text from version 22 on. */
+function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
+  return !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? source : value;
+}
+
+function parseJson(text: unknown, reviver?: typeof keepDigits): unknown {
   try {
-    return typeof text === 'string' ? JSON.parse(text) : undefined;
+    if (typeof text !== 'string') return undefined;
+    // A reviver is slow, and a shorter integer is exact.
+    return JSON.parse(text, reviver && /\d{16}/.test(text) ? reviver : undefined);
   } catch {
     return undefined;
   }
