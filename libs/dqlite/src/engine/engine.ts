@@ -14,6 +14,11 @@ export interface SqlCallOptions {
    */
   readonly consistency?: Consistency;
   /**
+   * For `local` reads: the longest time, in milliseconds, since this member last knew that its copy was current.
+   * Default 5000. Without a quorum, local reads keep working for this long. `Infinity` is allowed.
+   */
+  readonly maxStalenessMs?: number;
+  /**
    * Return values as they are stored, regardless of the declared column type. Default false: the dqlite protocol
    * converts values in columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP to booleans and dates. The embedded engine
    * never converts.

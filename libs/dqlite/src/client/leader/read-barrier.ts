@@ -13,8 +13,10 @@ import { retrying } from './retry.js';
  *   writes.
  * - `linearizable`: sees every write that was acknowledged before the call began. Costs one Raft commit, which
  *   concurrent calls of a client share, and fails without a quorum.
+ * - `local`: reads this member's own copy, which is at most `maxStalenessMs` out of date. It sees every write that this
+ *   member has acknowledged, and never goes backwards. A member without a usable copy reads from the leader.
  */
-export type Consistency = 'leader' | 'linearizable';
+export type Consistency = 'leader' | 'linearizable' | 'local';
 
 /** A separate database. Its commits go through the same Raft log, but do not wait for the application's writers. */
 export const BARRIER_DATABASE = 'read-barrier';

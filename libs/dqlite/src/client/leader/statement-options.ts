@@ -15,6 +15,11 @@ export interface StatementOptions {
    */
   readonly consistency?: Consistency | undefined;
   /**
+   * For `local` reads: the longest time, in milliseconds, since this member last knew that its copy was current.
+   * Default 5000. Without a quorum, local reads keep working for this long. `Infinity` is allowed.
+   */
+  readonly maxStalenessMs?: number | undefined;
+  /**
    * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
    * after a few idle seconds. For a lease, set this when you acquire it. Default false.
    */
