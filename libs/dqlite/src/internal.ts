@@ -93,6 +93,7 @@ export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export { suggestPortedFrom } from './typeorm/ported/option-checks.js';
+export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';
 export { toDate } from './typeorm/column-types.js';

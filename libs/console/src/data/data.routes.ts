@@ -74,7 +74,7 @@ export class DataRoutes {
     try {
       return await this.dataSource.readTransaction(
         async (manager) => work(await Catalog.load(manager, hasScope('sql'))),
-        { signal, deadlineMs },
+        { signal, deadlineMs, consistency: 'leader' },
       );
     } catch (error) {
       throw explain(error, deadlineMs);

@@ -16,6 +16,7 @@ import {
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../errors/index.js';
 import { whilePersisting } from './compat/hydrated-values.js';
+import { disableLocalReads } from './compat/schema-query-runner.js';
 import { asDqliteBuilder } from './compat/select-query-builder.js';
 import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
 import { AmbientTreeRepository } from './compat/unawaited-operations.js';
@@ -109,7 +110,10 @@ for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
     writable: true,
     value(this: AmbientTransactionManager, ...args: readonly unknown[]): unknown {
       const persist = (): Promise<unknown> =>
-        sharingCommit(this, (manager) => Reflect.apply(method, manager, args));
+        sharingCommit(this, (manager) => {
+          disableLocalReads(manager.queryRunner);
+          return Reflect.apply(method, manager, args);
+        });
       return participating(this.queryRunner, () =>
         name === 'remove' ? persist() : whilePersisting(this.dataSource, persist),
       );

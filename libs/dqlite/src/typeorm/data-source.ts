@@ -10,6 +10,7 @@ import {
   type SelectQueryBuilder,
 } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
+import type { Consistency } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
 import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
@@ -39,6 +40,10 @@ export interface DqliteDataSourceOptions extends Omit<
    * writes of earlier ones before a quorum has stored them. Default false. `withOptions()` overrides this option.
    */
   readonly sharedCommit?: boolean;
+  /** The consistency level of reads. Default `leader`. `withOptions()` overrides this option. */
+  readonly consistency?: Consistency;
+  /** How stale a `local` read may be, in milliseconds. Default 5000. `withOptions()` overrides this option. */
+  readonly maxStalenessMs?: number;
   /**
    * The database that the application was written for. Repositories, find operators and query builders then give the
    * result of that database, or fail. By default, they behave as on SQLite. Generate a migration after a change.
@@ -119,7 +124,8 @@ export class DqliteDataSource extends SqliteDataSource {
    * Runs `fn`, and applies `options` to every statement that it issues through any repository, builder or transaction.
    *
    * @param options `signal` and `deadlineMs`, which counts from now, interrupt the running statement. `consistency`
-   * applies to statements outside a transaction, and to transactions that begin within `fn`. So does `sharedCommit`.
+   * applies to statements outside a transaction, and to transactions that begin within `fn`. So do `maxStalenessMs`
+   * and `sharedCommit`.
    */
   withOptions<T>(options: SqlCallOptions, fn: () => T): T {
     return withSqlOptions(options, fn);

@@ -2,6 +2,7 @@
 import { type EntityMetadata, QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { isDqliteError } from '../errors/index.js';
+import { disableLocalReads } from './compat/schema-query-runner.js';
 import {
   generatesConsecutiveIds,
   type InsertedRow,
@@ -58,6 +59,7 @@ export async function insertAndRead(runner: QueryRunner, insert: BuiltInsert): P
     return { write, rows: rowsOf(insert, keys, write, read) };
   }
   if (isUniform && first.kind === 'increment') {
+    disableLocalReads(runner);
     const { records } = await runner.query(...schemaQuery(metadata.tableName), true);
     if (generatesConsecutiveIds(metadata.tableName, records))
       return insertConsecutive(runner, insert, keys);

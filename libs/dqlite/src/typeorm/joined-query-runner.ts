@@ -13,6 +13,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
 
   constructor(driver: EngineDriver, joined: TransactionLevel) {
     super(driver, 'master');
+    this.disableLocalReads();
     this.base = joined;
     this.dedicated = joined.connection;
     this.leave = joined.participate();

@@ -2,7 +2,7 @@
 import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
 import { IdleTimeoutConnection } from './idle-timeout-connection.js';
-import { currentOptions } from './query-options.js';
+import { consistencyOf, currentOptions } from './query-options.js';
 import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 
 /** The default deadline in a migration. Rebuilding a large table takes longer than an ordinary query is allowed to. */
@@ -57,8 +57,12 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
     }
   }
 
-  protected callOptions(): SqlCallOptions {
-    const callOptions = currentOptions();
+  /** @param scoped the caller's options, which override the defaults of the data source */
+  protected callOptions(scoped: SqlCallOptions = currentOptions()): SqlCallOptions {
+    const callOptions = { ...consistencyOf(this.dataSource.options), ...scoped };
+    if (callOptions.consistency === 'local' && !this.allowsLocalReads) {
+      callOptions.consistency = 'leader';
+    }
     return this.migrating && callOptions.deadlineMs === undefined
       ? { ...callOptions, deadlineMs: MIGRATION_DEADLINE_MS }
       : callOptions;

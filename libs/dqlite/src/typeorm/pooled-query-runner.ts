@@ -11,6 +11,7 @@ import { cacheable } from './compat/bigint-json.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
+import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
@@ -68,11 +69,14 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     this.assertNotReleased();
     const executor = this.dedicated ?? this.driver.engine;
     const createdIn = this.levelOfRead();
+    // A handler's scope has ended by the time that its response reads the stream.
+    const consistency = consistencyOf(currentOptions());
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
       if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
       const sent = toEngineStatement(sql, parameters);
-      const source = executor.stream(sent.sql, sent.parameters, this.readOptions());
+      const options = this.readOptions({ ...currentOptions(), ...consistency });
+      const source = executor.stream(sent.sql, sent.parameters, options);
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
       const level = readIn?.isWithin(createdIn) ? readIn : (createdIn ?? readIn);
@@ -89,6 +93,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
    */
   override async beforeMigration(): Promise<void> {
     this.migrating = true;
+    this.disableLocalReads();
     if (!this.isTransactionActive) await this.query('PRAGMA foreign_keys = OFF');
   }
 
@@ -103,6 +108,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     // TypeORM rejects `cascade` on MySQL, as it does on SQLite.
     if (from === undefined || (cascade && from === 'mysql'))
       return super.clearTable(table, options);
+    this.disableLocalReads();
     return truncate(this, from, table, cascade);
   }
 
@@ -187,6 +193,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
           'it would start a deferred transaction, which may need a retry; begin a transaction first',
       });
     }
+    if (statement.writes || statement.taints) this.disableLocalReads();
     if (!this.dedicated && statement.taints) this.isPinned = true;
     const executor = this.isPinned
       ? await this.dedicatedConnection(false)
@@ -224,8 +231,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   /** TypeORM and applications expect the values as SQLite stores them. */
-  private readOptions(): SqlCallOptions {
-    return { ...this.callOptions(), asStored: true };
+  private readOptions(scoped?: SqlCallOptions): SqlCallOptions {
+    return { ...this.callOptions(scoped), asStored: true };
   }
 
   private async *withQueryErrors(

@@ -11,6 +11,7 @@ interface Scope {
   /** The deadline, on the clock of `performance.now()`. */
   readonly endsAt: number | undefined;
   readonly consistency: SqlCallOptions['consistency'];
+  readonly maxStalenessMs: number | undefined;
   readonly internal: boolean | undefined;
   readonly sharedCommit: boolean | undefined;
   readonly resolveOutcome: boolean | undefined;
@@ -25,14 +26,27 @@ const UNLIMITED: SqlCallOptions = {};
  * Scopes can nest. An inner scope can only shorten the deadline or add a signal, and its other options take precedence.
  * A scope ends when the promise that `fn` returns settles.
  *
- * @param options `deadlineMs` counts from now, for all statements together. `consistency` applies to statements outside
- * a transaction, and to transactions that begin within `fn`.
+ * @param options `deadlineMs` counts from now, for all statements together. `consistency` and `maxStalenessMs` apply
+ * to statements outside a transaction, and to transactions that begin within `fn`.
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
-  const { signal, deadlineMs, consistency, internal, sharedCommit, resolveOutcome } = options;
+  const {
+    signal,
+    deadlineMs,
+    consistency,
+    maxStalenessMs,
+    internal,
+    sharedCommit,
+    resolveOutcome,
+  } = options;
   if (
-    (signal ?? deadlineMs ?? consistency ?? internal ?? sharedCommit ?? resolveOutcome) ===
-    undefined
+    (signal ??
+      deadlineMs ??
+      consistency ??
+      maxStalenessMs ??
+      internal ??
+      sharedCommit ??
+      resolveOutcome) === undefined
   )
     return fn();
   const outer = scopes.get();
@@ -44,6 +58,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
         deadlineMs === undefined ? undefined : performance.now() + deadlineMs,
       ),
       consistency: consistency ?? outer?.consistency,
+      maxStalenessMs: maxStalenessMs ?? outer?.maxStalenessMs,
       internal: internal ?? outer?.internal,
       sharedCommit: sharedCommit ?? outer?.sharedCommit,
       resolveOutcome: resolveOutcome ?? outer?.resolveOutcome,
@@ -56,14 +71,25 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency, internal, sharedCommit, resolveOutcome } = scope;
+  const { signal, endsAt, consistency, maxStalenessMs, internal, sharedCommit, resolveOutcome } =
+    scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
     ...(consistency && { consistency }),
+    ...(maxStalenessMs !== undefined && { maxStalenessMs }),
     ...(internal && { internal }),
     ...(sharedCommit !== undefined && { sharedCommit }),
     ...(resolveOutcome && { resolveOutcome }),
+  };
+}
+
+/** The members of `options` that choose where a read is answered. */
+export function consistencyOf(options: object): SqlCallOptions {
+  const { consistency, maxStalenessMs }: SqlCallOptions = options;
+  return {
+    ...(consistency && { consistency }),
+    ...(maxStalenessMs !== undefined && { maxStalenessMs }),
   };
 }
 

@@ -153,6 +153,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Executes BEGIN. */
   protected async beginNow(mode: TransactionMode): Promise<void> {
     if (this.currentLevel()?.isOpen === false) throw transactionEnded();
+    if (this.mode !== 'slave') this.disableLocalReads();
     const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
       const sharedCommit = this.sharing.isDefault(this.dataSource.options);

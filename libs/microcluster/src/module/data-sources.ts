@@ -1,6 +1,6 @@
 /** Creates the daemon's two data sources, which share the application's entities and TypeORM options. */
 import type { ModulesContainer } from '@nestjs/core';
-import { DqliteDataSource } from '@microcluster/dqlite';
+import type { DqliteDataSource } from '@microcluster/dqlite';
 import { suggestPortedFrom } from '@microcluster/dqlite/internal';
 import type { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../cluster/member/daemon-state.js';
@@ -10,6 +10,7 @@ import {
 } from '../database/application/application-data-source.js';
 import { GatedEngine } from '../database/application/gated-engine.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
+import { InternalDataSource } from '../database/sql/internal-data-source.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { featureEntities } from './application-classes.js';
 import { declaredFeatures } from './feature.module.js';
@@ -29,7 +30,7 @@ export interface DataSourceDeps {
 export async function createInternalDataSource(deps: DataSourceDeps): Promise<DqliteDataSource> {
   const settings = settingsOf(deps);
   if (settings.entities?.length !== 0) rejectSecondDatabase(deps.modules);
-  return new DqliteDataSource({ ...settings, engine: deps.slot.current }).buildMetadatasEarly();
+  return new InternalDataSource({ ...settings, engine: deps.slot.current }).buildMetadatasEarly();
 }
 
 /** Creates the application's data source, whose queries are gated until the database is open. */

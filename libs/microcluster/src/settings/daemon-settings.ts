@@ -197,6 +197,16 @@ export interface TypeormArgs {
    * which you must create in a migration. Every member writes to that table through the leader. Default: no cache.
    */
   readonly cache?: TypeormOption<'cache'>;
+  /**
+   * The consistency level of the application's reads. With `'local'`, a member reads its own copy of the database.
+   * `@Consistency()` and `withOptions()` override it. Default `'leader'`.
+   */
+  readonly consistency?: 'leader' | 'linearizable' | 'local';
+  /**
+   * How stale a `'local'` read may be, in milliseconds from 0 to `Infinity`. Without a quorum, local reads keep working
+   * for this long. Default 5000.
+   */
+  readonly maxStalenessMs?: number;
   /** A prefix for the table names of all entities. Default: none. */
   readonly entityPrefix?: string;
   /** Creates loaded entities without calling their constructors. Default `false`. */

@@ -27,6 +27,16 @@ export const typeormOptions = z
     {
       autoLoadEntities: optionalFlag,
       sharedCommit: optionalFlag,
+      consistency: z
+        .enum(['leader', 'linearizable', 'local'], {
+          error: "must be 'leader', 'linearizable' or 'local'",
+        })
+        .optional(),
+      maxStalenessMs: z
+        .custom<number>((ms) => typeof ms === 'number' && ms >= 0, {
+          error: 'must be a number of milliseconds from 0 to Infinity',
+        })
+        .optional(),
       portedFrom: z
         .enum(['postgres', 'mysql'], { error: "must be 'postgres' or 'mysql'" })
         .optional(),

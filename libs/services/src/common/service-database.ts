@@ -44,7 +44,9 @@ export class ServiceDatabase implements OnApplicationShutdown {
     parameters: readonly Parameter[] = [],
     manager?: EntityManager,
   ): Promise<Row[]> {
-    return (manager ?? this.dataSource).query<Row[]>(sql, [...parameters]);
+    return this.withRunner(manager, (runner) =>
+      this.dataSource.query<Row[]>(sql, [...parameters], runner),
+    );
   }
 
   /** Runs a write. `rowId` is meaningful only if it has inserted a row. */
@@ -53,13 +55,10 @@ export class ServiceDatabase implements OnApplicationShutdown {
     parameters: readonly Parameter[] = [],
     manager?: EntityManager,
   ): Promise<{ readonly affected: number; readonly rowId: number }> {
-    const runner = manager?.queryRunner ?? this.dataSource.createQueryRunner();
-    try {
-      const { affected = 0, raw } = await runner.query(sql, [...parameters], true);
-      return { affected, rowId: Number(raw) };
-    } finally {
-      if (runner !== manager?.queryRunner) await runner.release();
-    }
+    const { affected = 0, raw } = await this.withRunner(manager, (runner) =>
+      runner.query(sql, [...parameters], true),
+    );
+    return { affected, rowId: Number(raw) };
   }
 
   /** Runs a write, and a read that sees the database exactly as the write has left it. */
@@ -68,13 +67,10 @@ export class ServiceDatabase implements OnApplicationShutdown {
     read: Statement,
     manager?: EntityManager,
   ): Promise<Row[]> {
-    const runner = (manager?.queryRunner ?? this.dataSource.createQueryRunner()) as Runner;
-    try {
-      const { following } = await runner.query(...write, true, [read]);
-      return (following?.[0]?.records ?? []) as Row[];
-    } finally {
-      if (runner !== manager?.queryRunner) await runner.release();
-    }
+    const { following } = await this.withRunner(manager, (runner) =>
+      runner.query(...write, true, [read]),
+    );
+    return (following?.[0]?.records ?? []) as Row[];
   }
 
   /** Inside another transaction, this is a savepoint. */
@@ -114,6 +110,20 @@ export class ServiceDatabase implements OnApplicationShutdown {
 
   onApplicationShutdown(): void {
     this.shutdown.abort(shuttingDown());
+  }
+
+  /** The services coordinate members, so they never read a local copy, whatever level the application has chosen. */
+  private async withRunner<T>(
+    manager: EntityManager | undefined,
+    work: (runner: Runner) => Promise<T>,
+  ): Promise<T> {
+    const runner = (manager?.queryRunner ?? this.dataSource.createQueryRunner()) as Runner;
+    runner.disableLocalReads();
+    try {
+      return await work(runner);
+    } finally {
+      if (runner !== manager?.queryRunner) await runner.release();
+    }
   }
 }
 

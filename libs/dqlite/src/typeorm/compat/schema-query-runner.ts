@@ -1,5 +1,5 @@
 /** The part of the query runner that reads and writes table definitions. */
-import type { ReplicationMode, Table, TableColumn } from 'typeorm';
+import type { QueryRunner, ReplicationMode, Table, TableColumn } from 'typeorm';
 import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
@@ -20,8 +20,14 @@ export interface EngineDriver extends AbstractSqliteDriver {
   describeColumn(column: TableColumn, metadata: ColumnMetadata | undefined): void;
 }
 
+/** Calls {@link SchemaQueryRunner.disableLocalReads}, unless the application has substituted its own runner. */
+export function disableLocalReads(runner: QueryRunner | undefined): void {
+  if (runner instanceof SchemaQueryRunner) runner.disableLocalReads();
+}
+
 export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   declare driver: EngineDriver;
+  protected allowsLocalReads = true;
 
   constructor(driver: EngineDriver, mode: ReplicationMode) {
     super();
@@ -30,8 +36,28 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
     this.mode = mode;
   }
 
+  /**
+   * Makes this runner treat the level `local` as `leader` from now on, because its reads decide what is written. A read
+   * transaction that has begun keeps its snapshot.
+   */
+  disableLocalReads(): void {
+    this.allowsLocalReads = false;
+  }
+
+  /** TypeORM calls this before it reads the executed migrations or the views. */
+  override hasTable(table: Table | string): Promise<boolean> {
+    this.disableLocalReads();
+    return super.hasTable(table);
+  }
+
+  override hasColumn(table: Table | string, column: string): Promise<boolean> {
+    this.disableLocalReads();
+    return super.hasColumn(table, column);
+  }
+
   /** Adds the details of the stored definitions that TypeORM does not read, so that a table rebuild keeps them. */
   protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
+    this.disableLocalReads();
     const tables = await super.loadTables(tableNames);
     if (tables.length === 0) return tables;
     const stored: SqlRow[] = await this.query(

@@ -5,7 +5,11 @@ import {
   type ExecutionContext,
   type NestInterceptor,
 } from '@nestjs/common';
-import { withSqlOptions, type Consistency as Level } from '@microcluster/dqlite';
+import {
+  withSqlOptions,
+  type Consistency as Level,
+  type SqlCallOptions,
+} from '@microcluster/dqlite';
 import { Observable } from 'rxjs';
 
 /**
@@ -13,23 +17,30 @@ import { Observable } from 'rxjs';
  *
  * @param level With `linearizable`, a read sees every write that was acknowledged before the read began. This costs one
  * Raft commit for each transaction, and for each statement outside a transaction. With `leader`, the default, a
- * partitioned leader may serve stale reads until it detects the partition.
+ * partitioned leader may serve stale reads until it detects the partition. With `local`, this member reads its own copy.
+ * @param options `maxStalenessMs` bounds how stale a `local` read may be. It defaults to the value of the controller,
+ * then to that of the option `typeorm`, and then to 5000.
  *
  * @example
  * @Get(':id') @Consistency('linearizable') find(@Param('id') id: string) { return this.items.findOneBy({ id }); }
  */
-export function Consistency(level: Level): ClassDecorator & MethodDecorator {
-  return UseInterceptors(new ConsistencyInterceptor(level));
+export function Consistency(
+  level: Level,
+  options: { readonly maxStalenessMs?: number } = {},
+): ClassDecorator & MethodDecorator {
+  const { maxStalenessMs } = options;
+  const read = { consistency: level, ...(maxStalenessMs !== undefined && { maxStalenessMs }) };
+  return UseInterceptors(new ConsistencyInterceptor(read));
 }
 
 /** Passes the level to the handler's statements through the async context. */
 class ConsistencyInterceptor implements NestInterceptor {
-  constructor(private readonly consistency: Level) {}
+  constructor(private readonly options: SqlCallOptions) {}
 
   intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
     // Nest calls the handler on subscription, so the subscription must happen inside the context.
     return new Observable((subscriber) => {
-      void withSqlOptions({ consistency: this.consistency }, () => {
+      void withSqlOptions(this.options, () => {
         const handling = next.handle().subscribe(subscriber);
         return new Promise<void>((over) => {
           handling.add(over);
