@@ -44,6 +44,7 @@ const NAMES = [
   'shared-commits',
   'read-only-statements',
   'waiting-index',
+  'local-reads',
   'backtrace',
   'no-crash-trace',
   'faster-checksum',

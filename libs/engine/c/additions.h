@@ -1,9 +1,13 @@
 /* Declares what the patches call. The Makefile includes this file in every translation unit. */
+#include <stdint.h>
+
 #include "staging.h"
 
 #define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
 
 struct conn;
+struct cursor;
+struct gateway;
 struct leader;
 struct raft;
 struct uv_loop_s;
@@ -27,6 +31,15 @@ void microcluster_init_pages(void **pages, size_t from, size_t to);
 void microcluster_attach_client(struct conn *c);
 bool microcluster_has_disconnected(struct leader *leader);
 void microcluster_watch_statement(struct leader *leader);
+
+/* local-file.inc.h */
+struct sqlite3 *microcluster_open_local_file(const char *vfs_name, const char *name);
+
+/* local-requests.c. The marker is "mc-local" in ASCII. */
+#define MICROCLUSTER_LOCAL_MARKER 0x6c61636f6c2d636dULL
+bool microcluster_open_local(struct gateway *g, const char *name);
+void microcluster_request_position(struct gateway *g, struct cursor *rest);
+uint16_t microcluster_append_position(struct conn *c);
 
 /* pragmas.c */
 bool microcluster_is_harmless_pragma(const char *name, const char *value);
