@@ -99,3 +99,4 @@ export { createMetadataTable } from './typeorm/compat/utilities.js';
 export { toDate } from './typeorm/column-types.js';
 export { codecOf } from './typeorm/dialects/values.js';
 export { InvalidValue } from './typeorm/parameters.js';
+export { checkReadOptions } from './client/local/read-options.js';

@@ -2,6 +2,7 @@
 import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
 import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
+import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
@@ -23,6 +24,7 @@ import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
+import { startNode } from './start-node.js';
 import { untilPromotionIsKnown } from './transfer.js';
 
 /** Options for calls that wait. */
@@ -47,6 +49,8 @@ export class DqliteApp {
   readonly #dial: Dial;
   readonly #readiness = new Readiness();
   readonly #loop: RoundLoop;
+  readonly #replica: Replica;
+  readonly #replicaLoop: RoundLoop;
   readonly #clients: Set<DqliteClient>;
   readonly #transactions = new OpenTransactions((isOpen) =>
     this.#context.options.host.reportTransaction?.(isOpen),
@@ -65,10 +69,18 @@ export class DqliteApp {
     this.#context = context;
     this.#clients = clients;
     this.#dial = dial;
+    const servers = (): readonly NodeInfo[] => context.store.members;
+    const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
+    this.#replica = new Replica({ address: context.address, dial, servers });
+    this.#replicaLoop = new RoundLoop({
+      round: () => this.#replica.refresh().then(() => REFRESH_INTERVAL_MS),
+      onError,
+    });
     const rounds = new Rounds({
       context,
       joining: plan.joining,
       onReady: ({ role }) => {
+        this.#replicaLoop.wake();
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
@@ -76,7 +88,7 @@ export class DqliteApp {
     });
     this.#loop = new RoundLoop({
       round: (signal) => rounds.run(signal),
-      onError: (error) => context.emit({ type: 'round-failed', error }),
+      onError,
     });
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
       if (status !== 'failed') return;
@@ -204,15 +216,26 @@ export class DqliteApp {
       this.#transactions.changed(isOpen);
       options.onTransaction?.(isOpen);
     };
-    const client = new DqliteClient({
-      ...options,
-      dial: this.#dial,
-      servers,
-      database,
-      onTransaction,
-    });
+    const client = new DqliteClient(
+      {
+        ...options,
+        dial: this.#dial,
+        servers,
+        database,
+        onTransaction,
+      },
+      this.#replica,
+    );
     this.#clients.add(client);
     return client;
+  }
+
+  /**
+   * Makes this member's later local reads see everything that is committed now, such as a write that another member has
+   * made on its behalf. They need a quorum until the member has confirmed its copy, which takes one round trip.
+   */
+  requireCurrentCopy(): void {
+    this.#replica.requireCurrent();
   }
 
   /**
@@ -336,6 +359,8 @@ export class DqliteApp {
     await this.#loop.stop();
     this.#context.connector.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
+    this.#replica.close();
+    await this.#replicaLoop.stop();
     await this.#context.options.host.stop();
     for (const result of closed) if (result.status === 'rejected') throw result.reason;
   }
@@ -409,41 +434,4 @@ export class DqliteApp {
 function leaderCandidates({ members }: MemberStore, { discover }: ResolvedOptions): NodeInfo[] {
   const discovered = discover().map((address): NodeInfo => ({ id: 0n, address, role: 'spare' }));
   return [...members, ...discovered];
-}
-
-/** Starts the native node. A failed first start leaves no files behind. */
-async function startNode(
-  options: ResolvedOptions,
-  directory: NodeDirectory,
-  plan: StartPlan,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const { host, address, transport, failureDomain, networkLatencyMs, snapshot } = options;
-  try {
-    await host.start(
-      {
-        id: plan.id,
-        address,
-        directory: directory.path,
-        transport,
-        failureDomain,
-        networkLatencyMs,
-        ...(snapshot === undefined ? {} : { snapshot }),
-      },
-      signal,
-    );
-  } catch (error) {
-    // Never touch the files of a node that holds the lock, and do not let a cleanup error hide the original one.
-    if (plan.kind !== 'restart' && !isDqliteError(error, 'DIRECTORY_LOCKED')) {
-      await directory.revokeStart().catch(() => undefined);
-    }
-    throw error;
-  }
-  try {
-    await directory.confirmStart();
-  } catch (error) {
-    // The caller gets no app to close, so stop the node here.
-    await host.stop().catch(() => undefined);
-    throw error;
-  }
 }

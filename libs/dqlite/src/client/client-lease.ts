@@ -18,11 +18,16 @@ import { classifyLostRead } from './leader/lost-reads.js';
 import type { ReadBarrier } from './leader/read-barrier.js';
 import { retrying } from './leader/retry.js';
 import type { StatementOptions } from './leader/statement-options.js';
+import { LeaseWriteLock } from './lease-write-lock.js';
+import { BorrowedReads, type BorrowedRead } from './local/borrowed-reads.js';
+import type { LocalPool } from './local/local-pool.js';
+import { localRead, type LocalRead } from './local/read-options.js';
 import { classify, type Statement } from './sql/statement.js';
 
 /** The lease's dependencies on its client. */
 export interface LeaseHost {
   readonly pool: LeaderPool;
+  readonly local: LocalPool;
   /** The client's write lock for this database. */
   readonly writers: FifoLock;
   readonly barrier: ReadBarrier;
@@ -31,6 +36,11 @@ export interface LeaseHost {
   /** Called when an application transaction begins or ends. */
   transactionChanged(isOpen: boolean): void;
 }
+
+/** Begins a transaction at the `local` level. A plain BEGIN may be followed by writes, so it ignores that level. */
+const BEGIN_LOCAL = 'BEGIN TRANSACTION local_read';
+
+type Send<T> = (session: SqlSession) => Promise<T>;
 
 /**
  * Uses one connection until {@link release}. Outside a transaction, a statement is retried when that is safe, on
@@ -42,16 +52,18 @@ export interface LeaseHost {
 export class ClientLease {
   readonly #host: LeaseHost;
   #pooled: PooledConnection | undefined;
-  #holdsWriteLock: boolean;
-  /** Whether the write lock was acquired with the lease, and is therefore kept between statements. */
-  #keepsWriteLock: boolean;
+  readonly #writeLock: LeaseWriteLock;
   #isReleased = false;
   /** Whether the final COMMIT was issued, after which all statements are rejected. */
   #isFinishing = false;
-  /** Concurrent statements share one wait for the write lock and one wait for a connection. */
-  #pendingWriteLock: Promise<void> | undefined;
+  /** Concurrent statements share one wait for a connection. */
   #pendingConnection: Promise<PooledConnection> | undefined;
+  #running = 0;
   #runningWrites = 0;
+  /** Whether a read may need the current connection for `last_insert_rowid()` or `changes()`. */
+  #hasWritten = false;
+  #localTransaction: symbol | undefined;
+  #borrowed: BorrowedReads | undefined;
   readonly #isInternal: boolean;
   #isTransactionReported = false;
 
@@ -65,8 +77,7 @@ export class ClientLease {
     this.#host = host;
     this.#isInternal = isInternal;
     this.#pooled = pooled;
-    this.#holdsWriteLock = holdsWriteLock;
-    this.#keepsWriteLock = holdsWriteLock;
+    this.#writeLock = new LeaseWriteLock(host.writers, holdsWriteLock, () => this.#isReleased);
   }
 
   /** Whether a transaction is open, or was aborted by an error and still needs a rollback. */
@@ -79,10 +90,11 @@ export class ClientLease {
     mode: 'immediate' | 'deferred' = 'immediate',
     options?: StatementOptions,
   ): Promise<void> {
-    await this.exec(mode === 'immediate' ? this.#beginImmediate(options) : 'BEGIN', [], options);
+    await this.exec(this.#beginSql(mode, options), [], options);
   }
 
-  #beginImmediate(options: StatementOptions | undefined): string {
+  #beginSql(mode: 'immediate' | 'deferred', options: StatementOptions | undefined): string {
+    if (mode !== 'immediate') return options?.consistency === 'local' ? BEGIN_LOCAL : 'BEGIN';
     if (this.#isInternal) return BEGIN_BRIEF_EXCLUSIVE;
     return options?.sharedCommit === true ? BEGIN_SHARED : 'BEGIN IMMEDIATE';
   }
@@ -154,9 +166,11 @@ export class ClientLease {
   ): Promise<QueryResult> {
     const statement = classify(sql);
     const deadline = this.#host.deadline(options);
-    return this.#run(statement, deadline, options, (session) =>
-      session.query(statement, parameters, deadline),
-    );
+    const send: Send<QueryResult> = (session) => session.query(statement, parameters, deadline);
+    const reading = this.#readCopy(statement, deadline, options, send);
+    const borrowed = reading && (await reading);
+    borrowed?.release();
+    return borrowed?.result ?? this.#run(statement, deadline, options, send);
   }
 
   /**
@@ -197,16 +211,20 @@ export class ClientLease {
     }
     const deadline = this.#host.deadline(options);
     // The query can be retried until the first rows arrive, because the caller has not seen any yet.
-    const { rows, first } = await this.#run(statement, deadline, options, async (session) => {
+    const send = async (session: SqlSession) => {
       const rows = session.stream(statement, parameters, deadline);
       return { rows, first: await rows.next() };
-    });
+    };
+    const reading = this.#readCopy(statement, deadline, options, send);
+    const borrowed = reading && (await reading);
+    const { rows, first } =
+      borrowed?.result ?? (await this.#run(statement, deadline, options, send));
     try {
       if (first.done === true) return;
       yield first.value;
       yield* rows;
     } finally {
-      await rows.return();
+      await rows.return().finally(borrowed?.release);
     }
   }
 
@@ -219,6 +237,7 @@ export class ClientLease {
   async release(error?: unknown): Promise<void> {
     if (this.#isReleased) return;
     this.#isReleased = true;
+    this.#borrowed?.close();
     const connection = this.#pooled?.connection;
     if (connection !== undefined && !connection.closed) {
       const isFailed = error !== undefined && !isDqliteError(error);
@@ -227,7 +246,7 @@ export class ClientLease {
     }
     this.#releaseConnection();
     this.#reportTransaction();
-    this.#releaseWriteLock();
+    this.#writeLock.release();
   }
 
   get #status(): 'none' | 'open' | 'ended' {
@@ -252,85 +271,113 @@ export class ClientLease {
     return this.inTransaction || this.#pooled?.connection.isTainted === true;
   }
 
+  /** Whether the next statement depends on nothing that the current connection has done or is doing. */
+  get #isIndependent(): boolean {
+    const isBusy = this.#running > 0 || this.#pooled?.connection.session.isIdle === false;
+    const isOver = this.#isReleased || this.#isFinishing;
+    return !(isBusy || isOver || this.#isPinned || this.#hasWritten || this.#writeLock.isHeld);
+  }
+
+  /** Tries the local copy. Returns no promise for other statements, which keep their order only without an await. */
+  #readCopy<T>(
+    statement: Statement,
+    deadline: Deadline,
+    options: StatementOptions | undefined,
+    send: Send<T>,
+  ): Promise<BorrowedRead<T> | undefined> | undefined {
+    const read = localRead(options, deadline);
+    if (read === undefined || statement.kind !== 'read' || !this.#isIndependent) return undefined;
+    this.#borrowed ??= new BorrowedReads(this.#host.local);
+    return this.#borrowed.run(statement, read, send);
+  }
+
   async #run<T>(
     statement: Statement,
     deadline: Deadline,
     options: StatementOptions | undefined,
-    send: (session: SqlSession) => Promise<T>,
+    send: Send<T>,
   ): Promise<T> {
     if (this.#isReleased || this.#isFinishing)
       throw new DqliteError('CLOSED', { what: 'The lease' });
     const isPinned = this.#isPinned;
     const transaction = this.#transaction;
-    const needsBarrier = options?.consistency === 'linearizable' && !this.inTransaction;
+    const { local, barrier } = this.#host;
+    const beginsLocal = statement.sql === BEGIN_LOCAL;
+    const isRead = (beginsLocal || statement.kind === 'read') && !this.inTransaction;
+    const read = isRead ? localRead(options, deadline) : undefined;
+    const copyFor = beginsLocal && this.#isIndependent ? read : undefined;
+    if (copyFor !== undefined) this.#releaseConnection();
+    const isLinearizable = options?.consistency === 'linearizable' && !this.inTransaction;
     const idempotent = options?.idempotent;
     const isWrite = statement.writes && statement.kind !== 'commit';
-    if (isWrite && !this.#grant.isShared) await this.#acquireWriteLock(deadline);
+    if (isWrite) this.#beforeWrite();
+    if (isWrite && !this.#grant.isShared) await this.#writeLock.acquire(deadline);
     const what = 'A statement of a lease';
     const onRetry = (error: DqliteError): void => this.#host.retried(error);
     const mayRetry = (error: DqliteError): boolean => !isPinned || error.code === 'BUSY';
+    this.#running++;
     if (isWrite) this.#runningWrites++;
     try {
       return await retrying({ deadline, what, idempotent, onRetry, mayRetry }, async () => {
-        const connection = await this.#connection(deadline);
+        const connection = await this.#connection(deadline, copyFor);
         try {
-          if (needsBarrier) await this.#host.barrier.pass(connection, deadline);
+          if (read ? local.needsBarrier(read, connection) : isLinearizable)
+            await barrier.pass(connection, deadline);
           if (transaction !== undefined) this.#requireTransaction(transaction, connection);
           const attempt = { statement, connection, deadline, sentAt: performance.now() };
-          return await send(connection.session).catch((error: unknown) => {
+          const result = await send(connection.session).catch((error: unknown) => {
             throw classifyLostRead(error, attempt);
           });
+          if (beginsLocal) this.#localTransaction = connection.transaction;
+          if (read !== undefined || connection.isLocal) local.answered(connection);
+          return result;
         } catch (error) {
           if (!isPinned) this.#discardIfLost(error);
           throw error;
         }
       });
     } finally {
+      this.#running--;
       if (isWrite) this.#runningWrites--;
       this.#afterStatement(statement.kind);
     }
   }
 
-  async #acquireWriteLock(deadline: Deadline): Promise<void> {
-    while (!this.#holdsWriteLock) {
-      if (this.#pendingWriteLock === undefined && this.#host.writers.tryAcquire()) {
-        this.#holdsWriteLock = true;
-        return;
-      }
-      this.#pendingWriteLock ??= this.#waitForWriteLock(deadline);
-      await this.#pendingWriteLock;
+  #beforeWrite(): void {
+    if (this.#localTransaction !== undefined && this.#localTransaction === this.#transaction) {
+      throw new DqliteError('STATEMENT_REFUSED', {
+        statement: 'A write in a deferred transaction',
+        reason:
+          "at the consistency level 'local', it can only read; begin an immediate transaction instead",
+      });
     }
+    this.#hasWritten = true;
   }
 
-  async #waitForWriteLock(deadline: Deadline): Promise<void> {
-    try {
-      await this.#host.writers.acquire(deadline);
-    } finally {
-      this.#pendingWriteLock = undefined;
-    }
-    this.#holdsWriteLock = true;
-    if (!this.#isReleased) return;
-    this.#releaseWriteLock();
-    throw new DqliteError('CLOSED', { what: 'The lease' });
-  }
-
-  /** Returns the current connection. Outside a transaction, a lost connection is replaced. */
-  async #connection(deadline: Deadline): Promise<DqliteConnection> {
+  /**
+   * Returns the current connection. Outside a transaction, a lost connection is replaced.
+   *
+   * @param copyFor a transaction that is beginning, and may use the local copy
+   */
+  async #connection(deadline: Deadline, copyFor: LocalRead | undefined): Promise<DqliteConnection> {
     if (this.#isReleased) throw new DqliteError('CLOSED', { what: 'The lease' });
     if (this.#pooled?.connection.closed === true && !this.#isPinned) this.#releaseConnection();
     if (this.#pooled === undefined) {
-      this.#pendingConnection ??= this.#waitForConnection(deadline);
+      this.#pendingConnection ??= this.#waitForConnection(deadline, copyFor);
       this.#pooled = await this.#pendingConnection;
     }
     return this.#pooled.connection;
   }
 
-  async #waitForConnection(deadline: Deadline): Promise<PooledConnection> {
+  async #waitForConnection(
+    deadline: Deadline,
+    copyFor: LocalRead | undefined,
+  ): Promise<PooledConnection> {
     try {
-      const pooled = await this.#host.pool.acquire(
-        deadline,
-        laneOf(this.#holdsWriteLock, this.#isInternal),
-      );
+      const copy = copyFor && (await this.#host.local.acquire(copyFor));
+      const pooled =
+        copy ??
+        (await this.#host.pool.acquire(deadline, laneOf(this.#writeLock.isHeld, this.#isInternal)));
       if (!this.#isReleased) return pooled;
       pooled.release();
       throw new DqliteError('CLOSED', { what: 'The lease' });
@@ -366,11 +413,12 @@ export class ClientLease {
    */
   #afterStatement(kind: Statement['kind']): void {
     this.#reportTransaction();
-    const mayRelease = this.#holdsWriteLock && this.#grant.isShared;
-    if (mayRelease && this.#pooled?.tryMarkSharing() === true) this.#releaseWriteLock();
+    const mayRelease = this.#writeLock.isHeld && this.#grant.isShared;
+    if (mayRelease && this.#pooled?.tryMarkSharing() === true) this.#writeLock.release();
     if (this.inTransaction) return;
-    if (kind === 'commit' || kind === 'rollback') this.#keepsWriteLock = false;
-    if (!this.#keepsWriteLock && this.#runningWrites === 0) this.#releaseWriteLock();
+    if (this.#pooled?.connection.isLocal === true && this.#running === 0) this.#releaseConnection();
+    if (kind === 'commit' || kind === 'rollback') this.#writeLock.isKept = false;
+    if (!this.#writeLock.isKept && this.#runningWrites === 0) this.#writeLock.release();
   }
 
   #reportTransaction(): void {
@@ -382,11 +430,6 @@ export class ClientLease {
   #releaseConnection(): void {
     this.#pooled?.release();
     this.#pooled = undefined;
-  }
-
-  #releaseWriteLock(): void {
-    if (this.#holdsWriteLock) this.#host.writers.release();
-    this.#holdsWriteLock = false;
-    this.#keepsWriteLock = false;
+    this.#hasWritten = this.#runningWrites > 0;
   }
 }

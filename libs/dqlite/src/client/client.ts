@@ -1,9 +1,15 @@
 /** The client for one replicated database. It finds the leader, serializes writers, and retries when that is safe. */
 import { DqliteError, errorAfterRollback } from '../errors/index.js';
-import type { Dial, NodeInfo, SqlParameter } from '../values.js';
+import type { SqlParameter } from '../values.js';
 import type { DumpedFile } from '../wire/index.js';
 import { GroupCommit } from './batching/group-commit.js';
 import { ClientLease, type LeaseHost } from './client-lease.js';
+import type {
+  AcquireOptions,
+  ClientStats,
+  DqliteClientOptions,
+  TransactionOptions,
+} from './client-options.js';
 import { checkDatabaseName } from './connection/database-name.js';
 import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
@@ -18,76 +24,15 @@ import type { ExecResult } from './connection/statement-runner.js';
 import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
 import { FifoLock } from './fifo-lock.js';
 import { CallRunner, type Call } from './leader/call-runner.js';
-import { LeaderConnector, type LeaderConnectorOptions } from './leader/leader-connector.js';
+import { LeaderConnector } from './leader/leader-connector.js';
 import { laneOf, LeaderPool } from './leader/leader-pool.js';
 import { ReadBarrier } from './leader/read-barrier.js';
 import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
 import type { StatementOptions } from './leader/statement-options.js';
+import { LocalPool } from './local/local-pool.js';
+import { localRead } from './local/read-options.js';
+import type { Replica } from './local/replica.js';
 import { classify, classifyAll, type Statement } from './sql/statement.js';
-
-export interface DqliteClientOptions extends Pick<
-  LeaderConnectorOptions,
-  'attemptTimeoutMs' | 'staggerMs' | 'maxBackoffMs' | 'connection'
-> {
-  readonly dial: Dial;
-  /** Returns the known members. Called for every leader search. */
-  readonly servers: () => readonly Pick<NodeInfo, 'address' | 'role'>[];
-  /** 1 to 200 letters, digits, `_`, `.` or `-`. */
-  readonly database: string;
-  /**
-   * Maximum number of connections in use, without those of writers. Default 8. A smaller pool makes readers wait; a
-   * larger one uses more memory on the leader.
-   */
-  readonly poolSize?: number;
-  /** Default timeout of a call, in milliseconds. Default 20,000. */
-  readonly deadlineMs?: number;
-  /**
-   * If the leader is silent for this many milliseconds, the client checks whether another member has become leader. If
-   * so, the requests pending on the old leader fail or are retried. Default 1000. A lower value causes more checks
-   * during slow statements; a higher value lets a hung leader block its clients for longer.
-   */
-  readonly silenceMs?: number;
-  /**
-   * Batches queued single-statement writes into one transaction, so that they share the cost of a commit. Each write
-   * still has its own result. Creates a small table, `core_commits`. Default false.
-   */
-  readonly groupCommit?: boolean;
-  /**
-   * How many bytes of writes, beyond the size of the database, an open read may make the leader retain before it is
-   * ended with `SNAPSHOT_TOO_OLD`. Default 256 MiB.
-   */
-  readonly maxRetainedBytes?: number;
-  /** Called when a transaction begins or ends on a lease that is not `internal`. */
-  readonly onTransaction?: (isOpen: boolean) => void;
-}
-
-export interface AcquireOptions extends StatementOptions {
-  /** Acquire the write lock with the lease instead of at the first write. Default false. */
-  readonly write?: boolean;
-}
-
-export interface TransactionOptions extends StatementOptions {
-  /** Default `immediate`. A `deferred` transaction that reads before it writes may have to be retried. */
-  readonly mode?: 'immediate' | 'deferred';
-  /** Whether the callback may be called again if its transaction is known to have had no effect. Default true. */
-  readonly rerun?: boolean;
-}
-
-/** The current state of the client's queues, and counters since it was created. */
-export interface ClientStats {
-  /** Maximum number of connections in use, not counting those of writers. */
-  readonly poolSize: number;
-  readonly idleConnections: number;
-  readonly usedConnections: number;
-  readonly waitingForConnection: number;
-  readonly waitingWriters: number;
-  /** Number of retried attempts. */
-  readonly retries: number;
-  /** Number of retries caused by a busy database. On the pinned engine, writers wait in a queue instead. */
-  readonly busy: number;
-  /** Number of writes whose outcome is unknown. */
-  readonly unknownOutcomes: number;
-}
 
 /** How long running calls may continue after `close()`. */
 const CLOSE_GRACE_MS = 2000;
@@ -98,6 +43,7 @@ export class DqliteClient {
   /** Default timeout of a call, in milliseconds. */
   readonly deadlineMs: number;
   readonly #pool: LeaderPool;
+  readonly #local: LocalPool;
   readonly #connector: LeaderConnector;
   readonly #calls: CallRunner;
   readonly #writers: FifoLock;
@@ -108,7 +54,8 @@ export class DqliteClient {
   readonly #host: LeaseHost;
   #closed: DqliteError | undefined;
 
-  constructor(options: DqliteClientOptions) {
+  /** @param replica given by `DqliteApp.client()`. Without it, reads at the `local` level are linearizable. */
+  constructor(options: DqliteClientOptions, replica?: Replica) {
     this.database = checkDatabaseName(options.database);
     this.deadlineMs = options.deadlineMs ?? DEFAULT_DEADLINE_MS;
     const connection = { schema: { value: 0 }, ...options.connection };
@@ -121,12 +68,21 @@ export class DqliteClient {
       size: this.#poolSize,
       silenceMs: options.silenceMs,
       onAbandoned: (address) => this.#barrier.abandon(address),
+      onConnected: (opened) =>
+        replica && opened.enablePositions((position) => replica.observe(position)),
       snapshots: {
         queryValue: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
       },
     });
+    this.#local = new LocalPool({
+      replica,
+      database: this.database,
+      size: this.#poolSize,
+      connection: { ...connection, dial: options.dial },
+    });
     this.#calls = new CallRunner({
+      local: this.#local,
       database: this.database,
       pool: this.#pool,
       connector: this.#connector,
@@ -142,6 +98,7 @@ export class DqliteClient {
       countUnknownOutcome: () => this.#calls.countUnknownOutcome(),
     });
     this.#host = {
+      local: this.#local,
       pool: this.#pool,
       writers: this.#writers,
       barrier: this.#barrier,
@@ -159,6 +116,7 @@ export class DqliteClient {
       waitingForConnection: this.#pool.waiting,
       waitingWriters: this.#writers.waiting,
       ...this.#calls.counts,
+      ...this.#local.counts,
     };
   }
 
@@ -202,6 +160,7 @@ export class DqliteClient {
       statement,
       deadline,
       options,
+      read: statement.kind === 'read' ? localRead(options, deadline) : undefined,
       send: (session, receiver) =>
         session.fastPath.tryQuery(statement, parameters, deadline, receiver) ||
         void session.query(statement, parameters, deadline).then(receiver.done, receiver.failed),
@@ -262,6 +221,11 @@ export class DqliteClient {
   async acquire(options: AcquireOptions = {}): Promise<ClientLease> {
     const deadline = this.#deadline(options);
     const write = options.write === true;
+    if (!write && options.consistency === 'local') {
+      // It may never need the leader.
+      this.#checkOpen();
+      return new ClientLease(this.#host, undefined, false, options.internal);
+    }
     if (write) await this.#writers.acquire(deadline);
     try {
       const pooled = await this.#calls.attempts(deadline, options, () =>
@@ -293,10 +257,10 @@ export class DqliteClient {
     return this.#calls.attempts(deadline, { ...options, mayRetry }, async () => {
       const rest = { signal: options.signal, deadlineMs: deadline.remainingMs };
       const write = options.mode !== 'deferred';
-      const lease = await this.acquire({ ...rest, write, internal: options.internal });
+      const { consistency, maxStalenessMs, sharedCommit, internal } = options;
+      const lease = await this.acquire({ ...rest, write, consistency, internal });
       try {
-        const { consistency, sharedCommit } = options;
-        await lease.begin(options.mode, { ...rest, consistency, sharedCommit });
+        await lease.begin(options.mode, { ...rest, consistency, maxStalenessMs, sharedCommit });
         isStarted = true;
         const result = await rollingBackOnError(lease, work);
         await lease.commitAndFinish({
@@ -362,7 +326,8 @@ export class DqliteClient {
       this.#writers.close(this.#closed);
       this.#barrier.close(this.#closed);
     }
-    await this.#pool.drain(CLOSE_GRACE_MS);
+    const grace = new Deadline({ deadlineMs: CLOSE_GRACE_MS });
+    await Promise.all([this.#pool.drain(CLOSE_GRACE_MS), this.#local.close(this.#closed, grace)]);
   }
 
   /** Runs a statement in its own transaction. A write acquires the write lock first. */

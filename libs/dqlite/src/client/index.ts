@@ -1,11 +1,11 @@
 /** The client of a dqlite cluster. */
-export {
-  DqliteClient,
-  type AcquireOptions,
-  type ClientStats,
-  type DqliteClientOptions,
-  type TransactionOptions,
-} from './client.js';
+export { DqliteClient } from './client.js';
+export type {
+  AcquireOptions,
+  ClientStats,
+  DqliteClientOptions,
+  TransactionOptions,
+} from './client-options.js';
 export { ClientLease } from './client-lease.js';
 export type { StatementOptions } from './leader/statement-options.js';
 export { DqliteConnection, type ConnectOptions } from './connection/connection.js';

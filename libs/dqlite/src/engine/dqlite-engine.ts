@@ -214,9 +214,8 @@ function lookUpColumns(
   options: SqlCallOptions | undefined,
 ): Promise<StoredColumns | undefined> {
   // The schema query need not be linearizable. If a result shows that it was stale, the read runs again.
-  return stored.lookUp(statement, (query) =>
-    send(runner, query, { ...options, consistency: 'leader' }),
-  );
+  const consistency = options?.consistency === 'local' ? 'local' : 'leader';
+  return stored.lookUp(statement, (query) => send(runner, query, { ...options, consistency }));
 }
 
 /** Sends a statement together with the statements that follow it. */

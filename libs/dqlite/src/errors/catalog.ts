@@ -217,6 +217,12 @@ export const DQLITE_ERRORS = {
    * @remedy End read transactions promptly, and read large tables in pages
    * ([limits](explanation/consistency.md#long-reads)).
    */
+  LOCAL_READ_ABORTED: entry(
+    'A local read was aborted because replication has replaced the data that it was reading',
+    'transaction',
+    'not-executed',
+    "retry it, or use the consistency level 'leader' for a long read",
+  ),
   SNAPSHOT_TOO_OLD: entry(
     'A read transaction or stream was ended because {reason}',
     'none',

@@ -35,6 +35,12 @@ export const REQUEST_TYPE = {
 /** What the pinned engine reports in the upper 32 bits of the row count in its response to BEGIN. */
 export const BEGIN_FLAG = { shared: 1, provisional: 2, waited: 4 } as const;
 
+/** Marks a request as one of the pinned engine's requests for local reads. It is one word long. */
+export const LOCAL_MARKER = 'mc-local';
+
+/** What the pinned engine reports in the last field of a response's header. */
+export const POSITION_FLAG = { present: 1, leader: 2 } as const;
+
 /** Type byte of each response. */
 export const RESPONSE_TYPE = {
   failure: 0,

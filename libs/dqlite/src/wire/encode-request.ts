@@ -1,8 +1,15 @@
 /** Encodes every request that a client sends into one buffer (dqlite-protocol.md, "Requests"). */
 import { padded } from './body-reader.js';
-import { HEADER_BYTES, PROTOCOL_VERSION, REQUEST_TYPE, ROLES, WORD } from './constants.js';
+import {
+  HEADER_BYTES,
+  LOCAL_MARKER,
+  PROTOCOL_VERSION,
+  REQUEST_TYPE,
+  ROLES,
+  WORD,
+} from './constants.js';
 import { parametersSize, writeParameters } from './encode-parameters.js';
-import type { Request, TupleSchema } from './messages.js';
+import type { Position, Request, TupleSchema } from './messages.js';
 
 /** The first word of a connection. */
 export function encodeHandshake(): Buffer {
@@ -48,9 +55,10 @@ export function encodeRequest(request: Request): Buffer {
     }
     case 'open': {
       const nameSize = textSize(request.name);
-      // Flags and the name of the VFS follow; both are ignored by every server.
+      // Flags and the name of the VFS follow.
       const frame = allocate('open', nameSize + WORD + WORD);
       frame.write(request.name, HEADER_BYTES, 'utf8');
+      if (request.isLocal === true) frame.write(LOCAL_MARKER, HEADER_BYTES + nameSize);
       return frame;
     }
     case 'dump': {
@@ -82,6 +90,19 @@ export function encodeRequest(request: Request): Buffer {
     case 'describe':
       return allocate(request.type, WORD);
   }
+}
+
+/**
+ * A `leader` request that makes the pinned engine report its position from now on. Other builds ignore the addition.
+ *
+ * @param committed a position that some node has reported. This node applies its log up to there, if it can.
+ */
+export function encodePositionRequest(committed?: Position): Buffer {
+  const frame = allocate('leader', 4 * WORD);
+  frame.write(LOCAL_MARKER, HEADER_BYTES + WORD);
+  frame.writeBigUInt64LE(BigInt(committed?.index ?? 0), HEADER_BYTES + 2 * WORD);
+  frame.writeBigUInt64LE(BigInt(committed?.entryTerm ?? 0), HEADER_BYTES + 3 * WORD);
+  return frame;
 }
 
 /** A frame whose body is `word` and room for `more` bytes. */

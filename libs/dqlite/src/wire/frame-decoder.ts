@@ -1,12 +1,14 @@
 /** Splits a byte stream into frames and decodes them, with bounded buffering. */
-import { HEADER_BYTES, WORD } from './constants.js';
+import { HEADER_BYTES, POSITION_FLAG, WORD } from './constants.js';
 import { decodeResponse } from './decode-response.js';
 import { MalformedMessage } from './malformed.js';
-import type { Response } from './messages.js';
+import type { Position, Response } from './messages.js';
 import { RowsDecoder } from './rows-decoder.js';
 
 /** The default size limit of a message. A result part is 4 KB plus one row, and a value is rarely above 30 MB. */
 export const DEFAULT_MAX_BODY_BYTES = 256 * 1024 * 1024;
+
+const POSITION_BYTES = 3 * WORD;
 
 /**
  * Decodes server responses. Bytes are buffered only until their frame is complete. Memory grows with the bytes
@@ -20,6 +22,8 @@ export class FrameDecoder {
   maxBodyBytes: number;
   /** The size of the largest body so far. */
   largestBodyBytes = 0;
+  /** From the latest response; undefined if that had none. */
+  position: Position | undefined;
   #chunks: Buffer[] = [];
   #buffered = 0;
   /** Bytes of the frame being collected, header included; 0 while the header is incomplete. */
@@ -77,9 +81,13 @@ export class FrameDecoder {
         break;
       }
       const type = data.readUInt8(offset + 4);
+      const flags = data.readUInt16LE(offset + 6);
       const start = offset + HEADER_BYTES;
       offset = start + bodyBytes;
-      responses.push(decodeResponse(type, data.subarray(start, offset), this.#rows));
+      const end = flags & POSITION_FLAG.present ? offset - POSITION_BYTES : offset;
+      if (end <= start) throw new MalformedMessage('a message is too short for its position');
+      this.position = end < offset ? readPosition(data, end, flags) : undefined;
+      responses.push(decodeResponse(type, data.subarray(start, end), this.#rows));
     }
     if (offset < data.length) this.#keep(data.subarray(offset));
   }
@@ -93,4 +101,14 @@ export class FrameDecoder {
     }
     if (bodyBytes > this.largestBodyBytes) this.largestBodyBytes = bodyBytes;
   }
+}
+
+/** Reads 48 bits of each word, which last for centuries. */
+function readPosition(data: Buffer, offset: number, flags: number): Position {
+  return {
+    term: data.readUIntLE(offset, 6),
+    index: data.readUIntLE(offset + WORD, 6),
+    entryTerm: data.readUIntLE(offset + 2 * WORD, 6),
+    isLeader: (flags & POSITION_FLAG.leader) !== 0,
+  };
 }

@@ -6,12 +6,13 @@ export {
   PROTOCOL_VERSION,
   WORD,
 } from './constants.js';
-export { encodeHandshake, encodeRequest } from './encode-request.js';
+export { encodeHandshake, encodePositionRequest, encodeRequest } from './encode-request.js';
 export { parseFailure } from './failure.js';
 export { DEFAULT_MAX_BODY_BYTES, FrameDecoder } from './frame-decoder.js';
 export { MalformedMessage } from './malformed.js';
 export type {
   DumpedFile,
+  Position,
   Request,
   Response,
   RowsPart,

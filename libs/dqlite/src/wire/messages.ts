@@ -6,12 +6,24 @@ import type { NodeRole, SqlParameter, SqlValue } from '../values.js';
  */
 export type TupleSchema = 0 | 1;
 
+/** How far a node had applied the Raft log when it sent a response. Only the pinned engine reports it. */
+export interface Position {
+  /** The node's current term. */
+  readonly term: number;
+  /** The index of the last applied entry. */
+  readonly index: number;
+  /** The term of that entry, or 0 if the node does not know it. */
+  readonly entryTerm: number;
+  /** Whether the node considers itself the leader, and has applied everything that was committed up to its term. */
+  readonly isLeader: boolean;
+}
+
 /** A client request (dqlite-protocol.md, "Requests"). */
 export type Request =
   /** `schema: 1` makes it the probe for wide tuples (dqlite-protocol.md, "Server versions"). */
   | { readonly type: 'leader'; readonly schema?: TupleSchema }
   | { readonly type: 'client'; readonly id: bigint }
-  | { readonly type: 'open'; readonly name: string }
+  | { readonly type: 'open'; readonly name: string; readonly isLocal?: boolean }
   | { readonly type: 'prepare'; readonly sql: string; readonly schema?: TupleSchema }
   | {
       readonly type: 'exec' | 'query';

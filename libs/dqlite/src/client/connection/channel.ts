@@ -10,6 +10,7 @@ import {
   encodeHandshake,
   FrameDecoder,
   MalformedMessage,
+  type Position,
   type Response,
 } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
@@ -42,6 +43,8 @@ interface Entry {
 export class Channel {
   readonly address: string;
   readonly decoder: FrameDecoder;
+  /** Called with the position of each response to a write or within a transaction, before the caller sees it. */
+  onPosition: ((position: Position | undefined) => void) | undefined;
   readonly #stream: Duplex;
   #current: Entry | undefined;
   readonly #queue: Entry[] = [];
@@ -202,6 +205,7 @@ export class Channel {
       if (this.#ended !== undefined) return;
       throw new MalformedMessage('received a response without a request');
     }
+    if (entry.exchange.effect !== 'none') this.onPosition?.(this.decoder.position);
     if (!entry.exchange.receive(response)) return;
     if (this.#current !== entry) return; // The receiver destroyed the channel.
     this.#current = undefined;

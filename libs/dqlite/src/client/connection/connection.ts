@@ -2,7 +2,12 @@
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
-import { encodeRequest, type DumpedFile } from '../../wire/index.js';
+import {
+  encodePositionRequest,
+  encodeRequest,
+  type DumpedFile,
+  type Position,
+} from '../../wire/index.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
 import { classify } from '../sql/statement.js';
 import { Channel } from './channel.js';
@@ -48,6 +53,7 @@ export class DqliteConnection {
   #session: SqlSession | undefined;
   #isAbandoned = false;
   #hasPinnedEngine = false;
+  #isLocal = false;
 
   private constructor(channel: Channel, options: ConnectOptions) {
     this.#channel = channel;
@@ -162,6 +168,37 @@ export class DqliteConnection {
       await this.#node.register(options, clientId);
   }
 
+  /** @internal The node's position at its latest response, after {@link enablePositions} or {@link applyUpTo}. */
+  get position(): Position | undefined {
+    return this.#channel.decoder.position;
+  }
+
+  /**
+   * @internal Makes the pinned engine report its position with every response. The connection must be idle.
+   *
+   * @param listener see `Channel.onPosition`
+   */
+  enablePositions(listener?: (position: Position | undefined) => void): void {
+    this.#channel.onPosition = listener;
+    this.#channel.notify(encodePositionRequest());
+  }
+
+  /** @internal Asks the node to apply the entries up to `committed`. {@link position} then shows whether it has. */
+  async applyUpTo(committed: Position, deadline: Deadline): Promise<void> {
+    await requestOne(this.#channel, 'server', encodePositionRequest(committed), 'none', deadline);
+  }
+
+  /** @internal Whether the database was opened with {@link openLocal}. */
+  get isLocal(): boolean {
+    return this.#isLocal;
+  }
+
+  /** @internal Opens the node's own copy of a database, read-only. The node must report positions. */
+  openLocal(database: string, options: WaitOptions): Promise<void> {
+    this.#isLocal = this.#hasPinnedEngine = true;
+    return this.open(database, options);
+  }
+
   /** @internal Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
   get snapshot(): unknown {
     return this.closed ? undefined : this.#session?.snapshot;
@@ -235,7 +272,11 @@ export class DqliteConnection {
         reason: 'it already has an open database; use another connection',
       });
     }
-    const frame = encodeRequest({ type: 'open', name: checkDatabaseName(database) });
+    const frame = encodeRequest({
+      type: 'open',
+      name: checkDatabaseName(database),
+      isLocal: this.#isLocal,
+    });
     const deadline = new Deadline(options);
     await requestOne(this.#channel, 'database', frame, 'none', deadline);
     const session = new SqlSession(this.#channel, this.#schema, this.#preparedStatements);

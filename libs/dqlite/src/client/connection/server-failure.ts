@@ -24,6 +24,8 @@ const CONSTRAINT = 19;
 const BUSY_SNAPSHOT = 517;
 const SPILL_FAILED = 522;
 const NO_DISK_SPACE = 778;
+/** From the pinned engine's local-file.inc.h. */
+const LOCAL_READ_ABORTED = 51_210;
 const NOT_LEADER = new Set([10250, 8202]);
 const LEADERSHIP_LOST = new Set([10506, 8458]);
 
@@ -73,6 +75,9 @@ export function failureError(
     code === 0 || code === ABORT || code === INTERRUPTED || LEADERSHIP_LOST.has(code);
   if (isDeposed || isRaftError || isFailedBarrier) {
     return { error: leadershipLost(failure, address, effect), broken: true };
+  }
+  if (code === LOCAL_READ_ABORTED) {
+    return { error: new DqliteError('LOCAL_READ_ABORTED', {}, details), broken: true };
   }
   if (code === BUSY_SNAPSHOT) {
     return { error: new DqliteError('BUSY_SNAPSHOT', { address }, details), broken: false };

@@ -1,9 +1,11 @@
-/** Runs a client's statements on connections to the leader, and retries them when that is safe. */
+/** Runs a client's statements on the leader or on the local copy, and retries them when that is safe. */
 import { isDqliteError, type DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
 import type { SqlSession } from '../connection/sql-session.js';
 import type { Deadline } from '../deadline.js';
+import type { LocalPool } from '../local/local-pool.js';
+import type { LocalRead } from '../local/read-options.js';
 import type { Statement } from '../sql/statement.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
@@ -17,6 +19,8 @@ export interface Call<T> {
   readonly statement: Statement;
   readonly deadline: Deadline;
   readonly options: StatementOptions | undefined;
+  /** Set for a read at the `local` level. */
+  readonly read?: LocalRead | undefined;
   /** Throws if the statement cannot be sent. Otherwise reports the result to `receiver`. */
   readonly send: (session: SqlSession, receiver: Receiver<T>) => void;
 }
@@ -24,6 +28,7 @@ export interface Call<T> {
 export interface CallRunnerDeps {
   readonly database: string;
   readonly pool: LeaderPool;
+  readonly local: LocalPool;
   readonly connector: LeaderConnector;
   readonly barrier: ReadBarrier;
 }
@@ -74,11 +79,12 @@ export class CallRunner {
 
   /** Makes one attempt. The connection returns to the pool before the receiver is notified. */
   #attempt<T>(call: Call<T>, { done, failed }: Receiver<T>): void {
-    const { statement, deadline, options, send } = call;
+    const { statement, deadline, options, read, send } = call;
+    const { pool, local, barrier } = this.#deps;
     const use = (pooled: PooledConnection): void => {
       const { connection } = pooled;
       const fail = (error: unknown): void => {
-        if (connection.closed) this.#deps.pool.evict(connection.address);
+        if (connection.closed) pool.evict(connection.address);
         pooled.release();
         failed(error);
       };
@@ -87,6 +93,7 @@ export class CallRunner {
         try {
           send(connection.session, {
             done: (result) => {
+              if (read !== undefined) local.answered(connection);
               pooled.release();
               done(result);
             },
@@ -97,10 +104,16 @@ export class CallRunner {
           fail(error);
         }
       };
-      if (options?.consistency !== 'linearizable') start();
-      else void this.#deps.barrier.pass(connection, deadline).then(start, fail);
+      const needsBarrier = read
+        ? local.needsBarrier(read, connection)
+        : options?.consistency === 'linearizable';
+      if (needsBarrier) void barrier.pass(connection, deadline).then(start, fail);
+      else start();
     };
-    this.#deps.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
+    const useLeader = (): void =>
+      pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
+    if (read === undefined) useLeader();
+    else void local.acquire(read).then((copy) => (copy ? use(copy) : useLeader()), failed);
   }
 
   /** Retries `work` on the leader until it succeeds. The caller must hold the write lock. */

@@ -58,6 +58,8 @@ export interface LeaderPoolOptions {
   readonly silenceMs?: number | undefined;
   /** Called with a node that is silent and has been replaced as leader. */
   readonly onAbandoned: (address: string) => void;
+  /** Called with each new connection, which still gets a response before its first use. */
+  readonly onConnected: (connection: DqliteConnection) => void;
   readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
 
@@ -82,14 +84,24 @@ export class LeaderPool {
   readonly #watch: LeaderWatch;
   readonly #snapshots: SnapshotWatch;
   readonly #onAbandoned: (address: string) => void;
+  readonly #onConnected: LeaderPoolOptions['onConnected'];
   #closed: DqliteError | undefined;
   #onDrained: (() => void) | undefined;
 
-  constructor({ connector, database, size, silenceMs, onAbandoned, snapshots }: LeaderPoolOptions) {
+  constructor({
+    connector,
+    database,
+    size,
+    silenceMs,
+    onAbandoned,
+    onConnected,
+    snapshots,
+  }: LeaderPoolOptions) {
     this.#connector = connector;
     this.#database = database;
     this.#size = size;
     this.#slots = new FifoLock('Waiting for a free connection to the database', size);
+    this.#onConnected = onConnected;
     this.#onAbandoned = onAbandoned;
     this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse });
     this.#watch = new LeaderWatch({
@@ -237,6 +249,7 @@ export class LeaderPool {
     try {
       if (this.#closed !== undefined) throw this.#closed;
       await connection.open(this.#database, wait);
+      this.#onConnected(connection);
       await connection.identifyEngine(wait, this.#clientId);
       if (this.#closed !== undefined) throw this.#closed;
     } catch (error) {

@@ -1,0 +1,60 @@
+/** Runs a lease's single reads on the local copy. Its own connection stays free for statements that need the leader. */
+import { DqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
+import type { SqlSession } from '../connection/sql-session.js';
+import { classifyLostRead } from '../leader/lost-reads.js';
+import { isRetryable } from '../leader/retry.js';
+import type { Statement } from '../sql/statement.js';
+import type { LocalPool } from './local-pool.js';
+import type { LocalRead } from './read-options.js';
+
+export interface BorrowedRead<T> {
+  readonly result: T;
+  /** Returns the connection, which a stream still needs after its first rows. */
+  readonly release: () => void;
+}
+
+export class BorrowedReads {
+  readonly #pool: LocalPool;
+  readonly #releases = new Set<() => void>();
+  #isClosed = false;
+
+  constructor(pool: LocalPool) {
+    this.#pool = pool;
+  }
+
+  /** Returns undefined if the read must go to the leader. */
+  async run<T>(
+    statement: Statement,
+    read: LocalRead,
+    send: (session: SqlSession) => Promise<T>,
+  ): Promise<BorrowedRead<T> | undefined> {
+    const pooled = await this.#pool.acquire(read);
+    if (pooled === undefined) return undefined;
+    const { connection } = pooled;
+    const release = (): void => {
+      this.#releases.delete(release);
+      pooled.release();
+    };
+    this.#releases.add(release);
+    const attempt = { statement, connection, deadline: read.deadline, sentAt: performance.now() };
+    try {
+      if (this.#isClosed) throw new DqliteError('CLOSED', { what: 'The lease' });
+      const result = await send(connection.session);
+      this.#pool.answered(connection);
+      return { result, release };
+    } catch (cause) {
+      release();
+      const error = classifyLostRead(cause, attempt);
+      if (!isRetryable(error)) throw error;
+      // The pool limits the attempts.
+      return this.run(statement, read, send);
+    }
+  }
+
+  /** Ends the running reads, and rejects new ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const release of this.#releases) release();
+  }
+}

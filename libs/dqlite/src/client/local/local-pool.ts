@@ -1,0 +1,170 @@
+/** A client's connections to the member's own copy of its database. */
+import type { DqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
+import type { Position } from '../../wire/index.js';
+import { DqliteConnection, type ConnectOptions } from '../connection/connection.js';
+import type { Deadline } from '../deadline.js';
+import { FifoLock } from '../fifo-lock.js';
+import type { PooledConnection } from '../leader/leader-pool.js';
+import { POLL_TIMEOUT_MS } from './position-poll.js';
+import type { LocalRead } from './read-options.js';
+import type { Replica } from './replica.js';
+
+/** Half of the database process's worker threads. Raft needs the others for its disk. */
+const MAX_CONNECTIONS = 16;
+/** A second attempt survives a closed connection without a quorum. A third would repeat the same long read again. */
+const MAX_ATTEMPTS = 2;
+/** How long a read waits for the node to store the entries that it needs. */
+const CATCH_UP_MS = 100;
+/** After such a wait has failed, reads do not wait for this long. */
+const LAGGING_MS = 1000;
+
+const WHAT = 'Waiting for the local copy of the database';
+
+export interface LocalPoolOptions {
+  /** Undefined for a client that is not part of a member. All its reads go to the leader. */
+  readonly replica: Replica | undefined;
+  readonly database: string;
+  readonly size: number;
+  readonly connection: Omit<ConnectOptions, 'address'>;
+}
+
+export class LocalPool {
+  /** `ClientStats` describes them. */
+  readonly counts = { localReads: 0, localReadFallbacks: 0 };
+  readonly #options: LocalPoolOptions;
+  readonly #size: number;
+  readonly #slots: FifoLock;
+  readonly #idle: DqliteConnection[] = [];
+  readonly #open = new Set<DqliteConnection>();
+  readonly #unsubscribe: (() => void) | undefined;
+  #laggedAt = -Infinity;
+  #closed: DqliteError | undefined;
+
+  constructor(options: LocalPoolOptions) {
+    this.#options = options;
+    this.#size = Math.min(options.size, MAX_CONNECTIONS);
+    this.#slots = new FifoLock(
+      'Waiting for a free connection to the local copy of the database',
+      this.#size,
+    );
+    this.#unsubscribe = options.replica?.onSilence(() => {
+      for (const connection of this.#open) {
+        if (connection.isAwaitingResponse) connection.abandon(new Error('it did not respond'));
+      }
+    });
+  }
+
+  /** A connection whose copy is recent enough for `read`; undefined if the read must go to the leader. */
+  async acquire(read: LocalRead): Promise<PooledConnection | undefined> {
+    if (this.#closed !== undefined) throw this.#closed;
+    const { replica } = this.#options;
+    const needed = replica?.positionFor(read) ?? (await replica?.confirmFor(read));
+    if (replica?.hasCopy === true && needed !== undefined && read.attempts++ < MAX_ATTEMPTS) {
+      if (!this.#slots.tryAcquire()) await this.#slots.acquire(read.deadline);
+      const connection = await this.#connectionAt(replica, needed, read.deadline);
+      if (connection !== undefined) return this.#checkOut(connection);
+      this.#slots.release();
+    }
+    read.deadline.check(WHAT);
+    this.counts.localReadFallbacks++;
+    return undefined;
+  }
+
+  /** Whether `read` needs a barrier on `connection`, whose node may be a deposed leader. */
+  needsBarrier(read: LocalRead, { isLocal, position }: DqliteConnection): boolean {
+    if (isLocal) return false;
+    const needed = this.#options.replica?.positionFor(read);
+    return needed === undefined || position?.isLeader !== true || position.term < needed.term;
+  }
+
+  /** Keeps later reads from going backwards. Call it before the caller gets the result from `connection`. */
+  answered(connection: DqliteConnection): void {
+    this.#options.replica?.observe(connection.position);
+  }
+
+  /** Rejects new reads, waits for the others until `grace`, and closes all connections. Idempotent. */
+  async close(error: DqliteError, grace: Deadline): Promise<void> {
+    if (this.#closed !== undefined) return;
+    this.#closed = error;
+    this.#unsubscribe?.();
+    await Promise.allSettled(Array.from({ length: this.#size }, () => this.#slots.acquire(grace)));
+    this.#slots.close(error);
+    for (const connection of this.#open) connection.close();
+  }
+
+  /** Never rejects, because the leader can answer whatever has failed here. */
+  async #connectionAt(
+    replica: Replica,
+    needed: Position,
+    deadline: Deadline,
+  ): Promise<DqliteConnection | undefined> {
+    if (!replica.hasCopy) return undefined;
+    let connection = this.#idle.pop();
+    while (connection?.closed === true) connection = this.#idle.pop();
+    try {
+      connection ??= await this.#connect(replica.address, deadline);
+      if (hasReached(connection, needed) || (await this.#catchUp(connection, needed, deadline))) {
+        if (connection.isLocal) return connection;
+        // The database may not exist before the node has caught up.
+        const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
+        await connection.openLocal(this.#options.database, wait);
+        return connection;
+      }
+      this.#idle.push(connection);
+    } catch {
+      connection?.close();
+    }
+    return undefined;
+  }
+
+  async #connect(address: string, deadline: Deadline): Promise<DqliteConnection> {
+    // A hung database process does not accept connections.
+    const wait = {
+      signal: deadline.signal,
+      deadlineMs: Math.min(deadline.remainingMs, POLL_TIMEOUT_MS),
+    };
+    const connection = await DqliteConnection.connect({
+      ...this.#options.connection,
+      ...wait,
+      address,
+    });
+    this.#open.add(connection);
+    connection.onClose(() => this.#open.delete(connection));
+    if (this.#closed !== undefined) connection.close();
+    return connection;
+  }
+
+  async #catchUp(
+    connection: DqliteConnection,
+    needed: Position,
+    deadline: Deadline,
+  ): Promise<boolean> {
+    const startedAt = performance.now();
+    for (let isLast = false; !isLast; await deadline.pause(1, WHAT)) {
+      isLast = performance.now() - startedAt > CATCH_UP_MS;
+      await connection.applyUpTo(needed, deadline);
+      if (hasReached(connection, needed)) return true;
+      if (startedAt - this.#laggedAt < LAGGING_MS) return false;
+    }
+    this.#laggedAt = performance.now();
+    return false;
+  }
+
+  #checkOut(connection: DqliteConnection): PooledConnection {
+    this.counts.localReads++;
+    let isReleased = false;
+    const release = (): void => {
+      if (isReleased) return;
+      isReleased = true;
+      if (connection.isReusable) this.#idle.push(connection);
+      else connection.close();
+      this.#slots.release();
+    };
+    return { connection, release, tryMarkSharing: () => false };
+  }
+}
+
+function hasReached({ position }: DqliteConnection, needed: Position): boolean {
+  return position !== undefined && position.index >= needed.index;
+}

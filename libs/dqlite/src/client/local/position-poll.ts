@@ -1,0 +1,116 @@
+/** Asks nodes for their positions, and finds the leader that a majority confirms. This is Raft's ReadIndex procedure. */
+import type { Dial, NodeInfo } from '../../values.js';
+import type { Position } from '../../wire/index.js';
+import { DqliteConnection } from '../connection/connection.js';
+
+/** What one node reports at one instant. */
+export interface NodeReport {
+  readonly address: string;
+  readonly members: readonly NodeInfo[];
+  /** Undefined on a build of libdqlite without local reads. */
+  readonly position: Position | undefined;
+}
+
+export const POLL_TIMEOUT_MS = 2000;
+
+export function votersOf(members: readonly Pick<NodeInfo, 'address' | 'role'>[]): string[] {
+  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+}
+
+/** The report of a leader whose term a majority of its voters has reported. */
+export function confirmedLeader(reports: readonly NodeReport[]): NodeReport | undefined {
+  return reports.find(({ position, members }) => {
+    if (position?.isLeader !== true) return false;
+    const voters = votersOf(members);
+    const agreeing = voters.filter((voter) =>
+      reports.some((report) => report.address === voter && report.position?.term === position.term),
+    );
+    return agreeing.length > voters.length / 2;
+  });
+}
+
+interface Peer {
+  /** Never rejects. */
+  readonly connection: Promise<DqliteConnection | undefined>;
+  readonly dialing: AbortController;
+  /** A failed dial is not repeated until {@link PositionPoll.keepOnly}, so that reads cannot multiply the attempts. */
+  isUnreachable: boolean;
+}
+
+export class PositionPoll {
+  readonly #dial: Dial;
+  readonly #peers = new Map<string, Peer>();
+  #isClosed = false;
+
+  constructor(dial: Dial) {
+    this.#dial = dial;
+  }
+
+  /** Returns undefined if the node does not respond. */
+  async ask(address: string): Promise<NodeReport | undefined> {
+    if (this.#isClosed) return undefined;
+    const connection = await (this.#peers.get(address) ?? this.#connect(address)).connection;
+    return connection?.cluster({ deadlineMs: POLL_TIMEOUT_MS }).then(
+      (members) => {
+        if (!connection.isAwaitingResponse && !connection.isReusable) connection.close();
+        return { address, members, position: connection.position };
+      },
+      () => undefined,
+    );
+  }
+
+  /** Asks the given nodes and the voters that they name. Does not wait for a node that the majority does not need. */
+  findLeader(addresses: readonly string[]): Promise<NodeReport | undefined> {
+    const asked = new Set<string>();
+    const reports: NodeReport[] = [];
+    return new Promise((resolve) => {
+      const ask = async (address: string): Promise<void> => {
+        if (asked.has(address)) return;
+        asked.add(address);
+        const report = await this.ask(address);
+        if (report === undefined) return;
+        reports.push(report);
+        const leader = confirmedLeader(reports);
+        if (leader !== undefined) resolve(leader);
+        else await Promise.all(votersOf(report.members).map(ask));
+      };
+      void Promise.all(addresses.map(ask)).then(() => resolve(undefined));
+    });
+  }
+
+  /** Closes the connections to all other nodes, and allows new attempts to reach these. */
+  keepOnly(addresses: readonly string[]): void {
+    for (const [address, peer] of this.#peers) {
+      if (addresses.includes(address) && !peer.isUnreachable) continue;
+      this.#peers.delete(address);
+      peer.dialing.abort();
+      void peer.connection.then((connection) => connection?.close());
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.keepOnly([]);
+  }
+
+  #connect(address: string): Peer {
+    const dialing = new AbortController();
+    const wait = { deadlineMs: POLL_TIMEOUT_MS, signal: dialing.signal };
+    const connection = DqliteConnection.connect({ dial: this.#dial, address, ...wait }).then(
+      (opened) => {
+        opened.onClose(() => {
+          if (this.#peers.get(address) === peer) this.#peers.delete(address);
+        });
+        opened.enablePositions();
+        return opened;
+      },
+      () => {
+        peer.isUnreachable = true;
+        return undefined;
+      },
+    );
+    const peer: Peer = { connection, dialing, isUnreachable: false };
+    this.#peers.set(address, peer);
+    return peer;
+  }
+}

@@ -1,0 +1,134 @@
+/** What a member knows about its own copy of the databases (docs/explanation/local-reads.md). Its clients share it. */
+import { inRootContext } from '../../root-context.js';
+import { performance } from '../../timers.js';
+import { untilAbort } from '../../until-abort.js';
+import type { Dial, NodeInfo } from '../../values.js';
+import type { Position } from '../../wire/index.js';
+import { PositionPoll, votersOf, type NodeReport } from './position-poll.js';
+import type { LocalRead } from './read-options.js';
+import { ReadRequirements } from './read-requirements.js';
+
+/** The time between two calls of {@link Replica.refresh}. A read with a larger bound does not wait for the network. */
+export const REFRESH_INTERVAL_MS = 1000;
+
+export interface ReplicaOptions {
+  /** The address of the member's own node. */
+  readonly address: string;
+  readonly dial: Dial;
+  readonly servers: () => readonly Pick<NodeInfo, 'address' | 'role'>[];
+}
+
+export class Replica {
+  readonly address: string;
+  readonly #servers: ReplicaOptions['servers'];
+  readonly #poll: PositionPoll;
+  readonly #requirements = new ReadRequirements();
+  readonly #silenceListeners = new Set<() => void>();
+  /** According to the last confirmed leader. */
+  #voters: readonly string[] | undefined;
+  #isReplicating = false;
+  #isNodeUsable = true;
+  #failedAt = -Infinity;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<boolean> | undefined;
+
+  constructor({ address, dial, servers }: ReplicaOptions) {
+    this.address = address;
+    this.#servers = servers;
+    this.#poll = new PositionPoll(dial);
+  }
+
+  /** Whether a read should try the local copy. The guarantees depend on the positions alone. */
+  get hasCopy(): boolean {
+    return this.#isReplicating && this.#isNodeUsable;
+  }
+
+  /** Makes later local reads see everything that a node had applied when it responded with `position`. */
+  observe(position: Position | undefined): void {
+    if (position === undefined) this.#requirements.invalidate(performance.now());
+    else this.#requirements.observe(position);
+  }
+
+  /** Makes later local reads see everything that is committed now. */
+  requireCurrent(): void {
+    this.observe(undefined);
+    this.#failedAt = -Infinity;
+    void this.#confirm();
+  }
+
+  /** The position that a node needs in order to answer `read`; undefined without a recent enough confirmation. */
+  positionFor({ currentAt }: LocalRead): Position | undefined {
+    return this.#requirements.positionFor(currentAt);
+  }
+
+  /** Like {@link positionFor}, after a new confirmation. Does not ask for one if the last attempt has just failed. */
+  async confirmFor(read: LocalRead): Promise<Position | undefined> {
+    if (performance.now() - this.#failedAt < REFRESH_INTERVAL_MS) return undefined;
+    const timeout = read.deadline.toSignal();
+    await untilAbort(this.#confirm(), timeout.signal).finally(timeout.dispose);
+    return this.positionFor(read);
+  }
+
+  /** Calls `listener` while the member's node does not respond and a leader does. Returns an unsubscribe function. */
+  onSilence(listener: () => void): () => void {
+    this.#silenceListeners.add(listener);
+    return () => this.#silenceListeners.delete(listener);
+  }
+
+  /** Checks the member's node, and confirms its copy in advance: that is impossible once the quorum is lost. */
+  async refresh(): Promise<void> {
+    this.#poll.keepOnly([this.address, ...this.#candidates()]);
+    const own = await this.#poll.ask(this.address);
+    if (own === undefined) {
+      if (!this.hasCopy || !(await this.#confirm())) return;
+      this.#isNodeUsable = false;
+      for (const listener of this.#silenceListeners) listener();
+      return;
+    }
+    this.#isNodeUsable = own.position !== undefined;
+    if (own.position === undefined) return;
+    this.#requirements.reached(own.position.index);
+    // A node may never learn that it has become a spare, so the leader's report takes precedence.
+    if (!this.#replicates(own) || !(await this.#confirm()))
+      this.#isReplicating = this.#replicates(own);
+  }
+
+  close(): void {
+    this.#poll.close();
+  }
+
+  /** Resolves with whether a confirmation succeeded that began after this call. Concurrent callers share it. */
+  #confirm(): Promise<boolean> {
+    this.#next ??= inRootContext(async () => {
+      await this.#running;
+      this.#next = undefined;
+      const confirmed = this.#askVoters();
+      this.#running = confirmed;
+      return confirmed;
+    });
+    return this.#next;
+  }
+
+  async #askVoters(): Promise<boolean> {
+    const startedAt = performance.now();
+    const leader = await this.#poll.findLeader(this.#candidates());
+    if (leader?.position === undefined) {
+      this.#voters = undefined;
+      this.#failedAt = performance.now();
+      return false;
+    }
+    this.#voters = votersOf(leader.members);
+    this.#failedAt = -Infinity;
+    this.#isReplicating = this.#replicates(leader);
+    this.#requirements.confirm(startedAt, leader.position);
+    return true;
+  }
+
+  #candidates(): readonly string[] {
+    return this.#voters ?? [this.address, ...votersOf(this.#servers())];
+  }
+
+  #replicates({ members }: NodeReport): boolean {
+    return members.some(({ address, role }) => address === this.address && role !== 'spare');
+  }
+}
