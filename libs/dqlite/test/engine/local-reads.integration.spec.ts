@@ -36,9 +36,8 @@ async function startPair(options: Parameters<typeof startNode>[0] = {}) {
 }
 
 async function catchUp(reader: DqliteConnection, { position }: DqliteConnection): Promise<void> {
-  const index = () =>
-    reader.applyUpTo(position!, new Deadline()).then(() => reader.position?.index);
-  await expect.poll(index, { interval: 5 }).toBeGreaterThanOrEqual(position!.index);
+  const index = () => reader.applyUpTo(position, new Deadline()).then(() => reader.position?.index);
+  await expect.poll(index, { interval: 5 }).toBeGreaterThanOrEqual(position.index);
 }
 
 /** It caches almost no pages, so that every statement reads them from the engine. */
@@ -63,6 +62,7 @@ describe.runIf(isPinned)('a local copy', () => {
       [leader, leader, follower, follower].map((node) => openCopy(node, writer)),
     );
     const expected = new Map<DqliteConnection, unknown>();
+    await Promise.all(readers.map(beginSnapshot));
     const change = fc.oneof(
       fc.integer({ min: 1, max: 700 }).map(insert),
       fc
@@ -75,12 +75,10 @@ describe.runIf(isPinned)('a local copy', () => {
     const steps = fc.tuple(begin, change, fc.nat(readers.length - 1));
 
     for (const [start, sql, at] of fc.sample(steps, { seed: 1, numRuns: 200 })) {
-      const reader = readers[at]!;
-      if (expected.has(reader)) {
-        expect((await reader.query(CONTENTS)).rows).toEqual(expected.get(reader));
-        expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
-        await reader.exec('COMMIT');
-      }
+      const reader = readers[at];
+      expect((await reader.query(CONTENTS)).rows).toEqual(expected.get(reader) ?? []);
+      expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
+      await reader.exec('COMMIT');
       expected.set(reader, (await writer.query(CONTENTS)).rows);
       await writer.exec(start);
       await writer.exec(sql);
@@ -211,7 +209,7 @@ describe.runIf(isPinned)('a local copy', () => {
     const { leader, follower, writer } = await startPair();
     await writer.exec(insert(1));
     await openCopy(follower, writer);
-    const committed = writer.position!;
+    const committed = writer.position;
     await Promise.all([leader.host.stop(), follower.host.stop()]);
     await follower.start();
     const reader = await connect(follower);

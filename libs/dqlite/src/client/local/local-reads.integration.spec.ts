@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { TestCluster, type TestMember } from '../../app/app.fixture.js';
 import type { DqliteAppOptions } from '../../app/index.js';
+import { DqliteError } from '../../errors/index.js';
 import { findLibrary } from '../../native/library.js';
 import type { ClientLease, DqliteClient, StatementOptions } from '../index.js';
 
@@ -18,7 +19,7 @@ async function start(size: number, options: Partial<DqliteAppOptions> = {}) {
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const members = cluster.members as [TestMember, TestMember, TestMember, TestMember];
   const clients = members.map(({ app }) => app.client('test', { groupCommit: true, poolSize: 2 }));
-  await clients[0]!.exec('CREATE TABLE counter AS SELECT 0 AS n');
+  await clients[0].exec('CREATE TABLE counter AS SELECT 0 AS n');
   for (const client of clients) await valueOf(client, { maxStalenessMs: 0 });
   return {
     cluster,
@@ -49,7 +50,7 @@ describe('the local level on any build of libdqlite', () => {
     ];
 
     for (let n = 1; n <= 40; n++) {
-      await writes[n % writes.length]!();
+      await writes[n % writes.length]();
       expect(await valueOf(clients[1])).toBe(n);
       expect(await valueOf(clients[2], { maxStalenessMs: 0 })).toBe(n);
     }
@@ -79,9 +80,9 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     const roles = (await members[0].app.members()).map(({ role }) => role);
     const readsLocally = async (client: DqliteClient) => {
       await client.exec(INCREMENT);
-      const before = client.stats.localReads!;
+      const before = client.stats.localReads;
       await valueOf(client);
-      return client.stats.localReads! > before;
+      return client.stats.localReads > before;
     };
 
     expect(new Set(roles)).toEqual(new Set(['voter', 'stand-by', 'spare']));
@@ -107,7 +108,9 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     const rows = [];
     for await (const row of client.stream(READ, [], LOCAL)) rows.push(row);
     expect(rows).toHaveLength(1);
-    await expect(valueOf(client, { maxStalenessMs: 100, deadlineMs: 500 })).rejects.toThrow();
+    await expect(valueOf(client, { maxStalenessMs: 100, deadlineMs: 500 })).rejects.toThrow(
+      DqliteError,
+    );
 
     const pid = Number(host.pid);
     process.kill(pid, 'SIGKILL');
@@ -119,7 +122,9 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     const { members, clients } = await start(3, { networkLatencyMs: 500 });
     await close(members[1], members[2]);
 
-    await expect(valueOf(clients[0], { maxStalenessMs: 0, deadlineMs: 500 })).rejects.toThrow();
+    await expect(valueOf(clients[0], { maxStalenessMs: 0, deadlineMs: 500 })).rejects.toThrow(
+      DqliteError,
+    );
     expect(await valueOf(clients[0], { consistency: 'leader' })).toBe(0);
   });
 
