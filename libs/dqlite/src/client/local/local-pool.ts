@@ -84,12 +84,12 @@ export class LocalPool {
   }
 
   /** Rejects new reads, waits for the others until `grace`, and closes all connections. Idempotent. */
-  async close(error: DqliteError, grace: Deadline): Promise<void> {
+  async close(reason: DqliteError, grace: Deadline): Promise<void> {
     if (this.#closed !== undefined) return;
-    this.#closed = error;
+    this.#closed = reason;
     this.#unsubscribe?.();
     await Promise.allSettled(Array.from({ length: this.#size }, () => this.#slots.acquire(grace)));
-    this.#slots.close(error);
+    this.#slots.close(reason);
     for (const connection of this.#open) connection.close();
   }
 
