@@ -117,6 +117,8 @@ it('reports a database process that does not respond, and restarts it', async ()
 
   process.kill(stopped, 'SIGSTOP');
 
+  // The report's queries now wait on open connections.
+  expect(await doctor()).not.toContain('The local daemon does not respond');
   await expect.poll(() => statusOf(member, '/core/1.0/livez')).toBe(503);
   expect(await doctor()).toContain('The database process of c1 has not responded for');
   await expect.poll(() => statusOf(member, '/core/1.0/readyz')).toBe(200);

@@ -40,13 +40,12 @@ export class ReportEndpoints {
     },
   })
   async report({ query, signal }: CoreRequest): Promise<unknown> {
-    const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS);
-    const limit =
-      timeoutMs === undefined ? signal : AbortSignal.any([signal, timeLimit(timeoutMs)]);
+    const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS) ?? DATABASE_TIMEOUT_MS;
+    const limit = AbortSignal.any([signal, timeLimit(timeoutMs)]);
     const names = query.get('reach')?.split(',');
     const [report, reached] = await Promise.all([
       this.reports.build(limit),
-      names && this.survey.reach(names, { signal, timeoutMs: timeoutMs ?? DATABASE_TIMEOUT_MS }),
+      names && this.survey.reach(names, { signal, timeoutMs }),
     ]);
     const ages = this.memory.problemAgesAt(report.time);
     return encodeValue(memberReportSchema, {
