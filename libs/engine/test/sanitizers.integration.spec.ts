@@ -1,4 +1,4 @@
-/** Three nodes under sanitizers, with shared commits, aborted statements, leadership transfers and restarts. */
+/** Three nodes under sanitizers, with shared commits, local reads, aborted statements, leadership transfers and restarts. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp } from 'node:fs/promises';
@@ -138,6 +138,29 @@ function operations(acknowledged: number[]): ((client: DqliteClient) => Promise<
   ];
 }
 
+/** Adds the number of missing items in each snapshot to `differences`. It leaves a statement running when it disconnects. */
+async function readLocally({ address }: Member, differences: Set<unknown>): Promise<void> {
+  await sleep(100);
+  const connection = await DqliteConnection.connect({ dial: dialTcp, address });
+  try {
+    connection.enablePositions();
+    await connection.openLocal('stress', {});
+    await connection.exec('PRAGMA cache_size = 10');
+    await connection.exec('BEGIN');
+    for (let i = 0; i < 20; i++) {
+      const { rows } = await connection.query(
+        'SELECT n - (SELECT count(data) FROM items) FROM total',
+      );
+      differences.add(rows[0]?.[0]);
+    }
+    await connection.query(`${ENDLESS_ROWS} SELECT count(data) FROM n CROSS JOIN items`, [], {
+      deadlineMs: 30,
+    });
+  } finally {
+    connection.close();
+  }
+}
+
 describe('the engine under sanitizers', () => {
   const buildPrograms = useBuilder();
 
@@ -164,7 +187,9 @@ describe('the engine under sanitizers', () => {
 
     const acknowledged: number[] = [];
     const load = new AbortController();
-    const loops = operations(acknowledged).map(async (operation) => {
+    const differences = new Set<unknown>();
+    const readers = cluster.members.map((member) => () => readLocally(member, differences));
+    const loops = [...operations(acknowledged), ...readers].map(async (operation) => {
       const own = connect();
       while (!load.signal.aborted) {
         await operation(own).catch((error: unknown) => {
@@ -189,6 +214,7 @@ describe('the engine under sanitizers', () => {
       load.abort();
       await Promise.all(loops);
     }
+    expect([...differences]).toEqual([0]);
 
     for (const member of cluster.members) {
       await cluster.transferTo(member);
