@@ -47,6 +47,7 @@ export {
   isRetryable,
   type StreamedRow,
   type SequenceResult,
+  type SqlBatchStatement,
   type SqlStatement,
   type StepResult,
   type ExecResult,
@@ -98,5 +99,11 @@ export {
   type RetryCallOptions,
   withSqlOptions,
   type PortedFrom,
+  type BatchResult,
+  type BatchResults,
+  type BatchSelectBuilder,
+  type BatchSqlResult,
+  type BatchStatement,
+  type BatchWriteBuilder,
 } from './typeorm/index.js';
 export * from './deprecated.js';

@@ -7,7 +7,17 @@ import type { DqliteConnection } from './connection/connection.js';
 import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
-import { sequenceOf, type SequenceResult, type SqlStatement } from './connection/sequence.js';
+import {
+  batchOf,
+  mainStatement,
+  type Sequence,
+  sequenceOf,
+  sequenceResult,
+  type SequenceResult,
+  type SqlBatchStatement,
+  type SqlStatement,
+  type StepResult,
+} from './connection/sequence.js';
 import type { SqlSession } from './connection/sql-session.js';
 import type { ExecResult } from './connection/statement-runner.js';
 import { BEGIN_SHARED, EXCLUSIVE_GRANT, type Grant } from './connection/write-queue.js';
@@ -182,9 +192,21 @@ export class ClientLease {
     following: readonly SqlStatement[],
     options?: StatementOptions,
   ): Promise<SequenceResult> {
-    const steps = sequenceOf(write, following);
+    return sequenceResult(await this.#sequence(sequenceOf(write, following), options));
+  }
+
+  /** Like `DqliteClient.batch()`. Inside a transaction, a failure undoes only the batch. */
+  async batch(
+    statements: readonly SqlBatchStatement[],
+    options?: StatementOptions,
+  ): Promise<readonly StepResult[]> {
+    const steps = batchOf(statements);
+    return steps === undefined ? [] : this.#sequence(steps, options);
+  }
+
+  #sequence(steps: Sequence, options?: StatementOptions): Promise<StepResult[]> {
     const deadline = this.#host.deadline(options);
-    return this.#run(steps[0].statement, deadline, options, (session) =>
+    return this.#run(mainStatement(steps), deadline, options, (session) =>
       session.sequence(steps, deadline),
     );
   }

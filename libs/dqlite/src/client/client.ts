@@ -15,7 +15,14 @@ import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import {
-  hasSeveralWrites,
+  batchOf,
+  EMPTY_RESULT,
+  mainStatement,
+  needsSavepoint,
+  type Sequence,
+  sequenceResult,
+  type SqlBatchStatement,
+  type StepResult,
   sequenceOf,
   type SequenceResult,
   type SqlStatement,
@@ -136,7 +143,14 @@ export class DqliteClient {
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && GroupCommit.accepts(statement)) {
       this.#checkOpen();
-      return this.#group.exec({ statement, parameters, deadline, options });
+      const steps: Sequence = [{ statement, parameters }];
+      const [result = EMPTY_RESULT] = await this.#group.exec({
+        statement,
+        steps,
+        deadline,
+        options,
+      });
+      return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
     }
     return this.#run({
       statement,
@@ -168,21 +182,31 @@ export class DqliteClient {
   }
 
   /**
-   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect. A
-   * write that is followed only by reads can take part in a group commit.
+   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect.
    */
   async sequence(
     write: SqlStatement,
     following: readonly SqlStatement[],
     options?: StatementOptions,
   ): Promise<SequenceResult> {
-    const steps = sequenceOf(write, following);
-    const [{ statement, parameters }, ...reads] = steps;
+    return sequenceResult(await this.#sequence(sequenceOf(write, following), options));
+  }
+
+  /** Runs reads and writes in one transaction, without a round trip between them, and returns each result. */
+  async batch(
+    statements: readonly SqlBatchStatement[],
+    options?: StatementOptions,
+  ): Promise<readonly StepResult[]> {
+    const steps = batchOf(statements);
+    return steps === undefined ? [] : this.#sequence(steps, options);
+  }
+
+  #sequence(steps: Sequence, options?: StatementOptions): Promise<readonly StepResult[]> {
+    const statement = mainStatement(steps);
     const deadline = this.#deadline(options);
-    if (this.#usesGroupCommit && GroupCommit.accepts(statement) && !hasSeveralWrites(steps)) {
+    if (this.#usesGroupCommit && (GroupCommit.accepts(statement) || needsSavepoint(steps))) {
       this.#checkOpen();
-      const result = await this.#group.exec({ statement, parameters, reads, deadline, options });
-      return { columns: [], rows: [], following: [], ...result };
+      return this.#group.exec({ statement, steps, deadline, options });
     }
     return this.#run({
       statement,

@@ -17,7 +17,12 @@ export type { LeaderAnswer, NodeMetadata } from './connection/node-requests.js';
 export type { Consistency } from './leader/read-barrier.js';
 export { isRetryable } from './leader/retry.js';
 export type { StreamedRow } from './connection/row-buffer.js';
-export type { SequenceResult, SqlStatement, StepResult } from './connection/sequence.js';
+export type {
+  SequenceResult,
+  SqlBatchStatement,
+  SqlStatement,
+  StepResult,
+} from './connection/sequence.js';
 export { splitStatements, type StatementText } from './sql/split-statements.js';
 export type { ExecResult } from './connection/statement-runner.js';
 export { tokens as sqlTokens, type Token as SqlToken } from './sql/sql-tokens.js';

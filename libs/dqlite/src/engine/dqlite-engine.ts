@@ -1,5 +1,6 @@
 /** The replicated engine: one database in a dqlite cluster, accessed through a client. */
-import type { ClientLease, DqliteClient } from '../client/index.js';
+import { atStatement, batchOf, EMPTY_RESULT } from '../client/connection/sequence.js';
+import type { ClientLease, DqliteClient, SqlBatchStatement } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 import type {
@@ -28,7 +29,10 @@ export interface DqliteEngineOptions {
 }
 
 /** Runs statements: the client itself, or a lease. */
-type Runner = Pick<DqliteClient | ClientLease, 'exec' | 'query' | 'sequence' | 'streamParts'>;
+type Runner = Pick<
+  DqliteClient | ClientLease,
+  'batch' | 'exec' | 'query' | 'sequence' | 'streamParts'
+>;
 
 /** How often a statement is sent if the schema keeps changing between its lookup and its execution. */
 const MAX_ATTEMPTS = 4;
@@ -153,6 +157,8 @@ async function runOn(
   statement: BoundStatement,
   options: SqlRunOptions | undefined,
 ): Promise<SqlResult> {
+  if (options?.batch !== undefined)
+    return { ...EMPTY_RESULT, following: await runBatch(runner, stored, options.batch, options) };
   const { kind, returning } = statement.parsed;
   const isSequence = options?.followedBy !== undefined;
   const returnsRows = returning || (kind === 'read' && !isSequence);
@@ -188,6 +194,53 @@ async function runAsStored(
   }
 }
 
+/** Like {@link runAsStored}. A batch that has written is not repeated. */
+async function runBatch(
+  runner: Runner,
+  stored: StoredValues,
+  batch: readonly SqlBatchStatement[],
+  options: SqlCallOptions,
+): Promise<SqlResult[]> {
+  const steps = batchOf(batch) ?? [];
+  const asStored = options.asStored === true;
+  for (let attempt = 1; ; attempt += 1) {
+    const lookups: Lookup[] = [];
+    const known = new Map<string, SqlResult>();
+    for (const { statement: parsed, parameters, index } of steps) {
+      const statement = new BoundStatement(parsed.sql, parameters);
+      try {
+        const lookup =
+          asStored && parsed.useQuery && lookUpColumns(runner, stored, statement, options, known);
+        lookups.push({ statement, storedColumns: lookup ? await lookup : undefined, attempt });
+      } catch (error) {
+        throw atStatement(error, index);
+      }
+    }
+    try {
+      const results = await sendBatch(runner, batch, lookups, options);
+      const isStale =
+        asStored && lookups.some((it, at) => isStaleResult(it, results[at] ?? EMPTY_RESULT));
+      if (isStale) stored.invalidate();
+      if (!isStale || steps.some(({ statement }) => statement.writes)) return results;
+    } catch (error) {
+      if (!lookups.some((lookup) => isStaleError(lookup, error))) throw error;
+      stored.invalidate();
+    }
+  }
+}
+
+async function sendBatch(
+  runner: Runner,
+  batch: readonly SqlBatchStatement[],
+  lookups: readonly Lookup[],
+  options: SqlCallOptions,
+): Promise<SqlResult[]> {
+  const sent = lookups.map((lookup) => rewrite(lookup.statement, 'dqlite', lookup));
+  const statements = sent.map(({ sql, parameters }, at) => ({ ...batch[at], sql, parameters }));
+  const results = await runner.batch(statements, options);
+  return results.map((it, at) => ({ ...it, columns: sent[at]?.columnNames ?? it.columns }));
+}
+
 interface Lookup extends RewriteContext {
   readonly statement: BoundStatement;
   readonly attempt: number;
@@ -212,10 +265,17 @@ function lookUpColumns(
   stored: StoredValues,
   statement: BoundStatement,
   options: SqlCallOptions | undefined,
+  /** The results of the schema queries that the statements of one batch share. */
+  known?: Map<string, SqlResult>,
 ): Promise<StoredColumns | undefined> {
   // The schema query need not be linearizable. If a result shows that it was stale, the read runs again.
   const consistency = options?.consistency === 'local' ? 'local' : 'leader';
-  return stored.lookUp(statement, (query) => send(runner, query, { ...options, consistency }));
+  return stored.lookUp(statement, async (query) => {
+    const result =
+      known?.get(query.sql) ?? (await send(runner, query, { ...options, consistency }));
+    known?.set(query.sql, result);
+    return result;
+  });
 }
 
 /** Sends a statement together with the statements that follow it. */

@@ -1,5 +1,5 @@
 /** The database interface that the data source uses. It is implemented on dqlite and on sqlite3. */
-import type { ClientStats, Consistency, SqlStatement } from '../client/index.js';
+import type { ClientStats, Consistency, SqlBatchStatement, SqlStatement } from '../client/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 
 /** Options for one call. The engine supplies the default timeout. */
@@ -51,6 +51,11 @@ export interface SqlRunOptions extends SqlCallOptions {
    * An engine that does not implement this option runs only the statement and leaves `following` undefined.
    */
   readonly followedBy?: readonly SqlStatement[];
+  /**
+   * Reads and writes to run atomically in place of the statement. Their results are in `following`. Pass `SELECT 1` as
+   * the statement, so that an engine that does not implement this option changes nothing.
+   */
+  readonly batch?: readonly SqlBatchStatement[];
 }
 
 export interface SqlAcquireOptions extends SqlCallOptions {
@@ -67,7 +72,7 @@ export interface SqlResult {
   readonly rowsAffected: number;
   /** Row id of the last row inserted; 0 for every statement but INSERT and REPLACE. */
   readonly lastInsertId: number | bigint;
-  /** The results of the statements in `followedBy`, in order. */
+  /** The results of the statements in `followedBy` or `batch`, in order. */
   readonly following?: readonly SqlResult[];
 }
 

@@ -18,7 +18,7 @@ import { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
 
 /** A finished transaction. */
 export interface ObservedTransaction {
-  /** `read` and `write` are single statements; `transaction` is an explicit transaction. */
+  /** `read` and `write` are single statements or batches; `transaction` is an explicit transaction. */
   readonly kind: 'read' | 'write' | 'transaction';
   /** `failed` means that BEGIN, COMMIT or the single statement failed. */
   readonly outcome: 'committed' | 'rolled-back' | 'failed';
@@ -52,7 +52,7 @@ class ObservedEngine extends ForwardingEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    return timed(this.observe, sql, super.run(sql, parameters, options));
+    return timed(this.observe, writes(sql, options), super.run(sql, parameters, options));
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -83,8 +83,8 @@ class ObservedConnection extends ForwardingConnection {
     const isAutocommit = !this.inTransaction;
     this.requestedAt = undefined;
     const result = super.run(sql, parameters, options);
-    if (isAutocommit) return timed(this.observe, sql, result);
-    this.hasWritten ||= writes(sql);
+    if (isAutocommit) return timed(this.observe, writes(sql, options), result);
+    this.hasWritten ||= writes(sql, options);
     return result;
   }
 
@@ -151,12 +151,11 @@ class ObservedConnection extends ForwardingConnection {
 
 async function timed(
   observe: TransactionObserver,
-  sql: string,
+  isWrite: boolean,
   running: Promise<SqlResult>,
 ): Promise<SqlResult> {
   const startedAt = performance.now();
   const report = (outcome: 'committed' | 'failed'): void => {
-    const isWrite = writes(sql);
     const durationMs = performance.now() - startedAt;
     observe({ kind: isWrite ? 'write' : 'read', outcome, writes: isWrite, durationMs });
   };
@@ -170,9 +169,9 @@ async function timed(
   }
 }
 
-function writes(sql: string): boolean {
+function writes(sql: string, options?: SqlRunOptions): boolean {
   try {
-    return classify(sql).writes;
+    return options?.batch?.some((next) => classify(next.sql).writes) ?? classify(sql).writes;
   } catch {
     // The engine rejects the statement, and the caller gets that error.
     return false;

@@ -255,6 +255,11 @@ export const DQLITE_ERRORS = {
     'not-executed',
     'retry the transaction',
   ),
+  UNEXPECTED_ROW_COUNT: entry(
+    'The batch was rolled back, because its statement at index {index} changed {actual} rows instead of {expected}',
+    'none',
+    'rejected',
+  ),
 } as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of this package. */

@@ -12,7 +12,7 @@ export function databaseErrorOf(error: unknown): DqliteError | undefined {
 /**
  * The error with which a transaction rejects after it was rolled back. If its provisional reads are unconfirmed, this
  * replaces every error that the application has created, whatever its cause. The database's own errors never depend on
- * such a read, because the leader delays them.
+ * such a read, because the leader delays them. A missed row count can, because the client detects it.
  */
 export function errorAfterRollback(error: unknown, rollbackError: unknown): unknown {
   const isUnconfirmed = databaseErrorOf(rollbackError)?.code === 'READS_UNCONFIRMED';
@@ -21,6 +21,7 @@ export function errorAfterRollback(error: unknown, rollbackError: unknown): unkn
 
 /** TypeORM's `QueryFailedError` has the database's error in `driverError`. */
 function isDatabaseError(error: unknown): boolean {
+  if (isDqliteError(error, 'UNEXPECTED_ROW_COUNT')) return false;
   return isDqliteError(
     error instanceof Error && 'driverError' in error ? error.driverError : error,
   );

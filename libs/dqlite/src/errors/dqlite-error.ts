@@ -34,6 +34,8 @@ export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Er
   readonly outcome: ErrorOutcome;
   readonly sqliteCode?: number;
   readonly serverMessage?: string;
+  /** The index of the statement that has failed a batch, counted from 0. */
+  declare readonly statementIndex?: number;
 
   /**
    * @param code an entry of {@link DQLITE_ERRORS}

@@ -14,6 +14,8 @@ import type { Consistency } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
 import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
+import { runBatch } from './batch.js';
+import type { BatchResults, BatchStatement } from './batch-types.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
@@ -129,6 +131,31 @@ export class DqliteDataSource extends SqliteDataSource {
    */
   withOptions<T>(options: SqlCallOptions, fn: () => T): T {
     return withSqlOptions(options, fn);
+  }
+
+  /**
+   * Runs the statements atomically, without a round trip between them, and returns the result of each. Inside
+   * `transaction()`, it is a nested transaction.
+   *
+   * @param options as for {@link withOptions}
+   * @throws DqliteError `UNEXPECTED_ROW_COUNT` if a statement misses its `expectAffected`, or `QueryFailedError` if it
+   * fails. Both have its index in `statementIndex`.
+   */
+  batch<const Statements extends readonly BatchStatement[]>(
+    statements: Statements,
+    options?: SqlCallOptions,
+  ): Promise<BatchResults<Statements>>;
+  async batch(
+    statements: readonly BatchStatement[],
+    options: SqlCallOptions = {},
+  ): Promise<unknown[]> {
+    const runner = this.driver.createQueryRunner('master');
+    Object.assign(runner, { manager: this.createEntityManager(runner) });
+    try {
+      return await withSqlOptions(options, () => runBatch(runner, statements));
+    } finally {
+      await runner.release();
+    }
   }
 
   /**

@@ -1,12 +1,13 @@
 /** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
 import { type ObjectLiteral, QueryResult } from 'typeorm';
-import type { SqlStatement } from '../client/connection/sequence.js';
+import { atStatement, type SqlBatchStatement } from '../client/connection/sequence.js';
 import { rejectParameterCasts } from '../client/sql/numbered-parameters.js';
 import type { Statement } from '../client/sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
-import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
+import type { SqlCallOptions, SqlResult, SqlRow, SqlRunOptions } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
+import { misuse } from './batch-input.js';
 import { cacheable } from './compat/bigint-json.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import { namedPlaceholdersError } from './compat/utilities.js';
@@ -21,6 +22,15 @@ import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
+
+/** One statement of a batch. */
+export interface BatchedQuery {
+  /** The statement and those that complete its entities. Empty for an INSERT without rows. */
+  readonly queries: readonly BuiltQuery[];
+  readonly expectAffected: number | undefined;
+}
+
+const NO_EFFECT = new BoundStatement('SELECT 1');
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
@@ -58,6 +68,43 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     convertRows([sql, values], result);
     following?.forEach((query, at) => convertRows(query, result.following?.[at]));
     return useStructuredResult ? result : result.raw;
+  }
+
+  /** @internal Runs the statements of `batch()`, which logs them and wraps their errors. */
+  async queryBatch(statements: readonly BatchedQuery[]): Promise<FollowedResult[]> {
+    const bound = statements.map((statement, index) => this.bindBatched(statement, index));
+    const batch = bound.flatMap((parts, index) =>
+      parts.map(({ sql, parameters }, at): SqlBatchStatement => {
+        const expectAffected =
+          at === parts.length - 1 ? statements[index]?.expectAffected : undefined;
+        return { sql, parameters, expectAffected, isContinuation: at > 0 };
+      }),
+    );
+    const { following: results = [] } = await this.run(NO_EFFECT, { batch });
+    let next = 0;
+    return bound.map((parts, index) => {
+      const [first = new QueryResult(), ...following] = parts.map(({ parsed }, at) => {
+        const result = this.toQueryResult(parsed, results[next++] ?? rejectEngineWithoutBatches());
+        const query = statements[index]?.queries[at];
+        if (query) convertRows(query, result);
+        return result;
+      });
+      return following.length === 0 ? first : Object.assign(first, { following });
+    });
+  }
+
+  private bindBatched({ queries, expectAffected }: BatchedQuery, index: number): BoundStatement[] {
+    try {
+      const parts = queries.map(([sql, values]) => {
+        if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
+        return toEngineStatement(sql, values);
+      });
+      if (parts[0]?.parsed.kind === 'read' && expectAffected !== undefined)
+        throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
+      return parts.length === 0 ? [NO_EFFECT] : parts;
+    } catch (error) {
+      throw atStatement(error, index);
+    }
   }
 
   override async stream(
@@ -153,7 +200,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   ): Promise<FollowedResult> {
     for (const query of following) this.dataSource.logger.logQuery(...query, this);
     const followedBy = following.map((query) => toEngineStatement(...query));
-    const result = await this.run(write, followedBy);
+    const result = await this.run(write, { followedBy });
     const others = result.following?.flatMap((next, at) => {
       const statement = followedBy[at]?.parsed;
       return statement ? [this.toQueryResult(statement, next)] : [];
@@ -162,7 +209,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   private run(...call: Parameters<PooledQueryRunner['runNow']>): Promise<SqlResult> {
-    const level = call[0].parsed.kind === 'read' ? this.levelOfRead() : this.currentLevel();
+    const isRead = call[0].parsed.kind === 'read' && call[1] === undefined;
+    const level = isRead ? this.levelOfRead() : this.currentLevel();
     const send = (): Promise<SqlResult> => this.runNow(...call);
     if (level) return level.run(this.createDeadline, send);
     return outlivedTransaction(this.driver, this.createDeadline)?.then(send) ?? send();
@@ -178,7 +226,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   private async runNow(
     { sql, parameters, parsed: statement }: BoundStatement,
-    followedBy?: readonly SqlStatement[],
+    others?: Pick<SqlRunOptions, 'followedBy' | 'batch'>,
   ): Promise<SqlResult> {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -199,7 +247,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       ? await this.dedicatedConnection(false)
       : (this.dedicated ?? this.driver.engine);
     const readOptions = this.readOptions();
-    const options = followedBy ? { ...readOptions, followedBy } : readOptions;
+    const options = others ? { ...readOptions, ...others } : readOptions;
     if (!usesCachedSchema(statement)) {
       try {
         return await executor.run(sql, parameters, options);
@@ -256,6 +304,12 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const reason = 'no transaction is open on this query runner';
     throw new DqliteError('STATEMENT_REFUSED', { statement, reason });
   }
+}
+
+function rejectEngineWithoutBatches(): never {
+  const reason =
+    "the engine ignores the option 'batch' of run(); implement it, or use transaction()";
+  throw new DqliteError('MISUSE', { what: 'batch()', reason });
 }
 
 /** Converts a TypeORM query into the statement that the engine receives. */

@@ -188,6 +188,8 @@ function dqliteStatus(error: Error, code: string): number {
       return 503;
     case 'CONSTRAINT':
       return isUniqueViolation(error) ? 409 : 400;
+    case 'UNEXPECTED_ROW_COUNT':
+      return 409;
     case 'STATEMENT_REFUSED':
     case 'INVALID_PARAMETER':
       return 400;

@@ -11,7 +11,7 @@ export interface UncaughtErrorReport extends Omit<ErrorReport, 'isDefect'> {
 }
 
 /** The database rejected a value, which probably came from the client. */
-const INVALID_VALUE_CODES = new Set(['CONSTRAINT', 'INVALID_PARAMETER']);
+const INVALID_VALUE_CODES = new Set(['CONSTRAINT', 'INVALID_PARAMETER', 'UNEXPECTED_ROW_COUNT']);
 
 /**
  * Describes an error that the framework threw, even if TypeORM or the application has wrapped it.

@@ -90,5 +90,5 @@ export class CommitMarkers {
 function write(statement: Statement, parameters: readonly SqlParameter[] = []): PreparedWrite {
   const { sql } = statement;
   const frame = encodeRequest({ type: 'exec-sql', sql, parameters, schema: 0 });
-  return { statement, frame, reads: [] };
+  return [{ statement, parameters, frame }];
 }

@@ -4,44 +4,29 @@
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
-import type { SqlParameter } from '../../values.js';
 import type { Receiver } from '../connection/exchanges.js';
-import type { Step } from '../connection/sequence.js';
-import { outcomeUnknown } from '../connection/server-failure.js';
-import type { SqlSession } from '../connection/sql-session.js';
-import type { WriteOutcome, PreparedWrite, WriteResult } from '../connection/write-batch.js';
-import { Deadline } from '../deadline.js';
-import type { FifoLock, Waiter } from '../fifo-lock.js';
+import type { Outcome } from '../connection/pipeline.js';
+import { EMPTY_RESULT, needsSavepoint } from '../connection/sequence.js';
+import type { BatchRequest, SqlSession } from '../connection/sql-session.js';
+import type { ExecResult } from '../connection/statement-runner.js';
+import type { PreparedWrite } from '../connection/write-batch.js';
+import type { Deadline } from '../deadline.js';
+import type { FifoLock } from '../fifo-lock.js';
 import { finalError, isRetryable } from '../leader/retry.js';
-import type { StatementOptions } from '../leader/statement-options.js';
 import type { Statement } from '../sql/statement.js';
+import { Batch, OPERATION, type PendingWrite, type Write, type WriteResult } from './batch.js';
 import { CommitMarkers } from './commit-markers.js';
 import { SlowStatements } from './slow-statements.js';
 
 /** A larger batch saves more Raft round trips, but every write in it waits for all the others. */
 const MAX_WRITES = 64;
-/**
- * Limits the encoded size of a batch, for the same reason, and because the Raft log keeps its latest entries in memory.
- */
-const MAX_BYTES = 256 * 1024;
+/** A longer sequence joins no other write's batch, because encoding it would prolong the open transaction. */
+const MAX_STEPS = 256;
 /** Limits the scan of the queue, which takes time and may find only writes that cannot be batched yet. */
 const MAX_SCANNED = 4 * MAX_WRITES;
 
 /** How long to wait for the writers of the previous batch to write again. Shorter than a Raft round trip. */
 const LINGER_MS = 1;
-
-/** The subject of timeout and abort messages. */
-const OPERATION = 'A request to the database';
-
-/** A write outside any transaction. */
-export interface Write {
-  readonly statement: Statement;
-  readonly parameters: readonly SqlParameter[];
-  /** Queries that run directly after it, in the same transaction. */
-  readonly reads?: readonly Step[];
-  readonly deadline: Deadline;
-  readonly options: StatementOptions | undefined;
-}
 
 export interface GroupCommitHost {
   /** The client's write lock for this database. */
@@ -59,60 +44,9 @@ export interface GroupCommitHost {
   countUnknownOutcome(): void;
 }
 
-/** A write whose caller is waiting for the result. */
-interface PendingWrite {
-  readonly write: Write;
-  readonly caller: Receiver<WriteResult>;
-  /**
-   * Its entry in the write lock's queue, which enforces the deadline. Kept until the result is final, so that a retry
-   * keeps its position.
-   */
-  waiter: Waiter | undefined;
-  /** Set while the write is in a batch that was sent, unless the caller has canceled it. */
-  batch: Batch | undefined;
-  /** Whether the write must run in its own transaction from now on. */
-  isUnbatchable: boolean;
-  /** Set if the write cannot be retried because the client has closed. */
-  closedError: DqliteError | undefined;
-  /** The error of an earlier attempt whose outcome is unknown. */
-  unknownOutcome: unknown;
-}
-
-/** The writes of one transaction. */
-class Batch {
-  readonly address: string;
-  readonly writes: PreparedWrite[] = [];
-  readonly entries: PendingWrite[] = [];
-  readonly #abort = new AbortController();
-  /** Expires when every write in the batch has timed out or been aborted. */
-  readonly deadline = new Deadline({ signal: this.#abort.signal, deadlineMs: Infinity });
-  #bytes = 0;
-
-  constructor(address: string) {
-    this.address = address;
-  }
-
-  /** @returns false if the batch is full */
-  add(pending: PendingWrite, write: PreparedWrite): boolean {
-    this.#bytes += write.frame.length;
-    if (this.writes.length > 0 && this.#bytes > MAX_BYTES) return false;
-    this.writes.push(write);
-    this.entries.push(pending);
-    pending.batch = this;
-    return true;
-  }
-
-  /** Detaches a write that timed out or was aborted. The others continue. @returns its `OUTCOME_UNKNOWN` error */
-  cancel(pending: PendingWrite): DqliteError {
-    pending.batch = undefined;
-    if (this.entries.every(({ batch }) => batch !== this)) this.#abort.abort();
-    return outcomeUnknown(pending.write.deadline.error(OPERATION), this.address);
-  }
-}
-
 /** The outcome of a batch. */
 type BatchOutcome =
-  | { readonly outcomes: readonly WriteOutcome[] }
+  | { readonly outcomes: readonly Outcome[] }
   /**
    * - `retry`: no write had an effect.
    * - `unbatch`: no write had an effect, and one of them caused the error, so each must run separately.
@@ -166,9 +100,11 @@ export class GroupCommit {
     this.#waiting.delete(pending);
     let batch: Batch | undefined;
     const send = (session: SqlSession, receiver: Receiver<WriteResult>): void => {
-      const ownWrite = this.#batchableWrite(pending, session);
       const { write, isUnbatchable } = pending;
-      const needsMarker = write.options?.resolveOutcome === true && !isUnbatchable;
+      // Such a write needs a transaction anyway, so its marker costs no round trip.
+      const isCompound = needsSavepoint(write.steps);
+      const ownWrite = isCompound ? undefined : this.#batchableWrite(pending, session);
+      const needsMarker = (isCompound || write.options?.resolveOutcome === true) && !isUnbatchable;
       if (ownWrite === undefined && !needsMarker)
         return this.#sendUnbatched(write, session, receiver);
       if (!this.#markers.isRegistered) {
@@ -180,9 +116,7 @@ export class GroupCommit {
         void this.#runBatch(batch, pending, encoded, session, receiver);
       };
       if (ownWrite !== undefined) return run(ownWrite);
-      return void session
-        .encodeForBatch(write, write.reads ?? [], write.deadline)
-        .then(run, receiver.failed);
+      return void session.encodeForBatch(write.steps, write.deadline).then(run, receiver.failed);
     };
     this.#host.run(pending.write, send, pending.caller, () => {
       const batchSize = batch?.entries.length ?? 0;
@@ -238,11 +172,7 @@ export class GroupCommit {
   #batchableWrite(pending: PendingWrite, session: SqlSession): PreparedWrite | undefined {
     if (this.#waiting.size === 0 || this.#isUnbatchable(pending) || !session.isFree)
       return undefined;
-    const ownWrite = session.batchable(
-      pending.write.statement,
-      pending.write.parameters,
-      pending.write.reads,
-    );
+    const ownWrite = session.batchable(pending.write.steps);
     return ownWrite === undefined || this.#batchable(session).next().done === true
       ? undefined
       : ownWrite;
@@ -255,10 +185,9 @@ export class GroupCommit {
       scanned += 1;
       if (scanned > MAX_SCANNED) return;
       if (this.#isUnbatchable(pending)) continue;
-      const { statement, parameters, reads } = pending.write;
       let write: PreparedWrite | undefined;
       try {
-        write = session.batchable(statement, parameters, reads);
+        write = session.batchable(pending.write.steps);
       } catch (error) {
         this.#dequeue(pending);
         pending.caller.failed(error);
@@ -268,19 +197,21 @@ export class GroupCommit {
   }
 
   #isUnbatchable({ isUnbatchable, write }: PendingWrite): boolean {
-    return isUnbatchable || this.#slow.has(write.statement);
+    return isUnbatchable || write.steps.length > MAX_STEPS || this.#slow.has(write.statement);
   }
 
   #sendUnbatched(write: Write, session: SqlSession, receiver: Receiver<WriteResult>): void {
-    const { statement, parameters, reads, deadline } = write;
+    const { statement, steps, deadline } = write;
     const timed = this.#slow.has(statement) ? this.#slow.timed(statement, receiver) : receiver;
-    if (reads !== undefined) {
-      session
-        .sequence([{ statement, parameters }, ...reads], deadline)
-        .then(timed.done, timed.failed);
-    } else if (!session.fastPath.tryExec(statement, parameters, deadline, timed)) {
-      session.exec(statement, parameters, deadline).then(timed.done, timed.failed);
-    }
+    if (steps.length > 1 || needsSavepoint(steps))
+      return void session.sequence(steps, deadline).then(timed.done, timed.failed);
+    const [{ parameters }] = steps;
+    const single: Receiver<ExecResult> = {
+      done: (result) => timed.done([{ ...EMPTY_RESULT, ...result }]),
+      failed: timed.failed,
+    };
+    if (!session.fastPath.tryExec(statement, parameters, deadline, single))
+      session.exec(statement, parameters, deadline).then(single.done, single.failed);
   }
 
   /** @param receiver gets the result of `owner`, the write that holds the lock, after the other writes have theirs */
@@ -301,7 +232,13 @@ export class GroupCommit {
         if (batch.writes.length === MAX_WRITES || !batch.add(pending, write)) return;
       }
     };
-    const outcome = await this.#commitBatch(batch, fillBatch, session, owner.write.deadline);
+    const outcome = await this.#commitBatch(
+      batch,
+      ownWrite,
+      fillBatch,
+      session,
+      owner.write.deadline,
+    );
     timeout.dispose();
     for (const [at, pending] of batch.entries.entries()) {
       if (pending !== owner) this.#deliverResult(pending, outcome, at);
@@ -321,19 +258,21 @@ export class GroupCommit {
    * unknown outcome.
    */
   async #commitBatch(
-    { address, writes, deadline }: Batch,
+    { address, writes, entries, deadline }: Batch,
+    ownWrite: PreparedWrite,
     fillBatch: () => void,
     session: SqlSession,
     beginDeadline: Deadline,
   ): Promise<BatchOutcome> {
     const { number, writes: first } = this.#markers.next();
     try {
-      const { outcomes, commitError } = await session.runBatch(beginDeadline, () => {
+      const build = (): BatchRequest => {
         fillBatch();
         return { first, writes, deadline };
-      });
-      for (const [at, { statement }] of writes.entries()) {
-        this.#slow.record(statement, outcomes[at]?.ms ?? 0);
+      };
+      const { outcomes, commitError } = await session.runBatch(beginDeadline, build, ownWrite);
+      for (const [at, { write }] of entries.entries()) {
+        this.#slow.record(write.statement, outcomes[at]?.ms ?? 0);
       }
       if (commitError === undefined) return { outcomes };
       const isCommitted = await this.#host
@@ -390,8 +329,7 @@ export class GroupCommit {
   }
 }
 
-function deliver({ done, failed }: Receiver<WriteResult>, outcome: WriteOutcome | undefined): void {
-  const result = outcome?.result;
-  if (result === undefined || isDqliteError(result)) failed(result);
-  else done(result);
+function deliver({ done, failed }: Receiver<WriteResult>, outcome: Outcome | undefined): void {
+  if (outcome === undefined || outcome.error !== undefined) failed(outcome?.error);
+  else done(outcome.results);
 }

@@ -103,7 +103,7 @@ describe('a brief transaction on a lease', () => {
 
   it('is retried after a disconnect', async () => {
     const lease = await client.acquire();
-    disconnectAt(2);
+    disconnectAt(1);
     await lease.sequence(write, [READ]).finally(() => lease.release());
 
     expect(await keys()).toEqual([1]);
@@ -125,8 +125,7 @@ describe('a brief transaction', () => {
 
   it.each([
     ['BEGIN', 0],
-    ['the write', 1],
-    ['the read', 2],
+    ['the statements', 1],
   ])('is retried after a disconnect at %s', async (_, index) => {
     disconnectAt(index);
 
@@ -136,20 +135,20 @@ describe('a brief transaction', () => {
   });
 
   it('has an unknown outcome after a disconnect at COMMIT', async () => {
-    disconnectAt(3);
+    disconnectAt(2);
 
     await expect(insert(1)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
     expect(await keys()).toEqual([]);
   });
 
   it.each([
-    ['BEGIN', 4],
-    ['the writes', 5],
-    ['COMMIT', 6],
+    ['BEGIN', 3],
+    ['the writes', 4],
+    ['COMMIT', 5],
   ])('of a batch is retried after a disconnect at %s', async (_, index) => {
     disconnectAt(index);
 
-    // The first write is not batched, and takes four requests.
+    // The first write is not batched, and takes three round trips.
     expect(await Promise.all([1, 2, 3, 4].map(insert))).toEqual([1, 2, 3, 4]);
     expect(await keys()).toEqual([1, 2, 3, 4]);
     expect(client.stats.retries).toBeGreaterThan(0);
@@ -158,8 +157,8 @@ describe('a brief transaction', () => {
   it('is retried if the client was paused and disconnected after its last statement', async () => {
     onRequest = () => {
       // Blocks this thread as SIGSTOP would. The length of the pause is the input of the test.
-      if (sent.length === 3) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
-      return sent.length === 4 ? 'disconnect' : 'send';
+      if (sent.length === 2) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+      return sent.length === 3 ? 'disconnect' : 'send';
     };
 
     expect(await insert(1)).toBe(1);

@@ -1,4 +1,5 @@
-/** The three ways to receive a response: a single message, a complete result, or a result part by part. */
+/** The ways to receive responses: a single message, a complete result, a result part by part, or those of a pipeline. */
+import { performance } from 'node:perf_hooks';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import { MalformedMessage, type Response, type RowsPart } from '../../wire/index.js';
@@ -143,8 +144,43 @@ export function requestParts(
   return exchange;
 }
 
+/** The response to one of several requests. The parts of a result are merged. */
+export interface Reply {
+  readonly response: Response;
+  /** Milliseconds since the previous reply. */
+  readonly ms: number;
+}
+
+/** Sends one or more frames at once, and resolves with their responses, including the failures. */
+export function requestAll(
+  channel: Channel,
+  frames: readonly Buffer[],
+  effect: Effect,
+  deadline: Deadline,
+): Promise<readonly Reply[]> {
+  const replies: Reply[] = [];
+  let rows: SqlValue[][] = [];
+  let lastAt = performance.now();
+  const receive = (part: Response): boolean => {
+    if (part.type === 'rows') {
+      checkPart(part);
+      for (const row of part.rows) rows.push(row);
+      if (!part.done) return false;
+    }
+    const now = performance.now();
+    replies.push({ response: part.type === 'rows' ? { ...part, rows } : part, ms: now - lastAt });
+    rows = [];
+    lastAt = now;
+    return replies.length === frames.length;
+  };
+  return new Promise((resolve, fail) => {
+    const frame = Buffer.concat(frames);
+    channel.submit({ frame, effect, deadline, receive, finished: () => resolve(replies), fail });
+  });
+}
+
 /** If the column names fill a page, the server sends empty parts forever (dqlite-protocol.md, rule 12). */
-export function checkPart(part: RowsPart): void {
+function checkPart(part: RowsPart): void {
   if (!part.done && part.rows.length === 0) throw new DqliteError('COLUMN_HEADER_TOO_LARGE', {});
 }
 

@@ -1,5 +1,5 @@
-/** A sequence: a write and the statements that follow it atomically, such as a read of the row that it wrote. */
-import { DqliteError } from '../../errors/index.js';
+/** A sequence: statements that run atomically, such as a write and a read of its row, or those of `batch()`. */
+import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { classify, type Statement } from '../sql/statement.js';
 import type { QueryResult } from './exchanges.js';
@@ -11,10 +11,22 @@ export interface SqlStatement {
   readonly parameters: readonly SqlParameter[];
 }
 
+/** One statement of a batch. */
+export interface SqlBatchStatement extends SqlStatement {
+  /** The batch fails with `UNEXPECTED_ROW_COUNT` unless the statement changes exactly this many rows. */
+  readonly expectAffected?: number | undefined;
+  /** Whether it forms one statement with the previous entry. It shares that entry's index, and adds to its row count. */
+  readonly isContinuation?: boolean | undefined;
+}
+
 /** One statement of a sequence, classified. */
 export interface Step {
   readonly statement: Statement;
   readonly parameters: readonly SqlParameter[];
+  /** In a batch, the index that errors report. */
+  readonly index?: number;
+  /** The number of rows that the steps with this index must have changed so far. */
+  readonly expectAffected?: number | undefined;
 }
 
 /** The result of one statement. `lastInsertId` is 0 if the statement returns rows. */
@@ -45,20 +57,111 @@ function stepOf({ sql, parameters }: SqlStatement): Step {
   return { statement: classify(sql), parameters };
 }
 
-/** Runs the steps in order and stops at the first error. */
-export async function runSteps<T extends object>(
-  [first, ...others]: Sequence,
-  run: (step: Step) => Promise<T>,
-): Promise<T & { readonly following: readonly T[] }> {
-  const result = await run(first);
-  const following: T[] = [];
-  for (const step of others) following.push(await run(step));
-  return { ...result, following };
+/**
+ * @returns undefined for an empty batch
+ * @throws DqliteError `STATEMENT_REFUSED` unless each statement reads or writes rows, or `PARAMETER_COUNT`
+ */
+export function batchOf(statements: readonly SqlBatchStatement[]): Sequence | undefined {
+  let index = -1;
+  const [first, ...others] = statements.map((entry): Step => {
+    const { parameters, expectAffected } = entry;
+    if (entry.isContinuation !== true) index += 1;
+    try {
+      return { statement: classifyBatched(entry), parameters, index, expectAffected };
+    } catch (error) {
+      throw atStatement(error, index);
+    }
+  });
+  return first && [first, ...others];
 }
 
-/** Whether the sequence needs a savepoint inside the caller's transaction, so that a failed write undoes the earlier ones. */
-export function hasSeveralWrites(steps: Sequence): boolean {
-  return steps.some(({ statement }, at) => at > 0 && statement.writes);
+function classifyBatched({ sql, parameters: { length } }: SqlStatement): Statement {
+  const statement = classify(sql);
+  const { kind, parameterCount } = statement;
+  if (kind !== 'read' && kind !== 'write') {
+    const reason =
+      kind === 'ddl' || kind === 'pragma'
+        ? 'a batch only reads and writes rows; use a migration or transaction()'
+        : 'a batch is a transaction already; remove this statement';
+    throw new DqliteError('STATEMENT_REFUSED', { statement: statement.sql, reason });
+  }
+  if (length === parameterCount) return statement;
+  throw new DqliteError('PARAMETER_COUNT', { given: length, expected: parameterCount });
+}
+
+/** Records which statement of a batch has caused the error. Errors of the connection are shared, and stay unchanged. */
+export function atStatement<E>(error: E, statementIndex: number | undefined): E {
+  if (statementIndex === undefined || !isDqliteError(error, ...STATEMENT_ERRORS)) return error;
+  return Object.assign(error, { statementIndex });
+}
+
+const STATEMENT_ERRORS = [
+  'CONSTRAINT',
+  'INVALID_PARAMETER',
+  'MISUSE',
+  'PARAMETER_COUNT',
+  'SQL',
+  'STATEMENT_REFUSED',
+  'TOO_MANY_PARAMETERS',
+  'UNEXPECTED_ROW_COUNT',
+] as const;
+
+/** Checks the expectations of one run of a sequence. */
+export class RowCounter {
+  #index = 0;
+  #actual = 0;
+
+  /** Call it for each step in order. @returns the error if the step has missed its expectation */
+  check(
+    { index = 0, expectAffected: expected }: Step,
+    { rowsAffected }: ExecResult,
+  ): DqliteError | undefined {
+    const actual = rowsAffected + (index === this.#index ? this.#actual : 0);
+    this.#index = index;
+    this.#actual = actual;
+    if (expected === undefined || expected === actual) return undefined;
+    return atStatement(new DqliteError('UNEXPECTED_ROW_COUNT', { index, expected, actual }), index);
+  }
+}
+
+/** Runs the steps one by one, and stops at the first error or missed expectation. */
+export async function runSteps<T extends ExecResult>(
+  steps: Sequence,
+  run: (step: Step) => Promise<T>,
+): Promise<T[]> {
+  const counter = new RowCounter();
+  const results: T[] = [];
+  for (const step of steps) {
+    const result = await run(step).catch((error: unknown) => {
+      throw atStatement(error, step.index);
+    });
+    const missed = counter.check(step, result);
+    if (missed !== undefined) throw missed;
+    results.push(result);
+  }
+  return results;
+}
+
+export const EMPTY_RESULT: StepResult = { columns: [], rows: [], lastInsertId: 0, rowsAffected: 0 };
+
+/** The first result, with the others in `following`. */
+export function sequenceResult<T extends object>([first, ...following]: readonly T[]): (
+  | T
+  | StepResult
+) & { readonly following: readonly T[] } {
+  return { ...(first ?? EMPTY_RESULT), following };
+}
+
+/** The statement that decides which locks the sequence needs: its first write, if it has one. */
+export function mainStatement(steps: Sequence): Statement {
+  return (steps.find(({ statement }) => statement.writes) ?? steps[0]).statement;
+}
+
+/** Whether a failure must undo earlier steps inside a larger transaction: in a batch, or with several writes. */
+export function needsSavepoint(steps: readonly Step[]): boolean {
+  return steps.some(
+    ({ statement, index }, at) => statement.writes && (at > 0 || index !== undefined),
+  );
 }
 
 const SAVEPOINT = 'SAVEPOINT microcluster_sequence';

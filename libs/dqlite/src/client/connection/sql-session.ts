@@ -11,23 +11,16 @@ import type { Channel } from './channel.js';
 import type { QueryResult } from './exchanges.js';
 import { FastPath } from './fast-path.js';
 import { streamResult } from './result-stream.js';
-import {
-  hasSeveralWrites,
-  inSavepoint,
-  runSteps,
-  type SavepointHost,
-  type Sequence,
-  type SequenceResult,
-  type Step,
-  type StepResult,
-} from './sequence.js';
+import type { Outcome } from './pipeline.js';
+import { needsSavepoint, type Sequence, type StepResult } from './sequence.js';
+import { SequenceRunner } from './sequence-runner.js';
 import { SessionLock } from './session-lock.js';
 import { holdSchema } from './stable-schema.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import { CLEAN_UP_MS, NO_RESULT, StatementRunner, type ExecResult } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
-import { sendBatch, type WriteOutcome, type PreparedWrite } from './write-batch.js';
+import { sendBatch, type PreparedWrite } from './write-batch.js';
 import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
 
 /** The writes of one batch. */
@@ -43,7 +36,7 @@ export interface BatchRequest {
 /** The result of a batch. */
 export interface BatchResult {
   /** One for each write, in order. */
-  readonly outcomes: readonly WriteOutcome[];
+  readonly outcomes: readonly Outcome[];
   /** Set if the response to COMMIT was lost, so that the batch may or may not have been committed. */
   readonly commitError?: DqliteError;
 }
@@ -59,6 +52,7 @@ export class SqlSession {
   readonly #lock: SessionLock;
   readonly #brief: BriefTransactions;
   readonly #queue: WriteQueue;
+  readonly #sequences: SequenceRunner;
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
@@ -73,6 +67,13 @@ export class SqlSession {
     );
     this.#lock = new SessionLock(channel, this.#transaction);
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
+    this.#sequences = new SequenceRunner(
+      channel,
+      this.#frames,
+      this.#runner,
+      this.#transaction,
+      this.#brief,
+    );
     this.fastPath = new FastPath(
       {
         channel,
@@ -175,38 +176,14 @@ export class SqlSession {
   }
 
   /**
-   * Runs the steps with no other statement between them, in a brief transaction (`brief-transaction.ts`) unless a
+   * Sends the steps at once. Writes run in a brief transaction (`brief-transaction.ts`) unless a
    * transaction is already open.
    */
-  sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult> {
+  sequence(steps: Sequence, deadline: Deadline): Promise<StepResult[]> {
     return this.#lock.run(deadline, async () => {
-      for (const { statement, parameters } of steps)
-        await this.#check(statement, parameters, deadline);
-      const run = (): Promise<SequenceResult> =>
-        runSteps(steps, (step) => this.#step(step, deadline));
-      if (this.#transaction.status === 'none') return this.#brief.run(deadline, run);
-      return hasSeveralWrites(steps) ? inSavepoint(this.#savepointHost(deadline), run) : run();
+      this.#requireUsable(steps[0].statement);
+      return this.#sequences.run(steps, deadline);
     });
-  }
-
-  async #step({ statement, parameters }: Step, deadline: Deadline): Promise<StepResult> {
-    if (!statement.useQuery) {
-      const result = await this.#runner.command(statement, parameters, deadline);
-      return { columns: [], rows: [], ...result };
-    }
-    const { columns, rows } = await this.#runner.rows(statement, parameters, deadline);
-    return { columns, rows, lastInsertId: 0, rowsAffected: statement.returning ? rows.length : 0 };
-  }
-
-  #savepointHost(deadline: Deadline): SavepointHost {
-    return {
-      run: (sql) => this.#runner.command(classify(sql), [], deadline),
-      cleanUp: async (sql) => {
-        if (this.#transaction.status !== 'open') return;
-        await this.#runner.command(classify(sql), [], new Deadline({ deadlineMs: CLEAN_UP_MS }));
-      },
-      abandon: (error) => this.#abandon(error),
-    };
   }
 
   /** Whether the connection is idle and has no open transaction. */
@@ -215,40 +192,20 @@ export class SqlSession {
   }
 
   /**
-   * Encodes a plain write for a batch. Returns undefined if it must run separately, as must every statement that this
+   * Encodes a write for a batch. Returns undefined if it must run separately, as must a single write that this
    * connection has not prepared yet.
    *
    * @throws DqliteError INVALID_PARAMETER
    */
-  batchable(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    reads: readonly Step[] = [],
-  ): PreparedWrite | undefined {
-    const frame = this.#frames.prepared('exec', statement, parameters);
-    if (frame === undefined) return undefined;
-    const frames = reads.map((read) =>
-      this.#frames.prepared('query', read.statement, read.parameters),
-    );
-    return frames.every((read) => read !== undefined)
-      ? { statement, frame, reads: frames }
-      : undefined;
+  batchable(steps: Sequence): PreparedWrite | undefined {
+    const isEligible =
+      needsSavepoint(steps) || steps.every(({ statement }) => this.#frames.isPrepared(statement));
+    return isEligible ? this.#sequences.tryEncode(steps) : undefined;
   }
 
-  /** Like {@link batchable}, but also for statements that are not prepared yet. Executes nothing. */
-  encodeForBatch(write: Step, reads: readonly Step[], deadline: Deadline): Promise<PreparedWrite> {
-    const encode = async (
-      type: 'exec' | 'query',
-      { statement, parameters }: Step,
-    ): Promise<Buffer> => {
-      await this.#frames.check(statement, parameters, deadline);
-      return this.#frames.build(type, statement, parameters, 'none', deadline);
-    };
-    return this.#lock.run(deadline, async () => {
-      const frames: Buffer[] = [];
-      for (const read of reads) frames.push(await encode('query', read));
-      return { statement: write.statement, frame: await encode('exec', write), reads: frames };
-    });
+  /** Like {@link batchable}, but for any write. Executes nothing. */
+  encodeForBatch(steps: Sequence, deadline: Deadline): Promise<PreparedWrite> {
+    return this.#lock.run(deadline, () => this.#sequences.prepare(steps, deadline));
   }
 
   /**
@@ -256,16 +213,22 @@ export class SqlSession {
    *
    * @param deadline applies to BEGIN
    * @param buildBatch called when the transaction is open; the writes that it returns are sent immediately
+   * @param unchecked the write that comes from {@link encodeForBatch}
    * @throws DqliteError if no write had an effect; OUTCOME_UNKNOWN if one may have autocommitted
    */
-  async runBatch(deadline: Deadline, buildBatch: () => BatchRequest): Promise<BatchResult> {
-    const outcomes: WriteOutcome[] = [];
+  async runBatch(
+    deadline: Deadline,
+    buildBatch: () => BatchRequest,
+    unchecked: PreparedWrite = [],
+  ): Promise<BatchResult> {
+    const outcomes: Outcome[] = [];
     let batch: BatchRequest | undefined;
     try {
       await this.#lock.run(deadline, () =>
         this.#brief.run(
           deadline,
           async () => {
+            await this.#sequences.requireReturning(unchecked, deadline);
             batch = buildBatch();
             outcomes.push(...(await this.#sendBatch(batch)));
           },
@@ -280,12 +243,12 @@ export class SqlSession {
     }
   }
 
-  async #sendBatch({ first, writes, deadline }: BatchRequest): Promise<readonly WriteOutcome[]> {
+  async #sendBatch({ first, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
     const all = [...first, ...writes];
-    for (const { statement } of all) this.#transaction.sending(statement);
+    for (const { statement } of all.flat()) this.#transaction.sending(statement);
     const outcomes = await sendBatch(this.#channel, all, deadline);
-    for (const { result } of outcomes.slice(0, first.length)) {
-      if (isDqliteError(result)) throw result;
+    for (const { error } of outcomes.slice(0, first.length)) {
+      if (error !== undefined) throw error;
     }
     return outcomes.slice(first.length);
   }
@@ -341,10 +304,14 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<void> {
-    if (this.#transaction.status === 'ended' && statement.kind !== 'rollback') {
+    this.#requireUsable(statement);
+    await this.#frames.check(statement, parameters, deadline);
+  }
+
+  #requireUsable({ kind }: Statement): void {
+    if (this.#transaction.status === 'ended' && kind !== 'rollback') {
       throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
     }
-    await this.#frames.check(statement, parameters, deadline);
   }
 
   /** Runs a statement without rows. If it finds the write lock taken, it waits for the lock in a brief transaction. */
@@ -395,11 +362,7 @@ export class SqlSession {
     try {
       await this.#lock.run(deadline, () => this.#brief.rollBackQuietly(deadline));
     } catch (error) {
-      this.#abandon(error);
+      this.#channel.destroy(toError(error));
     }
-  }
-
-  #abandon(error: unknown): void {
-    this.#channel.destroy(toError(error));
   }
 }

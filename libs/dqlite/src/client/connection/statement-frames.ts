@@ -6,9 +6,23 @@ import type { Deadline } from '../deadline.js';
 import type { Statement } from '../sql/statement.js';
 import { probeCapabilities, type Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { requestOne, requestRows } from './exchanges.js';
+import { requestAll, requestOne, requestRows } from './exchanges.js';
 import type { Effect } from './server-failure.js';
 import { StatementCache, type SchemaGeneration } from './statement-cache.js';
+
+/**
+ * A server sends the column names of a result before it notices that another connection has changed the schema, and
+ * then sends only that many values. Reading any table makes it reload the schema first.
+ */
+export const REFRESH_SCHEMA = encodeRequest({
+  type: 'query-sql',
+  sql: 'SELECT 1 FROM sqlite_master LIMIT 1',
+  parameters: [],
+  schema: 0,
+});
+
+/** A long sequence must not prepare more statements than the cache is likely to keep. */
+const MAX_PREPARED_AT_ONCE = 32;
 
 export class StatementFrames {
   readonly #channel: Channel;
@@ -69,13 +83,46 @@ export class StatementFrames {
     );
   }
 
-  /** Encodes a statement if it is prepared on this connection, and otherwise returns undefined. */
-  prepared(
-    type: 'exec' | 'query',
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-  ): Buffer | undefined {
-    return this.#cache.has(statement.sql) ? this.ready(type, statement, parameters) : undefined;
+  /** Whether {@link check} would pass without a request. */
+  accepts({ parameterCount }: Statement, { length }: readonly SqlParameter[]): boolean {
+    const limit = this.#capabilities?.maxParameters ?? MAX_NARROW_PARAMETERS;
+    return length === parameterCount && length <= limit;
+  }
+
+  isPrepared({ sql }: Statement): boolean {
+    return this.#cache.has(sql);
+  }
+
+  /** Encodes a checked statement for a pipeline: by id if it is prepared, and otherwise as text. */
+  encode({ sql, useQuery }: Statement, parameters: readonly SqlParameter[]): Buffer {
+    const preparation = this.#cache.has(sql) ? this.#cache.next(sql) : undefined;
+    const id = preparation?.action === 'use' ? preparation.id : undefined;
+    return encodeStatement(useQuery ? 'query' : 'exec', id ?? sql, parameters);
+  }
+
+  /** Counts the statements as used, and prepares those that recur, in at most one round trip. */
+  async prepareAll(
+    steps: readonly { readonly statement: Statement }[],
+    effect: Effect,
+    deadline: Deadline,
+  ): Promise<void> {
+    const recurring = new Set<string>();
+    for (const { statement } of steps) {
+      const { sql, preparable } = statement;
+      if (preparable && this.#cache.next(sql).action === 'prepare') recurring.add(sql);
+    }
+    const texts = [...recurring].slice(0, MAX_PREPARED_AT_ONCE);
+    const frames = [
+      ...texts.map((sql) => encodeRequest({ type: 'prepare', sql })),
+      ...this.#cache.takeStale().map((id) => encodeRequest({ type: 'finalize', statement: id })),
+    ];
+    if (frames.length === 0) return;
+    const replies = await requestAll(this.#channel, frames, effect, deadline);
+    for (const [at, sql] of texts.entries()) {
+      const response = replies[at]?.response;
+      // After a failure, the statement is sent as text, and fails in its turn.
+      if (response?.type === 'statement') this.#cache.prepared(sql, response.id);
+    }
   }
 
   /**
@@ -90,15 +137,16 @@ export class StatementFrames {
     effect: Effect,
     deadline: Deadline,
   ): Promise<Buffer> {
-    const schema: TupleSchema = parameters.length > MAX_NARROW_PARAMETERS ? 1 : 0;
     const { sql, preparable, followsSchema } = statement;
-    if (followsSchema && type === 'query') await this.#refreshSchema(effect, deadline);
+    if (followsSchema && type === 'query')
+      await requestRows(
+        this.#channel,
+        REFRESH_SCHEMA,
+        effect === 'durable' ? 'none' : effect,
+        deadline,
+      );
     const id = preparable ? await this.#preparedId(sql, effect, deadline) : undefined;
-    return encodeRequest(
-      id === undefined
-        ? { type: `${type}-sql`, sql, parameters, schema }
-        : { type, statement: id, parameters, schema },
-    );
+    return encodeStatement(type, id ?? sql, parameters);
   }
 
   async #preparedId(sql: string, effect: Effect, deadline: Deadline): Promise<number | undefined> {
@@ -115,18 +163,18 @@ export class StatementFrames {
     this.#cache.prepared(sql, id);
     return id;
   }
+}
 
-  /**
-   * A server sends the column names of a result before it notices that another connection has changed the schema, and
-   * then sends only that many values. Reading any table makes it reload the schema first.
-   */
-  async #refreshSchema(effect: Effect, deadline: Deadline): Promise<void> {
-    const frame = encodeRequest({
-      type: 'query-sql',
-      sql: 'SELECT 1 FROM sqlite_master LIMIT 1',
-      parameters: [],
-      schema: 0,
-    });
-    await requestRows(this.#channel, frame, effect === 'durable' ? 'none' : effect, deadline);
-  }
+/** @param statement the SQL, or the id of a prepared statement */
+function encodeStatement(
+  type: 'exec' | 'query',
+  statement: string | number,
+  parameters: readonly SqlParameter[],
+): Buffer {
+  const schema: TupleSchema = parameters.length > MAX_NARROW_PARAMETERS ? 1 : 0;
+  return encodeRequest(
+    typeof statement === 'string'
+      ? { type: `${type}-sql`, sql: statement, parameters, schema }
+      : { type, statement, parameters, schema },
+  );
 }

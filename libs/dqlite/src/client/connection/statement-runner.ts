@@ -118,7 +118,7 @@ export class StatementRunner {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    if (statement.returning) await this.#requireReturning(deadline);
+    if (statement.returning) await this.requireReturning(deadline);
     const effect = this.#transaction.effectOf(statement);
     this.#transaction.sending(statement);
     try {
@@ -140,7 +140,14 @@ export class StatementRunner {
     }
   }
 
-  async #requireReturning(deadline: Deadline): Promise<void> {
+  /** Whether the server is known to support RETURNING, as the pinned engine does. */
+  get isReturningConfirmed(): boolean {
+    return this.#supportsReturning ?? this.#queue.isEnabled;
+  }
+
+  /** Throws if the server lacks RETURNING. Call it inside a transaction. */
+  async requireReturning(deadline: Deadline): Promise<void> {
+    if (this.isReturningConfirmed) return;
     this.#supportsReturning ??= await probeReturning(this.#channel, deadline);
     if (!this.#supportsReturning) throw returningUnsupported(this.#channel.address);
   }

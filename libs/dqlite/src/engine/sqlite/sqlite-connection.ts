@@ -3,11 +3,14 @@
  * lock during writes.
  */
 import {
-  hasSeveralWrites,
+  batchOf,
   inSavepoint,
+  mainStatement,
+  needsSavepoint,
   runSteps,
   type Sequence,
   sequenceOf,
+  sequenceResult,
 } from '../../client/connection/sequence.js';
 import { Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
@@ -74,9 +77,17 @@ export class SqliteConnection implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options: SqlRunOptions = {},
   ): Promise<SqlResult> {
+    const { batch, followedBy } = options;
+    if (batch) {
+      const steps = batchOf(batch);
+      return { ...NO_RESULT, following: steps ? await this.sequence(steps, options) : [] };
+    }
+    if (followedBy)
+      return sequenceResult(
+        await this.sequence(sequenceOf({ sql, parameters }, followedBy), options),
+      );
     const statement = new BoundStatement(sql, parameters);
     const { kind, beginMode } = statement.parsed;
-    const steps = options.followedBy && sequenceOf({ sql, parameters }, options.followedBy);
     if (this.state !== 'ended' || kind !== 'rollback') this.assertUsable();
     if (kind === 'begin')
       await this.begin(beginMode === 'deferred' ? beginMode : 'immediate', options);
@@ -84,7 +95,7 @@ export class SqliteConnection implements SqlConnection {
     else if (kind === 'rollback') await this.rollback();
     else {
       const run = (remaining: SqlCallOptions): Promise<SqlResult> =>
-        steps ? this.runSequence(steps, remaining) : this.lease.handle.run(statement, remaining);
+        this.lease.handle.run(statement, remaining);
       return this.withinTransaction(options, (remaining) =>
         this.runNow(statement.parsed, remaining, run),
       );
@@ -200,11 +211,11 @@ export class SqliteConnection implements SqlConnection {
     return new Deadline(options, this.lease.handle.deadlineMs);
   }
 
-  private async runNow(
+  private async runNow<T>(
     { kind, taints, writes }: Statement,
     options: SqlCallOptions,
-    run: (remaining: SqlCallOptions) => Promise<SqlResult>,
-  ): Promise<SqlResult> {
+    run: (remaining: SqlCallOptions) => Promise<T>,
+  ): Promise<T> {
     if (kind === 'savepoint' && this.state === 'idle') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A savepoint outside of a transaction',
@@ -214,22 +225,27 @@ export class SqliteConnection implements SqlConnection {
     if (taints) this.tainted = true;
     if (this.state === 'open') return this.detectingRollback(() => run(options));
     if (!writes) return run(options);
-    const commit = (remaining: SqlCallOptions): Promise<SqlResult> =>
-      run(remaining).catch(failCommit);
+    const commit = (remaining: SqlCallOptions): Promise<T> => run(remaining).catch(failCommit);
     return this.lease.holdsWriteLock
       ? commit(options)
       : this.withLock(this.lease.writeLock, options, commit);
   }
 
+  private sequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
+    return this.withinTransaction(options, (remaining) =>
+      this.runNow(mainStatement(steps), remaining, (rest) => this.runSequence(steps, rest)),
+    );
+  }
+
   /** Outside a transaction, the savepoint is the transaction. */
-  private runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult> {
+  private runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
     const { handle } = this.lease;
     const deadline = this.deadlineOf(options);
     const run = (sql: string, parameters: readonly SqlParameter[] = []): Promise<SqlResult> =>
       handle.run(new BoundStatement(sql, parameters), withRemainingTime(deadline, options));
-    const work = (): Promise<SqlResult> =>
+    const work = (): Promise<SqlResult[]> =>
       runSteps(steps, ({ statement, parameters }) => run(statement.sql, parameters));
-    if (this.state === 'open' && !hasSeveralWrites(steps)) return work();
+    if (this.state === 'open' && !needsSavepoint(steps)) return work();
     const abandon = async (): Promise<void> => {
       if (this.state === 'open') this.state = 'ended';
       else await handle.run(ROLLBACK).catch((error: unknown) => this.noteFailedRollback(error));

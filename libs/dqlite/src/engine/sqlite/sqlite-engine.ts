@@ -105,7 +105,8 @@ export class SqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options: SqlRunOptions = {},
   ): Promise<SqlResult> {
-    const connection = await this.acquire({ ...options, write: classify(sql).writes });
+    const write = (options.batch ?? [{ sql }]).some((next) => classify(next.sql).writes);
+    const connection = await this.acquire({ ...options, write });
     try {
       return await connection.run(sql, parameters, options);
     } finally {

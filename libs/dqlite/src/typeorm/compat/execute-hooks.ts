@@ -11,6 +11,12 @@ export function hasReturningClause({ returning }: QueryExpressionMap): boolean {
   return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
 }
 
+/** Runs a builder's statement, and the statements that follow it atomically. */
+export type InterceptedQuery = (
+  statement: BuiltQuery,
+  following?: readonly BuiltQuery[],
+) => Promise<QueryResult>;
+
 /**
  * Wraps the runner for a query builder's `execute()`, replacing its `query` method.
  *
@@ -20,11 +26,13 @@ export function hasReturningClause({ returning }: QueryExpressionMap): boolean {
 export function interceptQuery(
   runner: QueryRunner,
   isOwned: boolean,
-  query: (write: BuiltQuery) => Promise<QueryResult>,
+  query: InterceptedQuery,
 ): QueryRunner {
   return new Proxy(runner, {
     get(target, name): unknown {
-      if (name === 'query') return (sql: string, values: unknown[]) => query([sql, values]);
+      if (name === 'query')
+        return (sql: string, values: unknown[], _: boolean, following?: BuiltQuery[]) =>
+          query([sql, values], following);
       if (name === 'release' && !isOwned) return () => Promise.resolve();
       const member: unknown = Reflect.get(target, name);
       return typeof member === 'function' ? member.bind(target) : member;

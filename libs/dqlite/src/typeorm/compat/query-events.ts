@@ -16,17 +16,48 @@ export async function runWithEvents(
   parameters: unknown[],
   run: () => Promise<QueryResult>,
 ): Promise<QueryResult> {
+  const started = startQuery(runner, sql, parameters);
+  const end = typeof started === 'function' ? started : await started;
+  let result: QueryResult;
+  try {
+    result = await run();
+  } catch (thrown) {
+    const failure = toQueryFailedError(runner, sql, parameters, thrown);
+    await end(undefined, failure.driverError);
+    throw failure;
+  }
+  await end(result);
+  return result;
+}
+
+/** Reports the result or the error of a statement. */
+export type QueryEnding = (result: QueryResult | undefined, error?: Error) => Promise<void>;
+
+/** Reports that a statement begins. Without subscribers it is synchronous, so that statements keep their order. */
+export function startQuery(
+  runner: QueryRunner,
+  sql: string,
+  parameters: unknown[],
+): QueryEnding | Promise<QueryEnding> {
+  const { logger, subscribers } = runner.dataSource;
+  logger.logQuery(sql, parameters, runner);
+  const ending = (): QueryEnding => endingOf(runner, sql, parameters);
+  if (subscribers.length === 0) return ending();
+  return runner.broadcaster.broadcast('BeforeQuery', sql, parameters).then(ending);
+}
+
+function endingOf(runner: QueryRunner, sql: string, parameters: unknown[]): QueryEnding {
   const { dataSource, broadcaster } = runner;
   const { logger, options } = dataSource;
-  const isSubscribed = dataSource.subscribers.length > 0;
-  logger.logQuery(sql, parameters, runner);
-  if (isSubscribed) await broadcaster.broadcast('BeforeQuery', sql, parameters);
   const startedAt = performance.now();
-  const after = async (result: QueryResult | undefined, error?: Error): Promise<void> => {
-    if (!isSubscribed) return;
-    const broadcastResult = new BroadcasterResult();
+  return async (result, error) => {
     const elapsed = performance.now() - startedAt;
     const succeeded = result !== undefined;
+    const { maxQueryExecutionTime: slow = 0 } = options;
+    if (succeeded && slow > 0 && elapsed > slow)
+      logger.logQuerySlow(elapsed, sql, parameters, runner);
+    if (dataSource.subscribers.length === 0) return;
+    const broadcastResult = new BroadcasterResult();
     broadcaster.broadcastAfterQueryEvent(
       broadcastResult,
       sql,
@@ -38,19 +69,6 @@ export async function runWithEvents(
     );
     await broadcastResult.wait();
   };
-  let result: QueryResult;
-  try {
-    result = await run();
-  } catch (thrown) {
-    const failure = toQueryFailedError(runner, sql, parameters, thrown);
-    await after(undefined, failure.driverError);
-    throw failure;
-  }
-  const elapsed = performance.now() - startedAt;
-  const { maxQueryExecutionTime: slow = 0 } = options;
-  if (slow > 0 && elapsed > slow) logger.logQuerySlow(elapsed, sql, parameters, runner);
-  await after(result);
-  return result;
 }
 
 /** Logs a statement's error, and wraps it in a `QueryFailedError`. */

@@ -98,9 +98,9 @@ function requireRoomFor(
   gate: WriteGate,
   growth: GrowthGate,
 ): void {
-  if (!inTransaction && isWrite(sql)) gate.requireSpace();
+  const statements = options?.batch ?? [{ sql }, ...(options?.followedBy ?? [])];
+  if (!inTransaction && statements.some((next) => isWrite(next.sql))) gate.requireSpace();
   if (!growth.isMemoryLow) return;
-  const statements = [{ sql }, ...(options?.followedBy ?? [])];
   if (statements.some((next) => addsRows(next.sql, growth.exemptTables))) growth.requireMemory();
 }
 

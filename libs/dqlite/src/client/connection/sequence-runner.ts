@@ -1,0 +1,155 @@
+/** Encodes sequences, and runs those that do not take part in a group commit. */
+import { toError } from '../../errors/index.js';
+import { Deadline } from '../deadline.js';
+import { classify } from '../sql/statement.js';
+import type { BriefTransactions } from './brief-transaction.js';
+import type { Channel } from './channel.js';
+import { encodeCommand, type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
+import {
+  atStatement,
+  mainStatement,
+  needsSavepoint,
+  type Sequence,
+  type StepResult,
+} from './sequence.js';
+import type { StatementFrames } from './statement-frames.js';
+import { CLEAN_UP_MS, isStatementMissing, type StatementRunner } from './statement-runner.js';
+import type { TransactionState } from './transaction-state.js';
+
+const ROLLBACK = classify('ROLLBACK');
+
+/** The caller must hold the session lock. */
+export class SequenceRunner {
+  #savepoints = 0;
+
+  constructor(
+    private readonly channel: Channel,
+    private readonly frames: StatementFrames,
+    private readonly runner: StatementRunner,
+    private readonly transaction: TransactionState,
+    private readonly brief: BriefTransactions,
+  ) {}
+
+  /** Encodes the steps, unless one of them needs a check that only {@link prepare} or {@link requireReturning} can make. */
+  tryEncode(steps: Sequence): EncodedStep[] | undefined {
+    const isReady = steps.every(
+      ({ statement, parameters }) =>
+        this.frames.accepts(statement, parameters) &&
+        (!statement.returning || this.runner.isReturningConfirmed),
+    );
+    return isReady ? this.#encode(steps) : undefined;
+  }
+
+  /** Checks, prepares and encodes the steps. Executes nothing. */
+  async prepare(steps: Sequence, deadline: Deadline): Promise<EncodedStep[]> {
+    for (const { statement, parameters, index } of steps) {
+      if (this.frames.accepts(statement, parameters)) continue;
+      await this.frames.check(statement, parameters, deadline).catch((error: unknown) => {
+        throw atStatement(error, index);
+      });
+    }
+    const effect = this.transaction.status === 'open' ? 'transaction' : 'none';
+    await this.frames.prepareAll(steps, effect, deadline);
+    return this.#encode(steps);
+  }
+
+  /** Throws if a step has RETURNING and the server lacks it. Call it inside a transaction. */
+  async requireReturning(steps: readonly EncodedStep[], deadline: Deadline): Promise<void> {
+    const step = steps.find(({ statement }) => statement.returning);
+    if (step === undefined) return;
+    await this.runner.requireReturning(deadline).catch((error: unknown) => {
+      throw atStatement(error, step.index);
+    });
+  }
+
+  async run(steps: Sequence, deadline: Deadline): Promise<StepResult[]> {
+    const encoded = await this.prepare(steps, deadline);
+    try {
+      if (this.transaction.status !== 'none') return await this.#nested(steps, encoded, deadline);
+      if (!mainStatement(steps).writes) return await this.#readOnly(encoded, deadline);
+      return await this.brief.run(deadline, () => this.#alone(encoded, deadline));
+    } catch (error) {
+      // Only a single write in the caller's transaction is not undone.
+      const isUndone = this.transaction.status === 'none' || needsSavepoint(steps);
+      if (!isStatementMissing(error)) throw error;
+      this.frames.clearCache();
+      if (!isUndone || this.transaction.status === 'ended') throw error;
+      return this.run(steps, deadline);
+    }
+  }
+
+  #encode(steps: Sequence): EncodedStep[] {
+    return steps.map((step) => {
+      try {
+        return { ...step, frame: this.frames.encode(step.statement, step.parameters) };
+      } catch (error) {
+        throw atStatement(error, step.index);
+      }
+    });
+  }
+
+  /** The transaction state does not record this read transaction, so a lost read can be retried. */
+  async #readOnly(steps: readonly EncodedStep[], deadline: Deadline): Promise<StepResult[]> {
+    const pipeline = new Pipeline(this.channel, 'none').command('BEGIN');
+    const outcome = pipeline.add(steps);
+    const { failure } = await pipeline.command('ROLLBACK').send(deadline);
+    if (failure !== undefined) this.channel.destroy(failure);
+    const error = outcome.error ?? failure;
+    if (error !== undefined) throw error;
+    return outcome.results;
+  }
+
+  async #alone(steps: readonly EncodedStep[], deadline: Deadline): Promise<StepResult[]> {
+    const { results, error } = await this.#send(steps, undefined, deadline);
+    if (error === undefined) return results;
+    // A row count may depend on writes that are not committed yet. The leader responds when they are.
+    await this.runner.command(ROLLBACK, [], deadline);
+    throw error;
+  }
+
+  async #nested(
+    steps: Sequence,
+    encoded: readonly EncodedStep[],
+    deadline: Deadline,
+  ): Promise<StepResult[]> {
+    const savepoint = needsSavepoint(steps) ? `microcluster_${++this.#savepoints}` : undefined;
+    const { results, error } = await this.#send(encoded, savepoint, deadline);
+    if (error === undefined) {
+      // The response does not matter, because the enclosing transaction also ends a savepoint that is left open.
+      if (savepoint !== undefined) this.channel.notify(encodeCommand(`RELEASE ${savepoint}`));
+      return results;
+    }
+    if (savepoint === undefined) await this.runner.failed(mainStatement(steps), error);
+    else await this.#undo(savepoint);
+    throw error;
+  }
+
+  async #send(
+    steps: readonly EncodedStep[],
+    savepoint: string | undefined,
+    deadline: Deadline,
+  ): Promise<Outcome> {
+    await this.requireReturning(steps, deadline);
+    for (const { statement } of steps) this.transaction.sending(statement);
+    const pipeline = new Pipeline(this.channel);
+    if (savepoint !== undefined) pipeline.savepoint(savepoint);
+    const outcome = pipeline.add(steps);
+    const { failure } = await pipeline.send(deadline);
+    outcome.error ??= failure;
+    return outcome;
+  }
+
+  /** If the savepoint is gone, an error has aborted the transaction, and the pipeline may have begun another. */
+  async #undo(savepoint: string): Promise<void> {
+    const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
+    try {
+      const undo = new Pipeline(this.channel).command(`ROLLBACK TO ${savepoint}`);
+      const { failure } = await undo.command(`RELEASE ${savepoint}`).send(deadline);
+      if (failure === undefined) return;
+      await new Pipeline(this.channel).command('ROLLBACK').send(deadline);
+      this.transaction.endedByError();
+    } catch (error) {
+      this.channel.destroy(toError(error));
+    }
+  }
+}
