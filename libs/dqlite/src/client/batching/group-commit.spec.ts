@@ -59,6 +59,14 @@ describe('concurrent writes', () => {
     expect(await groups()).toBeLessThanOrEqual(5);
   });
 
+  it('run separately after a prepared write has aborted their transaction', async () => {
+    const insert = (key: string) => client.exec('INSERT OR ROLLBACK INTO t (k) VALUES (?)', [key]);
+    for (const key of 'xy') await insert(key);
+
+    const results = await Promise.allSettled([...'abxc'].map(insert));
+    expect(outcomesOf(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'ok']);
+  });
+
   it('are not batched if there is a single writer', async () => {
     for (const key of keysOf('a', 10)) await client.exec(INSERT, [key, 'v']);
 

@@ -284,7 +284,9 @@ export class GroupCommit {
       return { error, next: 'retry' };
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) return { error, next: 'unknown' };
-      return { error, next: isRetryable(error) ? 'retry' : 'unbatch' };
+      // A write that has aborted the transaction would abort it again.
+      const mayRetry = isRetryable(error) && error.code !== 'TRANSACTION_ENDED';
+      return { error, next: mayRetry ? 'retry' : 'unbatch' };
     }
   }
 
