@@ -176,7 +176,18 @@ export class ClientLease {
   ): Promise<QueryResult> {
     const statement = classify(sql);
     const deadline = this.#host.deadline(options);
-    const send: Send<QueryResult> = (session) => session.query(statement, parameters, deadline);
+    return this.#runAnywhere(statement, deadline, options, (session) =>
+      session.query(statement, parameters, deadline),
+    );
+  }
+
+  /** Tries the local copy first, if the statement and the options allow that. */
+  async #runAnywhere<T>(
+    statement: Statement,
+    deadline: Deadline,
+    options: StatementOptions | undefined,
+    send: Send<T>,
+  ): Promise<T> {
     const reading = this.#readCopy(statement, deadline, options, send);
     const borrowed = reading && (await reading);
     borrowed?.release();
@@ -206,7 +217,7 @@ export class ClientLease {
 
   #sequence(steps: Sequence, options?: StatementOptions): Promise<StepResult[]> {
     const deadline = this.#host.deadline(options);
-    return this.#run(mainStatement(steps), deadline, options, (session) =>
+    return this.#runAnywhere(mainStatement(steps), deadline, options, (session) =>
       session.sequence(steps, deadline),
     );
   }

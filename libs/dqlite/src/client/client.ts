@@ -212,6 +212,7 @@ export class DqliteClient {
       statement,
       deadline,
       options,
+      read: statement.kind === 'read' ? localRead(options, deadline) : undefined,
       send: (session, receiver) =>
         void session.sequence(steps, deadline).then(receiver.done, receiver.failed),
     });

@@ -15,6 +15,8 @@ export interface LossyLink extends AsyncDisposable {
    * arrived.
    */
   hold(): Promise<() => void>;
+  /** How often a client has sent a request after a response. */
+  roundTrips(): number;
   /** Closes all connections. */
   disconnect(): void;
 }
@@ -24,13 +26,17 @@ type Interceptor = (client: Socket, node: Socket, chunk: Buffer) => void;
 export async function lossyLink(): Promise<LossyLink> {
   const sockets = new Set<Socket>();
   let atCommit: Interceptor | undefined;
+  let roundTrips = 0;
   const server = createServer((client) => {
     client.once('data', (first) => {
       // The first line is the address of the node.
       const end = first.indexOf('\n');
       const node = join(first.subarray(0, end).toString());
       track(client, node);
+      let countedAt = -1;
       const forward = (chunk: Buffer): void => {
+        if (node.bytesRead > countedAt) roundTrips += 1;
+        countedAt = node.bytesRead;
         const intercept = chunk.includes('COMMIT\0') ? atCommit : undefined;
         if (intercept === undefined) return void node.write(chunk);
         atCommit = undefined;
@@ -63,6 +69,7 @@ export async function lossyLink(): Promise<LossyLink> {
   };
   return {
     disconnect,
+    roundTrips: () => roundTrips,
     dial: async (address, signal) => {
       const stream = await dialTcp(here, signal);
       stream.write(`${address}\n`);

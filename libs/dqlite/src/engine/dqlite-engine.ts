@@ -203,6 +203,8 @@ async function runBatch(
 ): Promise<SqlResult[]> {
   const steps = batchOf(batch) ?? [];
   const asStored = options.asStored === true;
+  const writes = steps.some(({ statement }) => statement.writes);
+  const lookupOptions: SqlCallOptions = writes ? { ...options, consistency: 'leader' } : options;
   for (let attempt = 1; ; attempt += 1) {
     const lookups: Lookup[] = [];
     const known = new Map<string, SqlResult>();
@@ -210,7 +212,9 @@ async function runBatch(
       const statement = new BoundStatement(parsed.sql, parameters);
       try {
         const lookup =
-          asStored && parsed.useQuery && lookUpColumns(runner, stored, statement, options, known);
+          asStored &&
+          parsed.useQuery &&
+          lookUpColumns(runner, stored, statement, lookupOptions, known);
         lookups.push({ statement, storedColumns: lookup ? await lookup : undefined, attempt });
       } catch (error) {
         throw atStatement(error, index);
@@ -221,7 +225,7 @@ async function runBatch(
       const isStale =
         asStored && lookups.some((it, at) => isStaleResult(it, results[at] ?? EMPTY_RESULT));
       if (isStale) stored.invalidate();
-      if (!isStale || steps.some(({ statement }) => statement.writes)) return results;
+      if (!isStale || writes) return results;
     } catch (error) {
       if (!lookups.some((lookup) => isStaleError(lookup, error))) throw error;
       stored.invalidate();
@@ -269,7 +273,8 @@ function lookUpColumns(
   known?: Map<string, SqlResult>,
 ): Promise<StoredColumns | undefined> {
   // The schema query need not be linearizable. If a result shows that it was stale, the read runs again.
-  const consistency = options?.consistency === 'local' ? 'local' : 'leader';
+  const consistency =
+    options?.consistency === 'local' && !statement.parsed.writes ? 'local' : 'leader';
   return stored.lookUp(statement, async (query) => {
     const result =
       known?.get(query.sql) ?? (await send(runner, query, { ...options, consistency }));

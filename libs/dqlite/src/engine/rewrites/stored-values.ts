@@ -26,7 +26,8 @@ const CONVERTED_TABLES = new BoundStatement(`
   WHERE t.type = 'table' AND t.sql NOT LIKE 'CREATE VIRTUAL%'
     AND upper(c.type) IN ('BOOLEAN', 'DATE', 'DATETIME', 'TIMESTAMP')
   UNION ALL SELECT name FROM sqlite_master WHERE type = 'view'`);
-const SCHEMA_VERSION = new BoundStatement('PRAGMA schema_version');
+/** A SELECT, because a PRAGMA always goes to the leader. */
+const SCHEMA_VERSION = new BoundStatement('SELECT schema_version FROM pragma_schema_version');
 /** The name of the wrapping CTE, chosen so that it does not shadow an application table. */
 const RESULT = '"stored values"';
 /** Cache limits. Statements that recur are short, and there are few of them. */

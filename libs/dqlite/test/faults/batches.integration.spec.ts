@@ -1,0 +1,66 @@
+/** `dataSource.batch()` while the leader is killed. */
+import { expect, it } from 'vitest';
+import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
+import { findLibrary } from '../../src/native/library.js';
+import { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import { clientOf, relayedVoters } from './relayed-voters.fixture.js';
+import {
+  afterCallback,
+  dataSourceOn,
+  holdReplication,
+  insert,
+  observed,
+  values,
+} from './shared-commits.fixture.js';
+
+const add = (value: number, expectAffected = 1) => ({
+  sql: 'INSERT INTO t (a) VALUES (?)',
+  parameters: [value],
+  expectAffected,
+});
+
+it('applies each batch exactly once across a failover', async () => {
+  const voters = await relayedVoters(100);
+  const sources = [await dataSourceOn(voters), await dataSourceOn(voters)];
+  const acknowledged: number[] = [];
+  let next = 0;
+  const work = async (source: DqliteDataSource): Promise<void> => {
+    while (next < 400) {
+      const id = ++next;
+      if (id === 150) await voters[0].kill();
+      const isValid = id % 3 > 0;
+      const outcome = await source.batch([add(id), add(id, isValid ? 1 : 0)]).then(
+        () => 'ok',
+        ({ code }) => code,
+      );
+      expect(outcome).toBe(isValid ? 'ok' : 'UNEXPECTED_ROW_COUNT');
+      if (isValid) acknowledged.push(id, id);
+    }
+  };
+  await Promise.all(sources.flatMap((source) => Array.from({ length: 8 }, () => work(source))));
+
+  expect((await values(sources[0])).toSorted()).toEqual(acknowledged.toSorted());
+});
+
+it.runIf(findLibrary().profile.isPinned)(
+  'reports no row count that depends on a lost write',
+  async () => {
+    const voters = await relayedVoters(300);
+    const [leader] = voters;
+    const shared = await dataSourceOn(voters, { sharedCommit: true });
+    const grouped = await dataSourceOn(voters);
+    const alone = await new DqliteDataSource({
+      engine: new DqliteEngine({ client: clientOf(voters) }),
+    }).initialize();
+    const none = [{ sql: 'DELETE FROM t', expectAffected: 0 }];
+    await grouped.batch(none);
+    holdReplication(leader);
+    await afterCallback(shared, insert(1));
+    const calls = [grouped, alone].map((source) => observed(source.batch(none)));
+    const nested = await afterCallback(shared, () => shared.batch(none));
+    await leader.kill();
+
+    expect(await nested.outcome).toMatchObject({ code: 'READS_UNCONFIRMED' });
+    for (const { outcome } of calls) expect(await outcome).toMatchObject([{ affected: 0 }]);
+  },
+);
