@@ -10,7 +10,7 @@
  *                     c: the TypeORM data source through the tunnel
  *                     d: Debian's dqlite-benchmark
  *                     e: save() with each number of workers on one cluster, compared with the first
- *                     f: HTTP on every kind of listener, compared with Fastify and Nest
+ *                     f: HTTP on every kind of listener, compared with Nest on Fastify
  *                     g: items created over HTTP, compared with etcd
  *                     h: 100,000 rows read and 10,000 inserted, compared with better-sqlite3
  *                     i: a heartbeat round to 50 members, compared with plain undici requests
@@ -19,7 +19,9 @@
  *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
  *                     m: a shop's requests, compared with plain Nest on Debian's PostgreSQL
  *   --rows read,...   for case m. read: a read with a relation
+ *                     local: that read with consistency 'local', from 48 clients and from one
  *                     save: load, change, save()
+ *                     batch: a purchase as a batch() of two statements
  *                     transaction: transaction() of three statements, with and without a shared commit
  *                     lone: that transaction from one client
  *   --networks ...    for case m. loopback: no added delay

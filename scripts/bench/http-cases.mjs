@@ -1,4 +1,4 @@
-/** Measures requests to every kind of listener, compared with plain Fastify and plain Nest. */
+/** Measures requests to every kind of listener and to plain Fastify, compared with plain Nest on Fastify. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { underRequests } from './http-load.mjs';

@@ -51,18 +51,18 @@ export async function startHttpSubjects(directory) {
     const add = (name, base, pid, at, path = '/item') => {
       subjects.push({ name, comparedWith: base, path, at, pids: [pid] });
     };
-    const tls = 'Fastify, TLS';
-    add(tls, undefined, ofFastify, tcp(fastify));
-    add('Nest, TLS', tls, ofNest, tcp(nest));
+    const tls = 'Nest, TLS';
+    add('Fastify, TLS', tls, ofFastify, tcp(fastify));
+    add(tls, undefined, ofNest, tcp(nest));
     add('public server', tls, daemon, tcp(web));
     add('additional server', tls, daemon, tcp(additional), '/1.0/raw');
     add('additional server, envelope', tls, daemon, tcp(additional), '/1.0/item');
     add('Core API', tls, daemon, tcp(core), '/1.0/raw');
     add('Core API, envelope', tls, daemon, tcp(core), '/1.0/item');
-    const unix = 'Fastify, socket';
+    const unix = 'Nest, socket';
     const control = { socketPath: join(stateDir, 'control.socket') };
-    add(unix, undefined, ofFastify, { socketPath: socketOf('fastify') });
-    add('Nest, socket', unix, ofNest, { socketPath: socketOf('nest') });
+    add('Fastify, socket', unix, ofFastify, { socketPath: socketOf('fastify') });
+    add(unix, undefined, ofNest, { socketPath: socketOf('nest') });
     add('control socket', unix, daemon, control, '/1.0/raw');
     add('control socket, envelope', unix, daemon, control, '/1.0/item');
     return { subjects, close };

@@ -40,8 +40,9 @@ export function findPostgres() {
  * @param {string} directory the folder from `openScratch()`
  * @param {string} programs see {@link findPostgres}
  * @param {readonly import('./networks.mjs').Machine[]} [machines] for the primary and the two standbys
- * @returns {Promise<{url: string, version: string, pids: number[], close: () => void}>}
- *   `url` is the primary's; `pids` are the three servers, which start a child process for each connection
+ * @returns {Promise<{url: string, urls: string[], version: string, pids: number[], close: () => void}>}
+ *   `url` is the primary's, and `urls` has one for each machine; `pids` are the three servers, which start a child
+ *   process for each connection
  */
 export async function startPostgres(directory, programs, machines = LOOPBACK.machines) {
   const [primary, ...standbyMachines] = machines;
@@ -138,8 +139,16 @@ export async function startPostgres(directory, programs, machines = LOOPBACK.mac
       );
       return Number(count) === STANDBYS.length ? true : undefined;
     });
-    const url = `postgres://postgres:${password}@${primary.host}:${port}/postgres`;
-    return { url, version: version.split(' ')[0], pids: [...servers.values()], close };
+    const urls = [port, ...standbyPorts].map(
+      (ownPort, at) => `postgres://postgres:${password}@${machines[at].host}:${ownPort}/postgres`,
+    );
+    return {
+      url: urls[0],
+      urls,
+      version: version.split(' ')[0],
+      pids: [...servers.values()],
+      close,
+    };
   } catch (error) {
     close();
     const log = existsSync(logFile) ? tail(readFileSync(logFile, 'utf8')) : '';

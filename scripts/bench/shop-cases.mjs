@@ -4,7 +4,7 @@ import { findPostgres } from './postgres.mjs';
 import { startChild } from './remote-calls.mjs';
 import { measureInRounds } from './rounds.mjs';
 import { violationsOf } from './shop-invariant.mjs';
-import { ROWS } from './shop-rows.mjs';
+import { ROWS, routesOf } from './shop-rows.mjs';
 import { startClusterShop, startPostgresShop } from './shop-subjects.mjs';
 
 const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
@@ -59,28 +59,26 @@ async function measureRows({ network, clients, own, postgres }, options) {
     shops.push(await openShop(shop, clients));
   }
   const comparedWith = postgres && `${postgres.name}, ${network}`;
-  const warmPaths = new Set();
+  const warmRoutes = new Set();
   const results = [];
   for (const row of ROWS.filter((entry) => rows.includes(entry.row))) {
-    const { operation, path, unshared, workers = CLIENTS } = row;
-    if (!warmPaths.has(path)) {
-      const warmUp = { workers: CLIENTS, durationMs: warmUpMs };
-      for (const shop of shops) await shop.load({ ...row, onlyOn: undefined }, warmUp);
-      warmPaths.add(path);
-    }
-    const caseOf = (title, shop, route) => {
-      const name = `${title}, ${network}`;
-      const run = () => shop.load(route, { workers, durationMs });
-      return {
-        name,
-        comparedWith: name === comparedWith ? undefined : comparedWith,
-        operation,
-        run,
-      };
-    };
-    const cases = shops.map((shop) => caseOf(shop.name, shop, row));
-    if (unshared !== undefined) {
-      cases.push(caseOf(`${own.name}, unshared`, shops.at(-1), { ...row, path: unshared }));
+    const { operation, workers = CLIENTS } = row;
+    const cases = [];
+    for (const shop of shops) {
+      for (const { title, path } of routesOf(row, shop.name)) {
+        if (!warmRoutes.has(title + path)) {
+          const warmUp = { workers: CLIENTS, durationMs: warmUpMs };
+          await shop.load({ ...row, path, onlyOn: undefined }, warmUp);
+          warmRoutes.add(title + path);
+        }
+        const name = `${title}, ${network}`;
+        cases.push({
+          name,
+          comparedWith: name === comparedWith ? undefined : comparedWith,
+          operation,
+          run: () => shop.load({ ...row, path }, { workers, durationMs }),
+        });
+      }
     }
     results.push(...(await measureInRounds(cases, { workers, rounds, log })));
   }

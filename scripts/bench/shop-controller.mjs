@@ -1,5 +1,6 @@
-/** The entities and the controller of a shop. They run unchanged on the framework and on PostgreSQL. */
+/** The entities and the controllers of a shop, on the framework and on PostgreSQL. */
 import { Controller, Get, Inject, Post } from '@nestjs/common';
+import { InjectDataSource } from '@nestjs/typeorm';
 import { DataSource, EntitySchema } from 'typeorm';
 
 const CUSTOMERS = 1_000;
@@ -45,7 +46,29 @@ export class CreateShop1700000000000 {
 /** Every customer starts with one purchase, so this is a valid id in both tables. */
 const randomId = () => 1 + Math.floor(Math.random() * CUSTOMERS);
 
-export class ShopController {
+function findPurchase(purchases) {
+  return purchases.findOneOrFail({ where: { id: randomId() }, relations: { customer: true } });
+}
+
+/** A purchase without a read. The debit changes no row unless the balance suffices. */
+function purchaseStatements(manager) {
+  const id = randomId();
+  return {
+    debit: manager
+      .createQueryBuilder()
+      .update(Customer)
+      .set({ balance: () => 'balance - :price' })
+      .where('id = :id AND balance >= :price', { id, price: PRICE }),
+    insert: manager
+      .createQueryBuilder()
+      .insert()
+      .into(Purchase)
+      .values({ customer: { id }, amount: PRICE }),
+  };
+}
+
+/** The routes that run unchanged on both databases. */
+class ShopController {
   /** @param {DataSource} dataSource */
   constructor(dataSource) {
     this.dataSource = dataSource;
@@ -54,10 +77,7 @@ export class ShopController {
   }
 
   read() {
-    return this.purchases.findOneOrFail({
-      where: { id: randomId() },
-      relations: { customer: true },
-    });
+    return findPurchase(this.purchases);
   }
 
   async rename() {
@@ -73,25 +93,85 @@ export class ShopController {
       return manager.save(manager.create(Purchase, { customer, amount: PRICE }));
     });
   }
+}
 
-  /** Only the framework's data source has `withOptions()`. */
+export class ClusterShopController extends ShopController {
+  readLocal() {
+    return this.dataSource.withOptions({ consistency: 'local' }, () => this.read());
+  }
+
+  async buyBatch() {
+    const { debit, insert } = purchaseStatements(this.dataSource.manager);
+    const [, inserted] = await this.dataSource.batch([{ query: debit, expectAffected: 1 }, insert]);
+    return inserted.identifiers[0];
+  }
+
   buyUnshared() {
     return this.dataSource.withOptions({ sharedCommit: false }, () => this.buy());
   }
 }
 
-// Applies the decorators without a compiler.
-Controller('shop')(ShopController);
-Inject(DataSource)(ShopController, undefined, 0);
-for (const [method, route] of Object.entries({
-  read: Get('read'),
-  rename: Post('rename'),
-  buy: Post('buy'),
-  buyUnshared: Post('buy-unshared'),
-})) {
-  const { prototype } = ShopController;
-  route(prototype, method, Object.getOwnPropertyDescriptor(prototype, method));
+export class PostgresShopController extends ShopController {
+  /**
+   * @param {DataSource} primary
+   * @param {DataSource} local the server on this machine
+   */
+  constructor(primary, local) {
+    super(primary);
+    this.localPurchases = local.getRepository(Purchase);
+  }
+
+  /** A local read sees the writes of its own process. Here, only the primary guarantees that. */
+  readLocal() {
+    return this.read();
+  }
+
+  readStandby() {
+    return findPurchase(this.localPurchases);
+  }
+
+  buyBatch() {
+    return this.dataSource.transaction(async (manager) => {
+      const { debit, insert } = purchaseStatements(manager);
+      if ((await debit.execute()).affected !== 1) throw new Error('The balance is too low');
+      return (await insert.execute()).identifiers[0];
+    });
+  }
+
+  async buyInOneStatement() {
+    const [purchase] = await this.dataSource.query(
+      `WITH debited AS (UPDATE customer SET balance = balance - $2 WHERE id = $1 AND balance >= $2 RETURNING id)
+       INSERT INTO purchase ("customerId", amount) SELECT id, $2 FROM debited RETURNING id`,
+      [randomId(), PRICE],
+    );
+    if (purchase === undefined) throw new Error('The balance is too low');
+    return purchase;
+  }
 }
+
+/** Applies the decorators without a compiler. */
+function decorate(controller, routes) {
+  const { prototype } = controller;
+  Controller('shop')(controller);
+  for (const [method, route] of Object.entries(routes)) {
+    route(prototype, method, Object.getOwnPropertyDescriptor(prototype, method));
+  }
+}
+
+Inject(DataSource)(ShopController, undefined, 0);
+InjectDataSource('local')(PostgresShopController, undefined, 1);
+decorate(ShopController, { read: Get('read'), rename: Post('rename'), buy: Post('buy') });
+decorate(ClusterShopController, {
+  readLocal: Get('read-local'),
+  buyBatch: Post('buy-batch'),
+  buyUnshared: Post('buy-unshared'),
+});
+decorate(PostgresShopController, {
+  readLocal: Get('read-local'),
+  readStandby: Get('read-standby'),
+  buyBatch: Post('buy-batch'),
+  buyInOneStatement: Post('buy-in-one-statement'),
+});
 
 /** @param {DataSource} dataSource */
 export async function fill(dataSource) {

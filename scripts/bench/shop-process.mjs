@@ -6,8 +6,9 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource } from 'typeorm';
 import { serveCalls } from './remote-calls.mjs';
 import {
+  ClusterShopController,
   CreateShop1700000000000,
-  ShopController,
+  PostgresShopController,
   entities,
   fill,
   totalsOf,
@@ -40,7 +41,7 @@ async function startMember() {
     servers: { web: { public: true, tls: false, serverConfig: { address: `${host}:${port}` } } },
   });
   let source;
-  await runDaemon(moduleWith(cluster), {
+  await runDaemon(moduleWith([cluster], ClusterShopController), {
     logger,
     configure: (app) => void (source = app.get(DataSource)),
   });
@@ -48,23 +49,29 @@ async function startMember() {
 }
 
 async function startOnPostgres() {
-  const database = TypeOrmModule.forRoot({
+  const common = {
     type: 'postgres',
-    url: process.env.DATABASE_URL,
     poolSize: POOL_SIZE,
     // Keeps the connections open between measurements.
     extra: { idleTimeoutMillis: 0 },
     entities,
+  };
+  const { DATABASE_URL, LOCAL_DATABASE_URL } = process.env;
+  const primary = TypeOrmModule.forRoot({
+    ...common,
+    url: DATABASE_URL,
     migrations,
     migrationsRun: true,
   });
-  const app = await NestFactory.create(moduleWith(database), new FastifyAdapter(), { logger });
+  const local = TypeOrmModule.forRoot({ ...common, url: LOCAL_DATABASE_URL, name: 'local' });
+  const shop = moduleWith([primary, local], PostgresShopController);
+  const app = await NestFactory.create(shop, new FastifyAdapter(), { logger });
   await app.listen(port, host);
   return app.get(DataSource);
 }
 
-function moduleWith(database) {
+function moduleWith(imports, controller) {
   class ShopModule {}
-  Module({ imports: [database], controllers: [ShopController] })(ShopModule);
+  Module({ imports, controllers: [controller] })(ShopModule);
   return ShopModule;
 }

@@ -68,13 +68,13 @@ export async function startClusterShop(directory, machines, options) {
  */
 export async function startPostgresShop(directory, machines, programs) {
   const postgres = await startPostgres(directory, programs, machines);
-  const env = { DATABASE_URL: postgres.url };
   const children = [];
   const close = () => closeAll(children).finally(postgres.close);
   try {
     const listeners = listenersOf(machines, await freePorts(machines.length));
     // One at a time, because the first creates the tables.
     for (const [at, { prefix }] of machines.entries()) {
+      const env = { DATABASE_URL: postgres.url, LOCAL_DATABASE_URL: postgres.urls[at] };
       children.push(startChild(PROCESS, listeners[at], { execArgv, prefix, env }));
       await children[at].started;
     }

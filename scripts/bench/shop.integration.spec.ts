@@ -3,7 +3,7 @@ import { temporaryFolder } from '../folder.fixture.js';
 import { underRequests } from './http-load.mjs';
 import { LOOPBACK } from './networks.mjs';
 import { violationsOf } from './shop-invariant.mjs';
-import { ROWS } from './shop-rows.mjs';
+import { ROWS, routesOf } from './shop-rows.mjs';
 import { startClusterShop } from './shop-subjects.mjs';
 
 it('serves every route of the shop on one member, and stores each purchase', async () => {
@@ -20,7 +20,7 @@ it('serves every route of the shop on one member, and stores each purchase', asy
 
   let acknowledged = 0;
   for (const row of ROWS) {
-    for (const path of [row.path, row.unshared].filter((route) => route !== undefined)) {
+    for (const { path } of routesOf(row, shop.name)) {
       const body = row.isPost ? () => ({}) : undefined;
       const subject = { path, body, at: shop.listeners, pids: [] };
       const figures = await underRequests(subject, { workers: 4, durationMs: 0, atLeast: 8 });
