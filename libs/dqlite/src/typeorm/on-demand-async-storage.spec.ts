@@ -1,5 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 
@@ -52,5 +54,41 @@ describe('OnDemandAsyncStorage', () => {
     const { later } = scopes.run('kept', () => ({ later: nextTurn().then(() => scopes.get()) }));
     await nextTurn();
     expect(await later).toBe('kept');
+  });
+
+  it('stays enabled until the listed work of such a callback has settled', async () => {
+    const scopes = new OnDemandAsyncStorage<string>();
+    const disable = vi.spyOn(Reflect.get(scopes, 'storage'), 'disable');
+    const work: Promise<unknown>[] = [];
+    scopes.run(
+      'kept',
+      () => work.push(nextTurn().then(() => scopes.get())),
+      () => work,
+    );
+    expect(await work[0]).toBe('kept');
+    await nextTurn();
+    expect(disable).toHaveBeenCalledOnce();
+  });
+
+  it('disables its storage once the work of such a callback is garbage-collected', async () => {
+    setFlagsFromString('--expose_gc');
+    const collectGarbage: () => void = runInNewContext('gc');
+    const scopes = new OnDemandAsyncStorage<string>();
+    const disable = vi.spyOn(Reflect.get(scopes, 'storage'), 'disable');
+    let seen: string | undefined;
+    const work = async (): Promise<void> => {
+      await nextTurn();
+      collectGarbage();
+      await nextTurn();
+      seen = scopes.get();
+    };
+    scopes.run('kept', () => void work());
+    await expect
+      .poll(() => {
+        collectGarbage();
+        return disable.mock.calls;
+      })
+      .toHaveLength(1);
+    expect(seen).toBe('kept');
   });
 });

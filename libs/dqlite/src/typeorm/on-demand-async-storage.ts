@@ -7,6 +7,9 @@ interface Scope<T> {
   hasEnded: boolean;
 }
 
+/** No code can run in a scope that has been garbage-collected. */
+const unreachableScopes = new FinalizationRegistry<() => void>((release) => release());
+
 /**
  * An `AsyncLocalStorage` that is disabled while no scope is open. Before version 24, Node tracks every promise and
  * callback in the process while a storage is enabled, which costs a fifth of the time of an HTTP request.
@@ -40,8 +43,11 @@ export class OnDemandAsyncStorage<T> {
   /**
    * Calls `fn` in a scope with `value`. If `fn` returns a promise, the scope ends when that promise settles. Otherwise
    * the end of its work is unknown, so the scope stays open for any asynchronous work that `fn` has started.
+   *
+   * @param startedWork lists the promises of that work. The scope keeps the storage enabled until they settle or,
+   * without this function, until the scope is garbage-collected.
    */
-  run<R>(value: T, fn: () => R): R {
+  run<R>(value: T, fn: () => R, startedWork?: () => readonly unknown[]): R {
     const scope: Scope<T> = { value, outer: this.innermost(), hasEnded: false };
     const release = this.keepEnabled();
     const end = () => {
@@ -56,6 +62,8 @@ export class OnDemandAsyncStorage<T> {
       throw error;
     }
     if (result instanceof Promise) result.then(end, end);
+    else if (startedWork) void Promise.allSettled(startedWork()).then(release);
+    else unreachableScopes.register(scope, release);
     return result;
   }
 

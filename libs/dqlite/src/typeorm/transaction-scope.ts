@@ -11,6 +11,7 @@ import type { DeadlineFactory, TransactionLevel } from './transaction-level.js';
 /** A query runner whose transaction other runners can join. */
 export interface ScopeRunner extends QueryRunner {
   readonly driver: Driver;
+  keepScopesUntilRelease(): void;
   currentLevel(): TransactionLevel | undefined;
   levelToJoin(level: TransactionLevel | undefined): TransactionLevel | undefined;
 }

@@ -75,6 +75,11 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     return level && this.innermostOwn(level);
   }
 
+  /** Code that outlives a callback or a subscriber must still be recognized, for as long as it can use this runner. */
+  keepScopesUntilRelease(): void {
+    if (!this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
+  }
+
   /** Runs `work` in a transaction, which is nested if the caller is already in one. */
   async transaction<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
     const isInScope = this.currentScope() !== undefined;
@@ -269,8 +274,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
     // A read transaction needs no scope, which would slow down every promise of the process.
     const isScoped = this.mode !== 'slave' || level.parent !== undefined;
-    // Code that outlives the callback must still be recognized, for as long as it can use this runner.
-    if (isScoped && !this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
+    if (isScoped) this.keepScopesUntilRelease();
     let result: T;
     try {
       result = await (isScoped ? this.within(level, () => work(this.manager)) : work(this.manager));
