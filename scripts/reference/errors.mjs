@@ -20,7 +20,11 @@ const UNCAUGHT = [
     'its status, such as 503. A trusted client gets the message; others get the status text, such as `Service Unavailable`',
     'the request and the message, if the client did not get the message',
   ],
-  ['`CONSTRAINT` for a duplicate value', '409 `Conflict`', 'the request and the message'],
+  [
+    '`CONSTRAINT` for a duplicate value; `UNEXPECTED_ROW_COUNT`',
+    '409 `Conflict`',
+    'the request and the message',
+  ],
   [
     'Any other `CONSTRAINT`; `INVALID_PARAMETER`',
     '400 `Bad Request`',

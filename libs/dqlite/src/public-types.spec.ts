@@ -1,9 +1,10 @@
 /** The types of the public interface: checked by `npm run typecheck`. */
-import type { DataSource } from 'typeorm';
+import type { DataSource, DeleteResult, InsertResult, Repository, UpdateResult } from 'typeorm';
 import { describe, expectTypeOf, it } from 'vitest';
 import {
   isDqliteError,
   timeLimit,
+  type BatchSqlResult,
   type DqliteApp,
   type DqliteClient,
   type DqliteDataSource,
@@ -13,6 +14,22 @@ import {
   type NodeRole,
   type SqlValue,
 } from './index.js';
+
+describe('a batch', () => {
+  it('has the result type of each statement', () => {
+    const run = (source: DqliteDataSource, items: Repository<{ id: number }>) =>
+      source.batch([
+        items.createQueryBuilder(),
+        items.createQueryBuilder().insert(),
+        { query: items.createQueryBuilder().update(), expectAffected: 1 },
+        items.createQueryBuilder().delete(),
+        { sql: 'SELECT ?', parameters: [1] },
+      ]);
+    expectTypeOf(run).returns.resolves.toEqualTypeOf<
+      [{ id: number }[], InsertResult, UpdateResult, DeleteResult, BatchSqlResult]
+    >();
+  });
+});
 
 describe('values', () => {
   it('use bigints for identifiers and names for roles', () => {

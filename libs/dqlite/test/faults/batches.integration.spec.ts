@@ -1,5 +1,6 @@
 /** `dataSource.batch()` while the leader is killed. */
 import { expect, it } from 'vitest';
+import { TestCluster } from '../../src/app/app.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
 import { findLibrary } from '../../src/native/library.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -40,6 +41,28 @@ it('applies each batch exactly once across a failover', async () => {
   await Promise.all(sources.flatMap((source) => Array.from({ length: 8 }, () => work(source))));
 
   expect((await values(sources[0])).toSorted()).toEqual(acknowledged.toSorted());
+});
+
+it.runIf(findLibrary().profile.isPinned)('reads locally without a quorum', async () => {
+  await using cluster = await TestCluster.of(3, { networkLatencyMs: 100 });
+  const [first, own, last] = cluster.members;
+  const engine = new DqliteEngine({ client: own.app.client('test', { groupCommit: true }) });
+  const source = await new DqliteDataSource({ engine }).initialize();
+  const local = { consistency: 'local', maxStalenessMs: Infinity } as const;
+  const reads = [{ sql: 'SELECT * FROM t' }, { sql: 'SELECT count(*) AS n FROM t' }];
+  const expected = [{ records: [{ a: 1 }] }, { records: [{ n: 1 }] }];
+  await source.query('CREATE TABLE t (a BOOLEAN)');
+  await source.batch([add(1), ...reads], local);
+  await expect
+    .poll(async () => {
+      expect(await source.batch(reads, local)).toMatchObject(expected);
+      return engine.stats.localReads;
+    })
+    .toBeGreaterThan(0);
+  await Promise.all([first.app.close(), last.app.close()]);
+  await expect.poll(() => own.app.knownLeader()).toBeUndefined();
+
+  expect(await source.batch(reads, local)).toMatchObject(expected);
 });
 
 it.runIf(findLibrary().profile.isPinned)(

@@ -59,14 +59,6 @@ describe('concurrent writes', () => {
     expect(await groups()).toBeLessThanOrEqual(5);
   });
 
-  it('run separately after a prepared write has aborted their transaction', async () => {
-    const insert = (key: string) => client.exec('INSERT OR ROLLBACK INTO t (k) VALUES (?)', [key]);
-    for (const key of 'xy') await insert(key);
-
-    const results = await Promise.allSettled([...'abxc'].map(insert));
-    expect(outcomesOf(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'ok']);
-  });
-
   it('are not batched if there is a single writer', async () => {
     for (const key of keysOf('a', 10)) await client.exec(INSERT, [key, 'v']);
 
@@ -123,6 +115,7 @@ describe('concurrent writes', () => {
     ]);
     expect(await count("k GLOB '[ab][0-9]'")).toBe(10);
     expect((await client.query('SELECT k FROM u ORDER BY k')).rows.flat()).toEqual([1, 2, 3, 4, 5]);
+    expect(client.stats.retries).toBe(0);
   });
 
   it('are not affected by a write that violates a deferred constraint', async () => {

@@ -98,6 +98,7 @@ export const REQUIRED_METHODS: readonly (readonly [
       'getQueryAndParameters',
       'getSql',
       'insert',
+      'obtainQueryRunner',
       'restore',
       'relation',
       'softDelete',
@@ -203,7 +204,9 @@ function checkMetadata(entity: EntityMetadata): void {
 
 /** Some fields exist only after the builder method that sets them has been called. */
 function checkExpressionMap(dataSource: DataSource): void {
-  const { expressionMap } = new SelectQueryBuilder(dataSource)
+  const builder = new SelectQueryBuilder(dataSource);
+  requireFields('SelectQueryBuilder', builder, ['queryRunner', 'relationMetadatas']);
+  const { expressionMap } = builder
     .setLock('pessimistic_write')
     .insert()
     .into(SAMPLE)
@@ -217,6 +220,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'extraReturningColumns',
     'insertColumns',
     'insertFromSelect',
+    'joinAttributes',
     'locallyGenerated',
     'lockMode',
     'mainAlias',
@@ -224,8 +228,11 @@ function checkExpressionMap(dataSource: DataSource): void {
     'onUpdate',
     'parameters',
     'queryType',
+    'relationIdAttributes',
     'returning',
     'selectDistinctOn',
+    'skip',
+    'take',
     'updateEntity',
     'whereEntities',
     'wheres',

@@ -157,6 +157,20 @@ describe('hooks that wait for the database', () => {
     ]);
   });
 
+  it('can run a batch', async () => {
+    @Injectable()
+    class Batching implements OnModuleInit {
+      constructor(private readonly source: DqliteDataSource) {}
+      async onModuleInit(): Promise<void> {
+        const query = this.source.createQueryBuilder().insert().into(Item).values({ name: 'pen' });
+        await this.source.batch([{ query, expectAffected: 1 }]);
+      }
+    }
+    await using started = await start(Batching);
+    await started.bootstrap();
+    expect(await namesIn(started)).toEqual(['pen']);
+  });
+
   it('can start a retryable transaction, whose attempts share one deadline', async () => {
     @Injectable()
     class Retrying implements OnModuleInit {

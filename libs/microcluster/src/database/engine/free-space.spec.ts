@@ -80,6 +80,9 @@ describe('an engine on a disk that fills up', () => {
       message: `The file system of ${directory} has only 5 MiB left, of which 64 MiB are kept free, so writes are rejected; delete what is not needed, or enlarge it`,
     };
     await expect(insert()).rejects.toMatchObject(rejection);
+    const batch = ['SELECT 1', 'DELETE FROM t'].map((sql) => ({ sql, parameters: [] }));
+    await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject(rejection);
+    await engine.run('SELECT 1', [], { batch: batch.slice(0, 1) });
     await expect(connection.run('DELETE FROM t')).rejects.toMatchObject(rejection);
     await expect(connection.begin('immediate')).rejects.toMatchObject(rejection);
     await expect(engine.acquire({ write: true })).rejects.toMatchObject(rejection);

@@ -78,6 +78,10 @@ describe('a database that outgrows the available memory', () => {
       message:
         'The database has 4 MiB, for which a member needs 10 MiB of memory, but this member has only 5 MiB, so inserts are rejected; delete what is not needed, or give the members more memory',
     });
+    const batch = [{ sql: 'INSERT INTO items DEFAULT VALUES', parameters: [] }];
+    await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject({
+      code: 'MEMORY_FULL',
+    });
     const connection = await engine.acquire();
     await connection.begin('immediate');
     await expect(
