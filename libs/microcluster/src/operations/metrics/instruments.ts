@@ -17,6 +17,8 @@ export interface Instruments {
   readonly heartbeatAge: Gauge;
   readonly transactionDuration: DurationHistogram;
   readonly transactionRetries: Counter;
+  readonly localReads: Counter;
+  readonly localReadFallbacks: Counter;
   readonly unknownOutcomes: Counter;
   readonly poolSize: Gauge;
   readonly poolConnections: Gauge;
@@ -58,6 +60,8 @@ export function createInstruments(registry: Registry): Instruments {
     heartbeatAge: gauge(METRICS.heartbeatAge),
     transactionDuration: histogram(METRICS.transactionDuration),
     transactionRetries: counter(METRICS.transactionRetries),
+    localReads: counter(METRICS.localReads),
+    localReadFallbacks: counter(METRICS.localReadFallbacks),
     unknownOutcomes: counter(METRICS.unknownOutcomes),
     poolSize: gauge(METRICS.poolSize),
     poolConnections: gauge(METRICS.poolConnections),

@@ -80,6 +80,14 @@ export const METRICS = {
       'connection to it was lost',
     ['cause'],
   ),
+  localReads: counter(
+    'microcluster_local_reads_total',
+    "Reads and read transactions that used this member's own copy of the database",
+  ),
+  localReadFallbacks: counter(
+    'microcluster_local_read_fallbacks_total',
+    "Attempts at a local read that went to the leader, because this member's copy was too stale or not usable",
+  ),
   unknownOutcomes: counter(
     'microcluster_transaction_unknown_outcomes_total',
     'Writes whose outcome is unknown because the connection was lost before the response arrived',

@@ -64,10 +64,12 @@ function updateDatabaseInstruments(
     to.role.set({ role }, Number(role === database.role));
     to.members.set({ role }, database.members.filter((other) => other === role).length);
   }
-  // Both counters restart at 0 when the engine reopens. Prometheus handles counter resets.
+  // These counters restart at 0 when the engine reopens. Prometheus handles counter resets.
   to.transactionRetries.reset();
   to.transactionRetries.inc({ cause: 'busy' }, stats.busy);
   to.transactionRetries.inc({ cause: 'leader' }, stats.retries - stats.busy);
+  setCounter(to.localReads, {}, stats.localReads ?? 0);
+  setCounter(to.localReadFallbacks, {}, stats.localReadFallbacks ?? 0);
   setCounter(to.unknownOutcomes, {}, stats.unknownOutcomes);
   to.poolSize.set(stats.poolSize);
   to.poolConnections.set({ state: 'idle' }, stats.idleConnections);
