@@ -18,6 +18,8 @@ export interface SqlCallOptions {
    * Default 5000. Without a quorum, local reads keep working for this long. `Infinity` is allowed.
    */
   readonly maxStalenessMs?: number;
+  /** Whether this member's later local reads must see everything that this read has seen. Default false. */
+  readonly advancesLocalReads?: boolean;
   /**
    * Return values as they are stored, regardless of the declared column type. Default false: the dqlite protocol
    * converts values in columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP to booleans and dates. The embedded engine

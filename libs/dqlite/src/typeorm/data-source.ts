@@ -11,6 +11,7 @@ import {
 } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
 import type { Consistency } from '../client/index.js';
+import { checkReadOptions } from '../client/local/read-options.js';
 import { DqliteError } from '../errors/index.js';
 import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
@@ -85,6 +86,7 @@ export class DqliteDataSource extends SqliteDataSource {
         reason: 'the engine determines the database and how to connect to it; remove this option',
       });
     }
+    checkReadOptions(options);
     checkPortedFrom(options.portedFrom);
     super(options, engine);
     warnAboutIgnoredOptions(options);

@@ -60,8 +60,10 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
   /** @param scoped the caller's options, which override the defaults of the data source */
   protected callOptions(scoped: SqlCallOptions = currentOptions()): SqlCallOptions {
     const callOptions = { ...consistencyOf(this.dataSource.options), ...scoped };
-    if (callOptions.consistency === 'local' && !this.allowsLocalReads) {
-      callOptions.consistency = 'leader';
+    if (!this.allowsLocalReads) {
+      if (callOptions.consistency === 'local') callOptions.consistency = 'leader';
+      // A save() that finds nothing to change is acknowledged after its read alone.
+      callOptions.advancesLocalReads = true;
     }
     return this.migrating && callOptions.deadlineMs === undefined
       ? { ...callOptions, deadlineMs: MIGRATION_DEADLINE_MS }

@@ -2,6 +2,7 @@
  * Options for all statements within a callback. They follow the asynchronous context, because TypeORM has no parameter
  * for them.
  */
+import { checkReadOptions } from '../client/local/read-options.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
 import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
@@ -28,6 +29,7 @@ const UNLIMITED: SqlCallOptions = {};
  *
  * @param options `deadlineMs` counts from now, for all statements together. `consistency` and `maxStalenessMs` apply
  * to statements outside a transaction, and to transactions that begin within `fn`.
+ * @throws DqliteError `MISUSE` if one of those two is invalid
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
   const {
@@ -49,6 +51,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
       resolveOutcome) === undefined
   )
     return fn();
+  checkReadOptions(options);
   const outer = scopes.get();
   return scopes.run(
     {

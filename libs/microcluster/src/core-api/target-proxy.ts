@@ -30,6 +30,8 @@ export interface TargetProxyDeps {
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly records: Pick<ClusterRecords, 'read'>;
   readonly peers: Pick<Peers, 'with' | 'connect'>;
+  /** Called before this member acknowledges a request that may have written on the target. */
+  readonly onForwardedWrite?: () => void;
 }
 
 /** Forwards requests with this member's identity, so only trusted callers may use it. */
@@ -59,6 +61,7 @@ export class TargetProxy {
           ...(request.body.length === 0 ? {} : { body: request.body }),
         }),
       );
+      if (method !== 'GET') this.deps.onForwardedWrite?.();
       return { metadata };
     } catch (cause) {
       throw forwardingError(target, cause);

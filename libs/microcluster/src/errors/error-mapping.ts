@@ -180,6 +180,7 @@ function dqliteStatus(error: Error, code: string): number {
     case 'CLOSED':
     case 'BUSY':
     case 'BUSY_SNAPSHOT':
+    case 'LOCAL_READ_ABORTED':
     case 'READ_NOT_RETRIED':
     case 'READS_UNCONFIRMED':
     case 'SNAPSHOT_TOO_OLD':

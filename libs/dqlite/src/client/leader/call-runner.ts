@@ -93,7 +93,7 @@ export class CallRunner {
         try {
           send(connection.session, {
             done: (result) => {
-              if (read !== undefined) local.answered(connection);
+              if (read !== undefined || options?.advancesLocalReads) local.answered(connection);
               pooled.release();
               done(result);
             },

@@ -19,6 +19,8 @@ export interface StatementOptions {
    * Default 5000. Without a quorum, local reads keep working for this long. `Infinity` is allowed.
    */
   readonly maxStalenessMs?: number | undefined;
+  /** Whether this member's later local reads must see everything that this read has seen. Default false. */
+  readonly advancesLocalReads?: boolean | undefined;
   /**
    * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
    * after a few idle seconds. For a lease, set this when you acquire it. Default false.

@@ -129,6 +129,7 @@ export async function openDqlite(
     removeMember: (id, signal) => app.remove(id, signal),
     transferLeadership: (signal, id) =>
       id === undefined ? transferLeadership(app, signal) : app.transfer(id, signal),
+    requireCurrentCopy: () => app.requireCurrentCopy(),
     refreshRoles: () => app.refresh(),
     onRemoved: (listener) => void app.onRemoved(listener),
     acceptRaw: (socket, head) => host.acceptRaw(socket, head),

@@ -99,6 +99,8 @@ export interface OpenEngine {
   transferLeadership(signal: AbortSignal, id?: bigint): Promise<void>;
   /** If this member is the leader, adjusts the members' roles now instead of in the next round. */
   refreshRoles(): void;
+  /** Makes later local reads see everything that is committed now. They fail until a quorum has confirmed that. */
+  requireCurrentCopy(): void;
   /** Calls `listener` when this member has been removed from the Raft configuration. The engine is then unusable. */
   onRemoved(listener: () => void): void;
   /** Accepts an inbound TCP connection from a member that offers the dqlite ALPN name. */

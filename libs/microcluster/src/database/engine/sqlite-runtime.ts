@@ -70,6 +70,7 @@ export function openSqlite(
     addMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     removeMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     transferLeadership: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
+    requireCurrentCopy: () => undefined,
     refreshRoles: () => undefined,
     onRemoved: () => undefined,
     acceptRaw: (socket) => socket.destroy(),

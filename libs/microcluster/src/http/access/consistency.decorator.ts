@@ -10,6 +10,7 @@ import {
   type Consistency as Level,
   type SqlCallOptions,
 } from '@microcluster/dqlite';
+import { checkReadOptions } from '@microcluster/dqlite/internal';
 import { Observable } from 'rxjs';
 
 /**
@@ -30,6 +31,7 @@ export function Consistency(
 ): ClassDecorator & MethodDecorator {
   const { maxStalenessMs } = options;
   const read = { consistency: level, ...(maxStalenessMs !== undefined && { maxStalenessMs }) };
+  checkReadOptions(read);
   return UseInterceptors(new ConsistencyInterceptor(read));
 }
 

@@ -292,9 +292,22 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
   },
   {
     provide: TargetProxy,
-    inject: [MemberIdentity, ClusterRecords, Peers],
-    useFactory: (identity: MemberIdentity, records: ClusterRecords, peers: Peers) =>
-      new TargetProxy({ identity, records, peers }),
+    inject: [MemberIdentity, ClusterRecords, Peers, MemberRuntime],
+    useFactory: (
+      identity: MemberIdentity,
+      records: ClusterRecords,
+      peers: Peers,
+      runtime: MemberRuntime,
+    ) =>
+      new TargetProxy({
+        identity,
+        records,
+        peers,
+        onForwardedWrite: () => {
+          // The proxy looks up its target on the leader, so a member without a quorum does not get here.
+          if (runtime.isOpen) runtime.opened.requireCurrentCopy();
+        },
+      }),
   },
   { provide: FORWARD_TO_TARGET, inject: [TargetProxy], useFactory: forwarderOf },
 ];
