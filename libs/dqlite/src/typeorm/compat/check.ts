@@ -84,7 +84,7 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'AbstractSqliteQueryRunner',
     AbstractSqliteQueryRunner.prototype,
-    ['buildCreateColumnSql', 'loadTables'],
+    ['buildCreateColumnSql', 'hasColumn', 'hasTable', 'loadTables'],
   ],
   [
     'SelectQueryBuilder',
