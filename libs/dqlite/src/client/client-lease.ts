@@ -163,7 +163,7 @@ export class ClientLease {
   ): Promise<ExecResult> {
     const statement = classify(sql);
     const deadline = this.#host.deadline(options);
-    return this.#run(statement, deadline, options, (session) =>
+    return this.#runAnywhere(statement, deadline, options, (session) =>
       session.exec(statement, parameters, deadline),
     );
   }
@@ -181,17 +181,15 @@ export class ClientLease {
     );
   }
 
-  /** Tries the local copy first, if the statement and the options allow that. */
   async #runAnywhere<T>(
     statement: Statement,
     deadline: Deadline,
     options: StatementOptions | undefined,
     send: Send<T>,
   ): Promise<T> {
-    const reading = this.#readCopy(statement, deadline, options, send);
-    const borrowed = reading && (await reading);
-    borrowed?.release();
-    return borrowed?.result ?? this.#run(statement, deadline, options, send);
+    const { result, release } = await this.#start(statement, deadline, options, send);
+    release?.();
+    return result;
   }
 
   /**
@@ -248,16 +246,14 @@ export class ClientLease {
       const rows = session.stream(statement, parameters, deadline);
       return { rows, first: await rows.next() };
     };
-    const reading = this.#readCopy(statement, deadline, options, send);
-    const borrowed = reading && (await reading);
-    const { rows, first } =
-      borrowed?.result ?? (await this.#run(statement, deadline, options, send));
+    const { result, release } = await this.#start(statement, deadline, options, send);
+    const { rows, first } = result;
     try {
       if (first.done === true) return;
       yield first.value;
       yield* rows;
     } finally {
-      await rows.return().finally(borrowed?.release);
+      await rows.return().finally(release);
     }
   }
 
@@ -311,17 +307,23 @@ export class ClientLease {
     return !(isBusy || isOver || this.#isPinned || this.#hasWritten || this.#writeLock.isHeld);
   }
 
-  /** Tries the local copy. Returns no promise for other statements, which keep their order only without an await. */
-  #readCopy<T>(
+  /** Tries the local copy first, if the statement and the options allow that. Later statements wait for such a read. */
+  #start<T>(
     statement: Statement,
     deadline: Deadline,
     options: StatementOptions | undefined,
     send: Send<T>,
-  ): Promise<BorrowedRead<T> | undefined> | undefined {
-    const read = localRead(options, deadline);
-    if (read === undefined || statement.kind !== 'read' || !this.#isIndependent) return undefined;
-    this.#borrowed ??= new BorrowedReads(this.#host.local);
-    return this.#borrowed.run(statement, read, send);
+  ): Promise<BorrowedRead<T>> {
+    const run = async () => ({ result: await this.#run(statement, deadline, options, send) });
+    const read = statement.kind === 'read' ? localRead(options, deadline) : undefined;
+    if (read === undefined || !this.#isIndependent)
+      return this.#borrowed?.isBusy === true ? this.#borrowed.inOrder(deadline, run) : run();
+    const borrowed = (this.#borrowed ??= new BorrowedReads(this.#host.local));
+    return borrowed.inOrder(deadline, async () => {
+      // An earlier statement may have written in the meantime.
+      const local = this.#isIndependent ? await borrowed.run(statement, read, send) : undefined;
+      return local ?? run();
+    });
   }
 
   async #run<T>(

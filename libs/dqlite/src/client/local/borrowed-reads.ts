@@ -2,6 +2,8 @@
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { SqlSession } from '../connection/sql-session.js';
+import type { Deadline } from '../deadline.js';
+import { FifoLock } from '../fifo-lock.js';
 import { classifyLostRead } from '../leader/lost-reads.js';
 import { isRetryable } from '../leader/retry.js';
 import type { Statement } from '../sql/statement.js';
@@ -11,16 +13,28 @@ import type { LocalRead } from './read-options.js';
 export interface BorrowedRead<T> {
   readonly result: T;
   /** Returns the connection, which a stream still needs after its first rows. */
-  readonly release: () => void;
+  readonly release?: () => void;
 }
 
 export class BorrowedReads {
   readonly #pool: LocalPool;
   readonly #releases = new Set<() => void>();
+  readonly #order = new FifoLock('Waiting for an earlier statement of the lease');
   #isClosed = false;
 
   constructor(pool: LocalPool) {
     this.#pool = pool;
+  }
+
+  /** Whether a new statement would overtake an earlier one, unless it starts through {@link inOrder}. */
+  get isBusy(): boolean {
+    return this.#order.taken > 0;
+  }
+
+  /** Runs `work` after the work of earlier calls has settled. */
+  async inOrder<T>(deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    if (!this.#order.tryAcquire()) await this.#order.acquire(deadline);
+    return work().finally(() => this.#order.release());
   }
 
   /** Returns undefined if the read must go to the leader. */
