@@ -1,5 +1,5 @@
 /** A client's connections to the member's own copy of its database. */
-import type { DqliteError } from '../../errors/index.js';
+import { isDqliteError, type DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { Position } from '../../wire/index.js';
 import { DqliteConnection, type ConnectOptions } from '../connection/connection.js';
@@ -8,16 +8,16 @@ import { FifoLock } from '../fifo-lock.js';
 import type { PooledConnection } from '../leader/leader-pool.js';
 import { POLL_TIMEOUT_MS } from './position-poll.js';
 import type { LocalRead } from './read-options.js';
-import type { Replica } from './replica.js';
+import { WAITING_FOR_CONNECTION, type Replica } from './replica.js';
 
-/** Half of the database process's worker threads. Raft needs the others for its disk. */
-const MAX_CONNECTIONS = 16;
 /** A second attempt survives a closed connection without a quorum. A third would repeat the same long read again. */
 const MAX_ATTEMPTS = 2;
 /** How long a read waits for the node to store the entries that it needs. */
 const CATCH_UP_MS = 100;
 /** After such a wait has failed, reads do not wait for this long. */
 const LAGGING_MS = 1000;
+/** The pause between attempts to reach a database process that is restarting. */
+const RECONNECT_MS = 100;
 
 const WHAT = 'Waiting for the local copy of the database';
 
@@ -33,21 +33,18 @@ export class LocalPool {
   /** `ClientStats` describes them. */
   readonly counts = { localReads: 0, localReadFallbacks: 0 };
   readonly #options: LocalPoolOptions;
-  readonly #size: number;
   readonly #slots: FifoLock;
   readonly #idle: DqliteConnection[] = [];
   readonly #open = new Set<DqliteConnection>();
+  /** One for each connection in use. A closed client must not keep the member's slots. */
+  readonly #releases = new Set<() => void>();
   readonly #unsubscribe: (() => void) | undefined;
   #laggedAt = -Infinity;
   #closed: DqliteError | undefined;
 
   constructor(options: LocalPoolOptions) {
     this.#options = options;
-    this.#size = Math.min(options.size, MAX_CONNECTIONS);
-    this.#slots = new FifoLock(
-      'Waiting for a free connection to the local copy of the database',
-      this.#size,
-    );
+    this.#slots = new FifoLock(WAITING_FOR_CONNECTION, options.size);
     this.#unsubscribe = options.replica?.onSilence(() => {
       for (const connection of this.#open) {
         if (connection.isAwaitingResponse) connection.abandon(new Error('it did not respond'));
@@ -60,11 +57,19 @@ export class LocalPool {
     if (this.#closed !== undefined) throw this.#closed;
     const { replica } = this.#options;
     const needed = replica?.positionFor(read) ?? (await replica?.confirmFor(read));
-    if (replica?.hasCopy === true && needed !== undefined && read.attempts++ < MAX_ATTEMPTS) {
-      if (!this.#slots.tryAcquire()) await this.#slots.acquire(read.deadline);
+    if (replica?.hasCopy === true && needed !== undefined && read.attempts < MAX_ATTEMPTS) {
+      const freeSlots = await this.#takeSlots(replica, read.deadline);
       const connection = await this.#connectionAt(replica, needed, read.deadline);
-      if (connection !== undefined) return this.#checkOut(connection);
-      this.#slots.release();
+      if (connection instanceof DqliteConnection) {
+        read.attempts++;
+        return this.#checkOut(connection, freeSlots);
+      }
+      freeSlots();
+      // A read that goes to the leader waits there until its deadline, even if the node returns at once.
+      if (connection === 'unreachable' && (await replica.isLeaderless(read))) {
+        await read.deadline.pause(RECONNECT_MS, WHAT);
+        return this.acquire(read);
+      }
     }
     read.deadline.check(WHAT);
     this.counts.localReadFallbacks++;
@@ -88,9 +93,27 @@ export class LocalPool {
     if (this.#closed !== undefined) return;
     this.#closed = reason;
     this.#unsubscribe?.();
-    await Promise.allSettled(Array.from({ length: this.#size }, () => this.#slots.acquire(grace)));
+    await Promise.allSettled(
+      Array.from({ length: this.#options.size }, () => this.#slots.acquire(grace)),
+    );
     this.#slots.close(reason);
     for (const connection of this.#open) connection.close();
+    for (const release of this.#releases) release();
+  }
+
+  /** Takes a slot of this client and one of the member. Returns a function that frees both. */
+  async #takeSlots({ readers }: Replica, deadline: Deadline): Promise<() => void> {
+    if (!this.#slots.tryAcquire()) await this.#slots.acquire(deadline);
+    try {
+      if (!readers.tryAcquire()) await readers.acquire(deadline);
+    } catch (error) {
+      this.#slots.release();
+      throw error;
+    }
+    return () => {
+      readers.release();
+      this.#slots.release();
+    };
   }
 
   /** Never rejects, because the leader can answer whatever has failed here. */
@@ -98,8 +121,8 @@ export class LocalPool {
     replica: Replica,
     needed: Position,
     deadline: Deadline,
-  ): Promise<DqliteConnection | undefined> {
-    if (!replica.hasCopy) return undefined;
+  ): Promise<DqliteConnection | 'unusable' | 'unreachable'> {
+    if (!replica.hasCopy) return 'unusable';
     let connection = this.#idle.pop();
     while (connection?.closed === true) connection = this.#idle.pop();
     try {
@@ -112,10 +135,11 @@ export class LocalPool {
         return connection;
       }
       this.#idle.push(connection);
-    } catch {
+      return 'unusable';
+    } catch (error) {
       connection?.close();
+      return isDqliteError(error, 'SQL') ? 'unusable' : 'unreachable';
     }
-    return undefined;
   }
 
   async #connect(address: string, deadline: Deadline): Promise<DqliteConnection> {
@@ -151,16 +175,15 @@ export class LocalPool {
     return false;
   }
 
-  #checkOut(connection: DqliteConnection): PooledConnection {
+  #checkOut(connection: DqliteConnection, freeSlots: () => void): PooledConnection {
     this.counts.localReads++;
-    let isReleased = false;
     const release = (): void => {
-      if (isReleased) return;
-      isReleased = true;
+      if (!this.#releases.delete(release)) return;
       if (connection.isReusable) this.#idle.push(connection);
       else connection.close();
-      this.#slots.release();
+      freeSlots();
     };
+    this.#releases.add(release);
     return { connection, release, tryMarkSharing: () => false };
   }
 }

@@ -1,4 +1,5 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { spawnSync } from 'node:child_process';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestCluster, type TestMember } from '../../app/app.fixture.js';
 import type { DqliteAppOptions } from '../../app/index.js';
 import { DqliteError } from '../../errors/index.js';
@@ -8,6 +9,7 @@ import type { ClientLease, DqliteClient, StatementOptions } from '../index.js';
 const LOCAL = { consistency: 'local', maxStalenessMs: Infinity } as const;
 const READ = 'SELECT n FROM counter';
 const INCREMENT = 'UPDATE counter SET n = n + 1';
+const ENDLESS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 
 async function valueOf(runner: DqliteClient | ClientLease, options: StatementOptions = {}) {
   return (await runner.query(READ, [], { ...LOCAL, ...options })).rows[0]?.[0];
@@ -53,6 +55,24 @@ describe('the local level on any build of libdqlite', () => {
       await writes[n % writes.length]();
       expect(await valueOf(clients[1])).toBe(n);
       expect(await valueOf(clients[2], { maxStalenessMs: 0 })).toBe(n);
+    }
+  });
+
+  it("keeps the order of a lease's concurrent statements", async () => {
+    const { clients } = await start(2, { standBys: 0 });
+
+    for (const [n, client] of clients.entries()) {
+      const lease = await client.acquire();
+      const read = () => valueOf(lease, { maxStalenessMs: 0 });
+      const [first, second, , last] = await Promise.all([
+        read(),
+        read(),
+        lease.exec(INCREMENT),
+        read(),
+      ]);
+      await lease.release();
+
+      expect([first, second, last]).toEqual([n, n, n + 1]);
     }
   });
 
@@ -112,9 +132,7 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
       DqliteError,
     );
 
-    const pid = Number(host.pid);
-    process.kill(pid, 'SIGKILL');
-    await expect.poll(() => host.pid !== pid && host.status === 'running').toBe(true);
+    process.kill(Number(host.pid), 'SIGKILL');
     expect(await valueOf(client)).toBe(1);
   });
 
@@ -164,19 +182,41 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     }
   });
 
+  it('leave worker threads for replication, however many clients a member has', async () => {
+    const { members, clients } = await start(1);
+    const readers = Array.from({ length: 5 }, () => members[0].app.client('test'));
+    const stop = new AbortController();
+    const reads = Promise.allSettled(
+      Array.from({ length: 40 }, (_, i) =>
+        readers[i % 5].query(`${ENDLESS} SELECT max(i) FROM n`, [], {
+          ...LOCAL,
+          signal: stop.signal,
+        }),
+      ),
+    );
+    const started = () => readers.reduce((sum, { stats }) => sum + stats.localReads, 0);
+    await expect.poll(started).toBeGreaterThanOrEqual(16);
+
+    for (let i = 0; i < 5; i++) await clients[0].exec(INCREMENT, [], { deadlineMs: 10_000 });
+
+    expect(started()).toBe(16);
+    stop.abort();
+    await reads;
+    for (const reader of readers) expect(await valueOf(reader)).toBe(5);
+  });
+
   it('return their connections after an error, a timeout and an abandoned stream', async () => {
     const [client] = (await start(1)).clients;
-    const endless = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 
     for (let i = 0; i < 3; i++) {
       await expect(client.query('SELECT missing', [], LOCAL)).rejects.toMatchObject({
         code: 'SQL',
       });
       await expect(
-        client.query(`${endless} SELECT max(i) FROM n`, [], { ...LOCAL, deadlineMs: 20 }),
+        client.query(`${ENDLESS} SELECT max(i) FROM n`, [], { ...LOCAL, deadlineMs: 20 }),
       ).rejects.toMatchObject({ code: 'TIMEOUT' });
       const lease = await client.acquire(LOCAL);
-      await lease.stream(`${endless} SELECT i FROM n`, [], LOCAL).next();
+      await lease.stream(`${ENDLESS} SELECT i FROM n`, [], LOCAL).next();
       await lease.begin('deferred', LOCAL);
       await lease.release();
     }
@@ -187,3 +227,53 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     await expect(valueOf(client)).rejects.toMatchObject({ code: 'CLOSED' });
   });
 });
+
+/** The distribution's build, which reports no positions. */
+const otherBuild = /\/\S+\/libdqlite\.so\.0$/m.exec(
+  String(spawnSync('/sbin/ldconfig', ['-p']).stdout),
+)?.[0];
+
+describe.runIf(findLibrary().profile.isPinned && otherBuild)(
+  'local reads with a leader on another build',
+  () => {
+    /** The third member runs that build, and takes over after the others have confirmed their copies. */
+    async function startMixed() {
+      const { cluster, members, clients } = await start(2, {
+        adjustIntervalMs: 30_000,
+        networkLatencyMs: 200,
+      });
+      vi.stubEnv('MICROCLUSTER_LIBDQLITE', otherBuild);
+      const { app, host } = await cluster.join().finally(() => vi.unstubAllEnvs());
+      expect(host.library?.isPinned).toBe(false);
+      clients.push(app.client('test'));
+      await members[0].app.transfer(app.id);
+      return { members, clients };
+    }
+
+    it('keep their guarantees, and use the copy again under a pinned leader', async () => {
+      const { members, clients } = await startMixed();
+
+      for (let n = 1; n <= 12; n++) {
+        if (n === 7) await members[2].app.transfer(members[0].app.id);
+        const [writer, other] = [clients[n % 3], clients[(n + 1) % 3]];
+        await writer.exec(INCREMENT);
+        expect(await valueOf(writer)).toBe(n);
+        expect(await valueOf(other, { maxStalenessMs: 0 })).toBe(n);
+        expect(await valueOf(other)).toBe(n);
+      }
+
+      const before = clients[1].stats.localReads;
+      await expect
+        .poll(() => valueOf(clients[1]).then(() => clients[1].stats.localReads))
+        .not.toBe(before);
+      expect(clients[2].stats.localReads).toBe(0);
+    });
+
+    it('go to that leader while the database process hangs', async () => {
+      const { members, clients } = await startMixed();
+      freeze(members[1]);
+
+      expect(await valueOf(clients[1])).toBe(0);
+    });
+  },
+);

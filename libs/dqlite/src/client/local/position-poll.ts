@@ -59,8 +59,8 @@ export class PositionPoll {
     );
   }
 
-  /** Asks the given nodes and the voters that they name. Does not wait for a node that the majority does not need. */
-  findLeader(addresses: readonly string[]): Promise<NodeReport | undefined> {
+  /** Asks the given nodes and the voters that they name. Resolves as soon as the reports confirm a leader. */
+  askVoters(addresses: readonly string[]): Promise<readonly NodeReport[]> {
     const asked = new Set<string>();
     const reports: NodeReport[] = [];
     return new Promise((resolve) => {
@@ -70,11 +70,10 @@ export class PositionPoll {
         const report = await this.ask(address);
         if (report === undefined) return;
         reports.push(report);
-        const leader = confirmedLeader(reports);
-        if (leader !== undefined) resolve(leader);
+        if (confirmedLeader(reports) !== undefined) resolve([...reports]);
         else await Promise.all(votersOf(report.members).map(ask));
       };
-      void Promise.all(addresses.map(ask)).then(() => resolve(undefined));
+      void Promise.all(addresses.map(ask)).then(() => resolve(reports));
     });
   }
 

@@ -4,12 +4,19 @@ import { performance } from '../../timers.js';
 import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
-import { PositionPoll, votersOf, type NodeReport } from './position-poll.js';
+import { FifoLock } from '../fifo-lock.js';
+import { confirmedLeader, PositionPoll, votersOf, type NodeReport } from './position-poll.js';
 import type { LocalRead } from './read-options.js';
 import { ReadRequirements } from './read-requirements.js';
 
 /** The time between two calls of {@link Replica.refresh}. A read with a larger bound does not wait for the network. */
 export const REFRESH_INTERVAL_MS = 1000;
+
+/** Half of the database process's worker threads. Raft needs the others for its disk. */
+const MAX_READERS = 16;
+
+export const WAITING_FOR_CONNECTION =
+  'Waiting for a free connection to the local copy of the database';
 
 export interface ReplicaOptions {
   /** The address of the member's own node. */
@@ -20,6 +27,8 @@ export interface ReplicaOptions {
 
 export class Replica {
   readonly address: string;
+  /** Each local connection that is in use holds a slot, whichever client it belongs to. */
+  readonly readers = new FifoLock(WAITING_FOR_CONNECTION, MAX_READERS);
   readonly #servers: ReplicaOptions['servers'];
   readonly #poll: PositionPoll;
   readonly #requirements = new ReadRequirements();
@@ -28,6 +37,8 @@ export class Replica {
   #voters: readonly string[] | undefined;
   #isReplicating = false;
   #isNodeUsable = true;
+  /** Whether the last poll found a leader, or a node on another build, which cannot confirm one. */
+  #mayHaveLeader = true;
   #failedAt = -Infinity;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
@@ -69,7 +80,13 @@ export class Replica {
     return this.positionFor(read);
   }
 
-  /** Calls `listener` while the member's node does not respond and a leader does. Returns an unsubscribe function. */
+  /** Whether the cluster has no quorum, so that only the local copy can answer `read`. */
+  async isLeaderless(read: LocalRead): Promise<boolean> {
+    await this.confirmFor(read);
+    return !this.#mayHaveLeader;
+  }
+
+  /** Calls `listener` while the member's node does not respond and a leader may. Returns an unsubscribe function. */
   onSilence(listener: () => void): () => void {
     this.#silenceListeners.add(listener);
     return () => this.#silenceListeners.delete(listener);
@@ -80,7 +97,9 @@ export class Replica {
     this.#poll.keepOnly([this.address, ...this.#candidates()]);
     const own = await this.#poll.ask(this.address);
     if (own === undefined) {
-      if (!this.hasCopy || !(await this.#confirm())) return;
+      if (!this.hasCopy) return;
+      await this.#confirm();
+      if (!this.#mayHaveLeader) return;
       this.#isNodeUsable = false;
       for (const listener of this.#silenceListeners) listener();
       return;
@@ -111,7 +130,10 @@ export class Replica {
 
   async #askVoters(): Promise<boolean> {
     const startedAt = performance.now();
-    const leader = await this.#poll.findLeader(this.#candidates());
+    const reports = await this.#poll.askVoters(this.#candidates());
+    const leader = confirmedLeader(reports);
+    this.#mayHaveLeader =
+      leader !== undefined || reports.some(({ position }) => position === undefined);
     if (leader?.position === undefined) {
       this.#voters = undefined;
       this.#failedAt = performance.now();
