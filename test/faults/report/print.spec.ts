@@ -26,6 +26,7 @@ const REPORT: RunReport = {
       pauseMs: 1,
       seed: 1,
       at: 0,
+      inEffect: { began: 0, ended: 1 },
       skipped: ['delay: not possible here'],
       recoveryMs: 1500,
       elections: 1,
@@ -69,6 +70,17 @@ describe('a report', () => {
     expect(reportText(bad)).toContain('violation (bank): the bank holds 1\n    client 3');
     expect(isClean(bad)).toBe(false);
     expect(isClean({ ...REPORT, failure: 'no leader' })).toBe(false);
+  });
+
+  it('shows five examples of each violation, and counts the others', () => {
+    const violations = [...'aaaaaaab'].map((what) => ({ what, evidence: ['example'] }));
+    const counts = { ok: 8, failed: 0, unknown: 0 };
+    const text = reportText({
+      ...REPORT,
+      workloads: [{ name: 'local', counts, violations, undecided: [] }],
+    });
+    expect(text.match(/example/g)).toHaveLength(6);
+    expect(text).toContain('violation (local): a (2 more)\nviolation (local): b');
   });
 
   it.each([

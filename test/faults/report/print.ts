@@ -3,6 +3,8 @@ import { percentile } from './percentile.js';
 import type { RunReport } from './report.js';
 
 const GAPS_SHOWN = 5;
+/** One bug can affect thousands of reads. */
+const EXAMPLES_SHOWN = 5;
 
 export function reportText(report: RunReport): string {
   return [
@@ -67,10 +69,15 @@ function longestWriteGaps({ writeGaps, injected }: RunReport): string[] {
 
 function violations({ workloads }: RunReport): string[] {
   const all = workloads.flatMap(({ name, violations: found }) =>
-    found.flatMap(({ what, evidence }) => [
-      `violation (${name}): ${what}`,
-      ...evidence.map((line) => `    ${line}`),
-    ]),
+    [...new Set(found.map(({ what }) => what))].flatMap((what) => {
+      const title = `violation (${name}): ${what}`;
+      const alike = found.filter((it) => it.what === what);
+      const lines = alike
+        .slice(0, EXAMPLES_SHOWN)
+        .flatMap(({ evidence }) => [title, ...evidence.map((line) => `    ${line}`)]);
+      const omitted = alike.length - EXAMPLES_SHOWN;
+      return omitted > 0 ? [...lines, `${title} (${omitted} more)`] : lines;
+    }),
   );
   return all.length === 0 ? ['no violations'] : all;
 }
