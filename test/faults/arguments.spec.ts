@@ -33,7 +33,7 @@ describe('the command line', () => {
 
   it.each([
     [['--members', '4'], /odd/],
-    [['--members', 'many'], /number from 3 to 5/],
+    [['--members', 'many'], /number from 3 to 7/],
     [['--workload', 'stack'], /register, lists, bank, set, schedule, locks, queue/],
     [['--faults', 'flood'], /no fault 'flood'/],
     [['--network', 'tokenring'], /namespaces/],

@@ -14,7 +14,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
 
   --seed N          repeat the run with this seed (default: random)
   --minutes N       minutes of load and faults (default 10)
-  --members N       3 or 5 (default 3)
+  --members N       3, 5 (with stand-bys) or 7 (also with a spare) (default 3)
   --workload NAMES  comma-separated, from ${WORKLOAD_NAMES.join(', ')} (default: all)
   --clients N       clients of each workload at each member, 1 to 100 (default 1)
   --faults NAMES    comma-separated, from ${FAULTS.map(({ name }) => name).join(', ')} (default: all)
@@ -55,9 +55,8 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   if (values.help === true) return USAGE;
   const network = NETWORKS.find((kind) => kind === values.network);
   if (network === undefined) throw new Error(`--network must be one of ${NETWORKS.join(', ')}`);
-  const members = number('--members', values.members, 3, 5);
-  if (members === 4)
-    throw new Error('--members must be odd: a fourth member adds no fault tolerance');
+  const members = number('--members', values.members, 3, 7);
+  if (members % 2 !== 1) throw new Error('--members must be odd: 3, 5 or 7');
   const workloads = values.workload.split(',').filter(isWorkloadName);
   if (workloads.length !== values.workload.split(',').length) {
     throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);

@@ -8,7 +8,7 @@ import { Clients } from './clients.js';
 import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.js';
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
-import { FAULTS, rollingUpgrade, SKEW_CLOCKS } from './nemesis/faults/index.js';
+import { FAULTS, PARTITION_ALL, rollingUpgrade, SKEW_CLOCKS } from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
 import { schedule, type FaultStep } from './nemesis/schedule.js';
@@ -20,6 +20,14 @@ import { createWorkload, Session, type Workload, type WorkloadName } from './wor
 
 /** A cluster without faults must recover within this time. */
 const RECOVERY_TIMEOUT_MS = 120_000;
+
+/** A seeded run begins with these steps, unless it excludes their faults. */
+const OPENING_STEPS = [
+  // The skew lasts, so all other faults happen while the clocks differ.
+  { faults: [SKEW_CLOCKS.name], durationMs: 0, pauseMs: 0 },
+  // The schedule may never inject it alone. Its second half is beyond the default of `maxStalenessMs`.
+  { faults: [PARTITION_ALL.name], durationMs: 12_000, pauseMs: 1_000 },
+];
 
 export interface RunOptions extends FaultClusterOptions {
   readonly seed: number;
@@ -119,8 +127,8 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   } finally {
     await schemas.stop();
   }
-  const reports = workloads.map((workload) => reportOf(workload, workload.check()));
   const happened = nemesis.injected.filter(({ skipped }) => skipped.length === 0);
+  const reports = workloads.map((workload) => reportOf(workload, workload.check(happened)));
   reports.push(
     reportOf(
       { name: 'schema', counts: { ok: schemas.observations.length, failed: 0, unknown: 0 } },
@@ -174,10 +182,9 @@ async function inject(
 ): Promise<void> {
   const signal = options.signal ?? new AbortController().signal;
   const names = faultsOf(options).map(({ name }) => name);
-  if (!options.steps && names.includes(SKEW_CLOCKS.name)) {
-    // The skew lasts, so all other faults happen while the clocks differ.
-    const step = { faults: [SKEW_CLOCKS.name], durationMs: 0, pauseMs: 0, seed: options.seed };
-    await nemesis.carryOut(step, signal);
+  for (const step of options.steps ? [] : OPENING_STEPS) {
+    if (!step.faults.every((name) => names.includes(name))) continue;
+    await nemesis.carryOut({ ...step, seed: options.seed }, signal);
   }
   for (const step of options.steps ?? schedule(random.fork('schedule'), names)) {
     if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;

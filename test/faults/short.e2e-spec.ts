@@ -44,10 +44,11 @@ beforeAll(async () => {
 afterAll(() => cluster.close(), TIMEOUT_MS);
 
 it(
-  'keeps every guarantee when the leader crashes or is partitioned, when clocks differ, and when an application stalls',
+  'keeps every guarantee without a quorum, when the leader crashes or is partitioned, when clocks differ, and when an application stalls',
   async () => {
     const steps = [
       step(0, 'jump-leader-clock'),
+      step(4_000, 'partition-all'),
       step(2_000, 'skew-clocks', 'crash-leader'),
       step(6_000, 'partition-leader'),
       step(0, 'stall-follower'),

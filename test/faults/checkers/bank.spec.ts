@@ -14,7 +14,7 @@ const transfer: BankOperation = {
   client: 1,
   began: 0,
   ended: 1,
-  call: { kind: 'transfer', id: 1, from: 0, to: 1, amount: 5 },
+  call: { kind: 'transfer', form: 'transaction', id: 1, from: 0, to: 1, amount: 5 },
   outcome: 'unknown',
   reason: 'test',
 };
@@ -23,7 +23,7 @@ const ledger = (ids: number[]): BankOperation => ({ ...read(ids), call: { kind: 
 /** A second transfer, which has seen the transfer `after`. */
 const second = (isAccepted: boolean, after: number): BankOperation => ({
   ...transfer,
-  call: { kind: 'transfer', id: 2, from: 0, to: 1, amount: 5 },
+  call: { kind: 'transfer', form: 'transaction', id: 2, from: 0, to: 1, amount: 5 },
   outcome: 'ok',
   result: { isAccepted, after, hasOverlapped: true },
 });
@@ -47,6 +47,36 @@ describe('a ledger', () => {
     ['twice', transfer, [1, 1]],
   ])('reports a violation: %s', (what, operation, ids) => {
     expect(checkBank([operation, ledger(ids)], RULES).violations[0]?.what).toContain(what);
+  });
+});
+
+describe('a batch', () => {
+  const batch = (isAccepted: boolean, amount: number): BankOperation => ({
+    ...transfer,
+    call: { kind: 'transfer', form: 'batch', id: 2, from: 0, to: 2, amount },
+    outcome: 'ok',
+    result: { isAccepted },
+  });
+
+  it('is accepted without a read, and counted', () => {
+    const reads = [read([10, 10, 10]), read([5, 15, 10]), read([0, 15, 15])];
+    expect(checkBank([transfer, batch(true, 5), ...reads, ledger([1, 2])], RULES)).toMatchObject({
+      violations: [],
+      figures: { 'batches committed': 1, 'batches rejected': 0 },
+    });
+    expect(checkBank([batch(false, 11), ledger([])], RULES).violations).toEqual([]);
+  });
+
+  it.each<[string, BankOperation[]]>([
+    ['is lost', [batch(true, 5), ledger([])]],
+    ['is in the ledger', [batch(false, 5), ledger([2])]],
+    ['without sufficient funds', [transfer, batch(true, 6), ledger([1, 2])]],
+    ['although its funds were sufficient', [batch(false, 0), ledger([])]],
+    ['do not follow from the ledger', [batch(false, 5), read([5, 10, 15]), ledger([])]],
+  ])('reports a violation: %s', (what, history) => {
+    expect(checkBank(history, RULES).violations).toMatchObject([
+      { what: expect.stringContaining(what) },
+    ]);
   });
 });
 

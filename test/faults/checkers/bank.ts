@@ -1,7 +1,7 @@
 /**
  * Checks the bank workload. Transfers move money between accounts, so every read of all accounts must show the same
- * total. Each transfer reports the last entry of the ledger that it saw, so the final ledger shows whether a result
- * rests on a commit that was lost.
+ * total. A transfer that reads reports the last entry of the ledger that it saw, so the final ledger shows whether a
+ * result rests on a commit that was lost.
  */
 import type { Operation } from '../history/operation.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
@@ -9,6 +9,8 @@ import { verdict, type Verdict, type Violation } from './violation.js';
 export type BankCall =
   | {
       readonly kind: 'transfer';
+      /** A `batch` only writes. A `reading-batch` first reads the ledger. */
+      readonly form: 'transaction' | 'batch' | 'reading-batch';
       /** Unique, and above 0. */
       readonly id: number;
       readonly from: number;
@@ -18,12 +20,12 @@ export type BankCall =
   | { readonly kind: 'read' | 'ledger' };
 
 export interface Receipt {
-  /** Whether the funds were sufficient. If not, the transaction's callback has thrown. */
+  /** Whether the funds were sufficient. If not, the callback has thrown, or the batch has missed `expectAffected`. */
   readonly isAccepted: boolean;
-  /** The last transfer in the ledger when the transaction began, or 0. */
-  readonly after: number;
+  /** The last transfer in the ledger when the transaction began, or 0. Missing if no read was returned. */
+  readonly after?: number | undefined;
   /** Whether it began while another transaction of its member was waiting for its outcome. */
-  readonly hasOverlapped: boolean;
+  readonly hasOverlapped?: boolean | undefined;
 }
 
 /** A read returns the balances by account. `ledger` runs after all transfers, and returns their IDs in commit order. */
@@ -32,14 +34,20 @@ export type BankOperation = Operation<BankCall, BankResult>;
 
 export interface BankRules {
   readonly accounts: number;
+  /** The accounts start with equal shares of it. */
   readonly total: number;
 }
 
 export function checkBank(history: readonly BankOperation[], rules: BankRules): Verdict {
   const receipts = history.flatMap((operation) => receiptOf(operation) ?? []);
-  return verdict([...checkBalances(history, rules), ...checkLedger(history)], {
+  const batches = history
+    .filter(({ call }) => call.kind === 'transfer' && call.form !== 'transaction')
+    .flatMap((operation) => receiptOf(operation) ?? []);
+  return verdict([...checkBalances(history, rules), ...checkLedger(history, rules)], {
     transfers: receipts.filter(({ isAccepted }) => isAccepted).length,
     rejected: receipts.filter(({ isAccepted }) => !isAccepted).length,
+    'batches committed': batches.filter(({ isAccepted }) => isAccepted).length,
+    'batches rejected': batches.filter(({ isAccepted }) => !isAccepted).length,
     'began during a pending commit': receipts.filter(({ hasOverlapped }) => hasOverlapped).length,
     'with unconfirmed reads': history.filter(
       (it) => it.outcome === 'failed' && it.reason.includes('READS_UNCONFIRMED'),
@@ -53,7 +61,7 @@ function receiptOf(operation: BankOperation): Receipt | undefined {
     : undefined;
 }
 
-function checkLedger(history: readonly BankOperation[]): Violation[] {
+function checkLedger(history: readonly BankOperation[], rules: BankRules): Violation[] {
   const final = history.findLast(({ call, outcome }) => call.kind === 'ledger' && outcome === 'ok');
   if (final?.outcome !== 'ok' || 'isAccepted' in final.result) return [];
   const ledger = [0, ...final.result];
@@ -66,10 +74,46 @@ function checkLedger(history: readonly BankOperation[]): Violation[] {
     const { call, client, began, outcome } = operation;
     if (call.kind !== 'transfer' || outcome === 'unknown') continue;
     const receipt = receiptOf(operation);
-    const what = contradiction(receipt, positions.get(call.id), positions);
-    const result = receipt ? `after ${receipt.after}` : outcome;
-    const evidence = [`client ${client}, ${began.toFixed(1)} ms: transfer ${call.id}, ${result}`];
+    const what =
+      call.amount === 0 && receipt?.isAccepted === false
+        ? 'a transfer was rejected although its funds were sufficient'
+        : contradiction(receipt, positions.get(call.id), positions);
+    const result = receipt ? JSON.stringify(receipt) : outcome;
+    const evidence = [
+      `client ${client}, ${began.toFixed(1)} ms: ${call.form} ${call.id}, ${result}`,
+    ];
     if (what !== undefined) violations.push({ what, evidence });
+  }
+  return [...violations, ...replayLedger(history, final.result, rules)];
+}
+
+/** Each transfer in the ledger must have had its funds, and each read must show the balances after one of them. */
+function replayLedger(
+  history: readonly BankOperation[],
+  ledger: readonly number[],
+  { accounts, total }: BankRules,
+): Violation[] {
+  const transfers = new Map(
+    history.flatMap(({ call }) => (call.kind === 'transfer' ? [[call.id, call]] : [])),
+  );
+  const balances = Array.from({ length: accounts }, () => total / accounts);
+  const states = new Set([balances.join()]);
+  const violations: Violation[] = [];
+  for (const { form, id, from, to, amount } of ledger.flatMap((it) => transfers.get(it) ?? [])) {
+    const funds = balances[from] ?? 0;
+    if (funds < amount) {
+      const evidence = [`${form} ${id} took ${amount} of ${funds}`];
+      violations.push({ what: 'a transfer was committed without sufficient funds', evidence });
+    }
+    balances[from] = funds - amount;
+    balances[to] = (balances[to] ?? 0) + amount;
+    states.add(balances.join());
+  }
+  for (const read of history) {
+    if (read.call.kind !== 'read' || read.outcome !== 'ok' || 'isAccepted' in read.result) continue;
+    if (states.has(read.result.join())) continue;
+    const evidence = [`client ${read.client}, ${read.began.toFixed(1)} ms: ${read.result.join()}`];
+    violations.push({ what: 'the balances do not follow from the ledger', evidence });
   }
   return violations;
 }
@@ -82,11 +126,12 @@ function contradiction(
 ): string | undefined {
   if (receipt?.isAccepted !== true) {
     if (position !== undefined) return 'a failed or rejected transfer is in the ledger';
-    if (receipt === undefined || positions.has(receipt.after)) return undefined;
+    if (receipt?.after === undefined || positions.has(receipt.after)) return undefined;
     return 'a transfer was rejected because of one that was never committed';
   }
   if (position === undefined) return 'an acknowledged transfer is lost';
-  if (positions.get(receipt.after) === position - 1) return undefined;
+  if (receipt.after === undefined || positions.get(receipt.after) === position - 1)
+    return undefined;
   return 'a transfer did not see the one before it';
 }
 

@@ -11,12 +11,18 @@ import {
   runDaemon,
 } from '@microcluster/nest';
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { codeOf, writeBallast } from './common.mjs';
+import { createLocalTables, LocalReadsController } from './local-reads.mjs';
 import { ServicesController, ServicesModule } from './services.mjs';
 
 const ACCOUNTS = 5;
 const BALANCE = 100;
 /** One transaction in this many commits by itself, so that both kinds wait in the same queue. */
 const UNSHARED_INTERVAL = 5;
+
+const MOVE = 'UPDATE "accounts" SET "balance" = "balance" + ? WHERE "id" = ?';
+const ENTER_TRANSFER = 'INSERT INTO "ledger" ("id") VALUES (?)';
+const LAST_TRANSFER = 'SELECT "id" FROM "ledger" ORDER BY "position" DESC LIMIT 1';
 
 const { values: flags } = parseArgs({
   options: { 'state-dir': { type: 'string' }, heartbeat: { type: 'string' } },
@@ -44,6 +50,7 @@ class CreateWorkloads {
     for (let id = 0; id < ACCOUNTS; id += 1) {
       await runner.query('INSERT INTO "accounts" VALUES (?, ?)', [id, BALANCE]);
     }
+    await createLocalTables(runner);
   }
   async down() {}
 }
@@ -74,11 +81,14 @@ class WorkloadController {
     this.state = state;
   }
 
+  nextCommitOptions() {
+    this.transactions += 1;
+    return this.transactions % UNSHARED_INTERVAL === 0 ? { sharedCommit: false } : {};
+  }
+
   /** Runs `work` in a transaction. A `Rejection` becomes a result if `transaction()` reports it. */
   async transaction(work) {
     let isPending = false;
-    this.transactions += 1;
-    const options = this.transactions % UNSHARED_INTERVAL === 0 ? { sharedCommit: false } : {};
     const run = () =>
       this.dataSource.transaction((manager) =>
         work(manager).finally(() => {
@@ -87,7 +97,7 @@ class WorkloadController {
         }),
       );
     try {
-      return await this.dataSource.withOptions(options, run);
+      return await this.dataSource.withOptions(this.nextCommitOptions(), run);
     } catch (error) {
       if (error instanceof Rejection) return error.result;
       throw error;
@@ -144,7 +154,7 @@ class WorkloadController {
     return this.dataSource.withOptions({ consistency }, () => this.transaction(run));
   }
 
-  async bank({ kind, id, from, to, amount }) {
+  async bank({ kind, form, id, from, to, amount }) {
     if (kind === 'read') return this.balances(this.dataSource);
     if (kind === 'ledger') {
       const rows = await this.dataSource.withOptions({ consistency: 'linearizable' }, () =>
@@ -152,20 +162,40 @@ class WorkloadController {
       );
       return rows.map((row) => row.id);
     }
+    if (form !== 'transaction') return this.transferInBatch({ form, id, from, to, amount });
     return this.transaction(async (manager) => {
       const hasOverlapped = this.pendingCommits > 0;
       const balances = await this.balances(manager);
-      const [last] = await manager.query(
-        'SELECT "id" FROM "ledger" ORDER BY "position" DESC LIMIT 1',
-      );
+      const [last] = await manager.query(LAST_TRANSFER);
       const receipt = { isAccepted: balances[from] >= amount, after: last?.id ?? 0, hasOverlapped };
       if (!receipt.isAccepted) throw new Rejection(receipt);
-      const move = 'UPDATE "accounts" SET "balance" = "balance" + ? WHERE "id" = ?';
-      await manager.query(move, [-amount, from]);
-      await manager.query(move, [amount, to]);
-      await manager.query('INSERT INTO "ledger" ("id") VALUES (?)', [id]);
+      await manager.query(MOVE, [-amount, from]);
+      await manager.query(MOVE, [amount, to]);
+      await manager.query(ENTER_TRANSFER, [id]);
       return receipt;
     });
+  }
+
+  /** The debit is in the middle, so a rejected batch has one write to undo and one that must not follow. */
+  async transferInBatch({ form, id, from, to, amount }) {
+    const reads = form === 'reading-batch' ? [{ sql: LAST_TRANSFER }] : [];
+    const statements = [
+      ...reads,
+      { sql: MOVE, parameters: [amount, to], expectAffected: 1 },
+      {
+        sql: `${MOVE} AND "balance" >= ?`,
+        parameters: [-amount, from, amount],
+        expectAffected: 1,
+      },
+      { sql: ENTER_TRANSFER, parameters: [id] },
+    ];
+    try {
+      const [{ records }] = await this.dataSource.batch(statements, this.nextCommitOptions());
+      return { isAccepted: true, ...(reads.length > 0 && { after: records[0]?.id ?? 0 }) };
+    } catch (error) {
+      if (codeOf(error) === 'UNEXPECTED_ROW_COUNT') return { isAccepted: false };
+      throw error;
+    }
   }
 
   async balances(executor) {
@@ -184,11 +214,8 @@ class WorkloadController {
     });
   }
 
-  /** Grows every member's Raft log by `bytes`. It overwrites one row, so the database grows only once. */
   async ballast({ bytes }) {
-    await this.dataSource.query('INSERT OR REPLACE INTO "ballast" VALUES (1, randomblob(?))', [
-      bytes,
-    ]);
+    await writeBallast(this.dataSource, bytes);
     return null;
   }
 
@@ -284,13 +311,13 @@ Module({
         workload: {
           coreApi: true,
           serveUnix: true,
-          resources: [WorkloadController, ServicesController],
+          resources: [WorkloadController, LocalReadsController, ServicesController],
         },
       },
     }),
     ServicesModule,
   ],
-  controllers: [WorkloadController],
+  controllers: [WorkloadController, LocalReadsController],
 })(ApplicationModule);
 
 await runDaemon(ApplicationModule, { logger });

@@ -22,3 +22,22 @@ export function decorate({ prototype }, name, ...decorators) {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
   for (const decorator of decorators) decorator(prototype, name, descriptor);
 }
+
+/**
+ * The code of a database error, which TypeORM may have wrapped.
+ *
+ * @param {{code?: string, driverError?: {code?: string}}} error
+ */
+export function codeOf(error) {
+  return (error.driverError ?? error).code;
+}
+
+/**
+ * Grows every member's Raft log by `bytes`. It overwrites one row, so the database grows only once.
+ *
+ * @param {import('typeorm').DataSource} dataSource
+ * @param {number} bytes
+ */
+export async function writeBallast(dataSource, bytes) {
+  await dataSource.query('INSERT OR REPLACE INTO "ballast" VALUES (1, randomblob(?))', [bytes]);
+}

@@ -19,7 +19,7 @@ import { WallClocks } from './wall-clocks.js';
 const TIMEOUT_MS = 120_000;
 
 export interface FaultClusterOptions {
-  /** Daemons that form the cluster: 3 or 5. */
+  /** Daemons that form the cluster: 3, 5 or 7. */
   readonly members: number;
   /** Daemons that may join later. */
   readonly spares: number;

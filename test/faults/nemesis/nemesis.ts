@@ -1,5 +1,6 @@
 /** Injects the faults of a schedule, and measures how long the cluster takes to recover from each step. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Span } from '../checkers/real-time.js';
 import type { FaultCluster } from '../cluster/fault-cluster.js';
 import type { MembershipLog } from '../membership-log.js';
 import { Random } from '../random.js';
@@ -10,6 +11,8 @@ import type { FaultStep } from './schedule.js';
 export interface Injected extends FaultStep {
   /** Milliseconds since the run began. */
   readonly at: number;
+  /** From when all faults were in effect until their healing began. */
+  readonly inEffect: Span;
   /** The faults that could not be injected, with the reasons. */
   readonly skipped: readonly string[];
   /** The time from healing the faults until a request succeeded on every member. */
@@ -40,16 +43,15 @@ export class Nemesis {
     const termBefore = cluster.term();
     log(`${(at / 1000).toFixed(1)} s: ${step.faults.join(' and ')}`);
     const { heals, skipped } = await this.begin(step);
-    try {
-      if (heals.length > 0) await pause(step.durationMs, signal);
-    } finally {
-      await healAll(heals);
-    }
+    const began = clock();
+    if (heals.length > 0) await pause(step.durationMs, signal);
+    const inEffect = { began, ended: clock() };
+    await healAll(heals);
     const healedAt = clock();
     await recovered(healedAt);
     const recoveryMs = clock() - healedAt;
     const elections = Number(cluster.term() - termBefore);
-    this.injected.push({ ...step, at, skipped, recoveryMs, elections });
+    this.injected.push({ ...step, at, inEffect, skipped, recoveryMs, elections });
     for (const why of skipped) log(`  skipped ${why}`);
     log(`  recovered within ${(recoveryMs / 1000).toFixed(1)} s, elections: ${elections}`);
     await pause(step.pauseMs, signal);

@@ -1,4 +1,4 @@
-/** Transfers between accounts, and reads of all balances. */
+/** Transfers between accounts, as transactions and as batches, and reads of all balances. */
 import { z } from 'zod';
 import { checkBank, type BankResult, type BankCall } from '../checkers/bank.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -9,10 +9,15 @@ import { RecordedWorkload } from './workload.js';
 /** These match the application's migration. */
 const ACCOUNTS = 5;
 const BALANCE = 100;
+const FORMS = ['transaction', 'transaction', 'batch', 'reading-batch'] as const;
 
 const resultSchema = z.union([
   z.array(z.number()),
-  z.object({ isAccepted: z.boolean(), after: z.number(), hasOverlapped: z.boolean() }),
+  z.object({
+    isAccepted: z.boolean(),
+    after: z.number().optional(),
+    hasOverlapped: z.boolean().optional(),
+  }),
 ]);
 
 export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
@@ -22,11 +27,13 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
 
   async act(session: Session, random: Random): Promise<void> {
     const [from = 0, to = 1] = random.shuffled([...Array(ACCOUNTS).keys()]);
-    const amount = random.integer(1, BALANCE);
+    const form = random.pick(FORMS);
+    // Any balance covers 0, so a rejection of that amount belongs to another transfer.
+    const amount = random.fraction() < 0.1 ? 0 : random.integer(1, BALANCE);
     const id = this.nextId;
     this.nextId += 1;
     const call: BankCall =
-      random.fraction() < 0.4 ? { kind: 'read' } : { kind: 'transfer', id, from, to, amount };
+      random.fraction() < 0.4 ? { kind: 'read' } : { kind: 'transfer', form, id, from, to, amount };
     await this.send(session, call);
   }
 

@@ -1,6 +1,7 @@
 /** The workloads by name. */
 import { BankWorkload } from './bank.js';
 import { ListWorkload } from './lists.js';
+import { LocalWorkload } from './local.js';
 import { LocksWorkload } from './locks.js';
 import { QueueWorkload } from './queue.js';
 import { RegisterWorkload } from './register.js';
@@ -19,6 +20,7 @@ const WORKLOADS = {
   schedule: (clock: Clock, executions: ReadExecutions) => new ScheduleWorkload(clock, executions),
   locks: (clock: Clock) => new LocksWorkload(clock),
   queue: (clock: Clock, executions: ReadExecutions) => new QueueWorkload(clock, executions),
+  local: (clock: Clock) => new LocalWorkload(clock),
 } as const;
 
 export type WorkloadName = keyof typeof WORKLOADS;

@@ -121,9 +121,13 @@ function lossy(context: FaultContext): LinkCondition[] {
   return allLinks(hostsOf(context)).map((link) => ({ ...link, lossPercent }));
 }
 
+/** Isolates every member, so that there is no quorum. */
+export const PARTITION_ALL = onLinks('partition-all', (context) => cut(allLinks(hostsOf(context))));
+
 export const LINK_FAULTS: readonly Fault[] = [
   onLinks('partition-leader', leaderAlone),
   PARTITION_WRITING_LEADER,
+  PARTITION_ALL,
   onLinks('partition-halves', halves),
   onLinks('partition-ring', ring),
   onLinks('partition-one-way', oneWay),
