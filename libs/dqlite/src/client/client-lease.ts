@@ -364,7 +364,8 @@ export class ClientLease {
             throw classifyLostRead(error, attempt);
           });
           if (beginsLocal) this.#localTransaction = connection.transaction;
-          if (read !== undefined || connection.isLocal) local.answered(connection);
+          if (read !== undefined || connection.isLocal || options?.advancesLocalReads)
+            local.answered(connection);
           return result;
         } catch (error) {
           if (!isPinned) this.#discardIfLost(error);

@@ -182,6 +182,18 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     }
   });
 
+  it('see what a lease has read on the leader with advancesLocalReads', async () => {
+    const { clients } = await start(2);
+    const lease = await clients[1].acquire();
+    onTestFinished(() => lease.release());
+
+    for (let n = 1; n <= 10; n++) {
+      await clients[0].exec(INCREMENT);
+      await valueOf(lease, { consistency: 'leader', advancesLocalReads: true });
+      expect(await valueOf(clients[1])).toBe(n);
+    }
+  });
+
   it('leave worker threads for replication, however many clients a member has', async () => {
     const { members, clients } = await start(1);
     const readers = Array.from({ length: 5 }, () => members[0].app.client('test'));
