@@ -138,6 +138,11 @@ describe('concurrent batches', () => {
     expect((await commits()) - before).toBe(2);
   });
 
+  it("leave the connection's settings unchanged", async () => {
+    await Promise.all(times(3, buy));
+    expect(await source.query('PRAGMA temp_store')).toEqual([{ temp_store: 0 }]);
+  });
+
   it('are not affected by a deferred constraint of another', async () => {
     await source.query('CREATE TABLE late (id REFERENCES account DEFERRABLE INITIALLY DEFERRED)');
     const late = () => outcomeOf(source.batch([debit(1), { sql: 'INSERT INTO late VALUES (7)' }]));

@@ -20,7 +20,7 @@ import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import { CLEAN_UP_MS, NO_RESULT, StatementRunner, type ExecResult } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
-import { sendBatch, type PreparedWrite } from './write-batch.js';
+import { journalInMemory, sendBatch, type PreparedWrite } from './write-batch.js';
 import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
 
 /** The writes of one batch. */
@@ -53,6 +53,8 @@ export class SqlSession {
   readonly #brief: BriefTransactions;
   readonly #queue: WriteQueue;
   readonly #sequences: SequenceRunner;
+  /** Whether a write with a savepoint has begun a batch on this connection. From then on, such writes may join any batch. */
+  #usesSavepoints = false;
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
@@ -198,13 +200,15 @@ export class SqlSession {
    * @throws DqliteError INVALID_PARAMETER
    */
   batchable(steps: Sequence): PreparedWrite | undefined {
-    const isEligible =
-      needsSavepoint(steps) || steps.every(({ statement }) => this.#frames.isPrepared(statement));
+    const isEligible = needsSavepoint(steps)
+      ? this.#usesSavepoints
+      : steps.every(({ statement }) => this.#frames.isPrepared(statement));
     return isEligible ? this.#sequences.tryEncode(steps) : undefined;
   }
 
   /** Like {@link batchable}, but for any write. Executes nothing. */
   encodeForBatch(steps: Sequence, deadline: Deadline): Promise<PreparedWrite> {
+    this.#usesSavepoints ||= needsSavepoint(steps);
     return this.#lock.run(deadline, () => this.#sequences.prepare(steps, deadline));
   }
 
@@ -223,11 +227,13 @@ export class SqlSession {
   ): Promise<BatchResult> {
     const outcomes: Outcome[] = [];
     let batch: BatchRequest | undefined;
+    const restore = this.#usesSavepoints ? journalInMemory(this.#channel) : undefined;
     try {
       await this.#lock.run(deadline, () =>
         this.#brief.run(
           deadline,
           async () => {
+            restore?.();
             await this.#sequences.requireReturning(unchecked, deadline);
             batch = buildBatch();
             outcomes.push(...(await this.#sendBatch(batch)));
@@ -237,6 +243,8 @@ export class SqlSession {
       );
       return { outcomes };
     } catch (error) {
+      // BEGIN may have failed.
+      restore?.();
       const isCommitting = outcomes.length > 0;
       if (!isCommitting || !isDqliteError(error) || error.outcome !== 'unknown') throw error;
       return { outcomes, commitError: error };

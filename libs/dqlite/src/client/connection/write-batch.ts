@@ -1,7 +1,7 @@
 /** Runs the writes of several callers in one transaction, with the results that they would have one after another. */
 import type { Deadline } from '../deadline.js';
 import type { Channel } from './channel.js';
-import { type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
+import { encodeCommand, type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
 import { needsSavepoint } from './sequence.js';
 
 /** The statements of one caller. */
@@ -18,6 +18,20 @@ interface Attempt {
 
 /** After this many passes, the failures depend on one another, and most of a long pass would be discarded. */
 const FULL_PASSES = 2;
+
+const TEMP_IN_MEMORY = encodeCommand('PRAGMA temp_store = MEMORY');
+const TEMP_DEFAULT = encodeCommand('PRAGMA temp_store = DEFAULT');
+
+/**
+ * Keeps the savepoint journal of the next transaction in memory. Beyond 64 KiB, SQLite would move it to a temporary
+ * file, which is slower and needs a writable folder. SQLite reads the setting at BEGIN.
+ *
+ * @returns a function to call after BEGIN, so that large sorts still use files
+ */
+export function journalInMemory(channel: Channel): () => void {
+  channel.notify(TEMP_IN_MEMORY);
+  return () => channel.notify(TEMP_DEFAULT);
+}
 
 /**
  * Sends `writes` on a connection with an open transaction.

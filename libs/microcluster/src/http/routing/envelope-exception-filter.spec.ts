@@ -181,6 +181,14 @@ describe('a framework error', () => {
       'Bad Request',
       'Bad Request',
     ],
+    [
+      'about a missed row count',
+      new DqliteError('UNEXPECTED_ROW_COUNT', { index: 0, expected: 1, actual: 0 }),
+      409,
+      'UNEXPECTED_ROW_COUNT',
+      'Conflict',
+      'Conflict',
+    ],
   ])('%s has its status and code', async (_what, error, status, code, trusted, untrusted) => {
     expect(await responseTo(error, 'trusted')).toEqual([status, trusted, code]);
     expect(await responseTo(error, 'untrusted')).toEqual([status, untrusted, code]);
