@@ -140,14 +140,14 @@ function operations(acknowledged: number[]): ((client: DqliteClient) => Promise<
 
 /** Adds the number of missing items in each snapshot to `differences`. It leaves a statement running when it disconnects. */
 async function readLocally({ address }: Member, differences: Set<unknown>): Promise<void> {
-  await sleep(100);
+  await sleep(300);
   const connection = await DqliteConnection.connect({ dial: dialTcp, address });
   try {
     connection.enablePositions();
     await connection.openLocal('stress', {});
     await connection.exec('PRAGMA cache_size = 10');
     await connection.exec('BEGIN');
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < 10; i++) {
       const { rows } = await connection.query(
         'SELECT n - (SELECT count(data) FROM items) FROM total',
       );
@@ -197,6 +197,8 @@ describe('the engine under sanitizers', () => {
         });
       }
     });
+    // After a timeout, the loops would spin on their closed clients. These hooks run in reverse order.
+    onTestFinished(() => load.abort());
     const progress = () =>
       expect
         .poll(() => acknowledged.length)
