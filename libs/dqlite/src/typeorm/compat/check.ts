@@ -98,6 +98,7 @@ export const REQUIRED_METHODS: readonly (readonly [
       'getQueryAndParameters',
       'getSql',
       'insert',
+      'mergeExpressionMap',
       'obtainQueryRunner',
       'restore',
       'relation',

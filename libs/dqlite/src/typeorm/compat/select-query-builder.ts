@@ -9,6 +9,7 @@ import {
   SelectQueryBuilder,
   type UpdateQueryBuilder,
 } from 'typeorm';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialEntity.js';
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
@@ -22,6 +23,8 @@ import { createInsertBuilder } from './ported-insert-builders.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
+/** Up to 100 ids. A larger page gains little from preparing, and could exceed the limit on parameters. */
+const PAGE_IDS = /(?<= IN \()\d{1,15}(?:, \d{1,15}){0,99}(?=\)$)/;
 
 /** Creates our INSERT, UPDATE and DELETE builders instead of TypeORM's. */
 export class DqliteSelectQueryBuilder<
@@ -72,6 +75,21 @@ export class DqliteSelectQueryBuilder<
   /** The caller gets no values, so the SQL must not have the parameters that `portedFrom` adds. */
   override getSql(): string {
     return super.getQueryAndParameters()[0];
+  }
+
+  /**
+   * For a find with a join and a limit, TypeORM writes the page's ids into the SQL of a second query. Binding them lets
+   * all pages share one prepared statement. `portedFrom` would convert the parameters, which are already stored values.
+   */
+  protected override mergeExpressionMap(changes: Partial<QueryExpressionMap>): this {
+    const condition = changes.extraAppendedAndWhereCondition;
+    if (!condition || portedFrom(this.dataSource)) return super.mergeExpressionMap(changes);
+    const bind = (id: string, at: number): string => {
+      this.setParameter(`orm_distinct_id_${at}`, Number(id));
+      return `:orm_distinct_id_${at}`;
+    };
+    const bound = condition.replace(PAGE_IDS, (ids) => ids.split(', ').map(bind).join(', '));
+    return super.mergeExpressionMap({ ...changes, extraAppendedAndWhereCondition: bound });
   }
 
   protected override getWherePredicateCondition(
