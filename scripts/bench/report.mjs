@@ -70,8 +70,9 @@ export function queueLines({ versions, startLatencies, idleCommits }) {
 /** @param networks from the result of `measureShop()` */
 export function shopLines(networks) {
   const format = ({ p50, p99 }) => `p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms`;
-  const lines = networks.flatMap(({ name, postgresVersion, roundTrips }) => [
+  const lines = networks.flatMap(({ name, postgresVersion, roundTrips, localReads }) => [
     `shop, ${name}: PostgreSQL ${postgresVersion ?? 'not measured'}; the invariant holds`,
+    `local reads: ${localReads.answered} from a member's copy, ${localReads.fallbacks} sent to the leader`,
     ...Object.entries(roundTrips ?? {}).map(
       ([state, figures]) => `round trip between machines, ${state}: ${format(figures)}`,
     ),

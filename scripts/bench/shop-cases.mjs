@@ -44,7 +44,8 @@ export async function measureShop(directory, options) {
         measureRows({ network: name, clients, own, postgres }, options),
       );
       results.push(...result);
-      networks.push({ name, postgresVersion: postgres?.version, roundTrips });
+      const localReads = await own.localReads();
+      networks.push({ name, postgresVersion: postgres?.version, roundTrips, localReads });
     } finally {
       for (const resource of opened.toReversed()) await resource.close();
     }
@@ -62,7 +63,8 @@ async function measureRows({ network, clients, own, postgres }, options) {
   const warmRoutes = new Set();
   const results = [];
   for (const row of ROWS.filter((entry) => rows.includes(entry.row))) {
-    const { operation, workers = CLIENTS } = row;
+    const { operation, consistency, workers = CLIENTS } = row;
+    await own.setConsistency(consistency);
     const cases = [];
     for (const shop of shops) {
       for (const { title, path } of routesOf(row, shop.name)) {
@@ -82,6 +84,7 @@ async function measureRows({ network, clients, own, postgres }, options) {
     }
     results.push(...(await measureInRounds(cases, { workers, rounds, log })));
   }
+  await own.setConsistency('leader');
   for (const shop of shops) log(await shop.verify());
   return results;
 }

@@ -96,10 +96,6 @@ class ShopController {
 }
 
 export class ClusterShopController extends ShopController {
-  readLocal() {
-    return this.dataSource.withOptions({ consistency: 'local' }, () => this.read());
-  }
-
   async buyBatch() {
     const { debit, insert } = purchaseStatements(this.dataSource.manager);
     const [, inserted] = await this.dataSource.batch([{ query: debit, expectAffected: 1 }, insert]);
@@ -121,11 +117,7 @@ export class PostgresShopController extends ShopController {
     this.localPurchases = local.getRepository(Purchase);
   }
 
-  /** A local read sees the writes of its own process. Here, only the primary guarantees that. */
-  readLocal() {
-    return this.read();
-  }
-
+  /** Unlike a local read, this can miss a write that the same process has made. */
   readStandby() {
     return findPurchase(this.localPurchases);
   }
@@ -162,12 +154,10 @@ Inject(DataSource)(ShopController, undefined, 0);
 InjectDataSource('local')(PostgresShopController, undefined, 1);
 decorate(ShopController, { read: Get('read'), rename: Post('rename'), buy: Post('buy') });
 decorate(ClusterShopController, {
-  readLocal: Get('read-local'),
   buyBatch: Post('buy-batch'),
   buyUnshared: Post('buy-unshared'),
 });
 decorate(PostgresShopController, {
-  readLocal: Get('read-local'),
   readStandby: Get('read-standby'),
   buyBatch: Post('buy-batch'),
   buyInOneStatement: Post('buy-in-one-statement'),

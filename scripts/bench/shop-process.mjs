@@ -25,6 +25,13 @@ const dataSource = stateDir === undefined ? await startOnPostgres() : await star
 serveCalls({
   fill: () => fill(dataSource),
   totals: () => totalsOf(dataSource),
+  async setConsistency(consistency) {
+    dataSource.setOptions({ consistency });
+    // Local reads never go backwards, so all later ones see the rows that another member has inserted.
+    if (consistency === 'local')
+      await dataSource.withOptions({ maxStalenessMs: 0 }, () => totalsOf(dataSource));
+  },
+  stats: () => dataSource.driver.engine.stats,
   // V8 writes the profile of `node --cpu-prof` only if the process exits by itself.
   exit: () => process.exit(),
 });

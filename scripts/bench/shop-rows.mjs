@@ -6,6 +6,7 @@
  * @property {string} operation
  * @property {string} path the route that both shops serve
  * @property {{shop: string, label: string, path: string}} [variant] a second route, which only one shop serves
+ * @property {'local'} [consistency] the default of the members' data sources
  * @property {boolean} [isPost]
  * @property {boolean} [isPurchase]
  * @property {number} [workers]
@@ -15,7 +16,8 @@
 const PURCHASE = { isPost: true, isPurchase: true };
 const BUY = { path: '/shop/buy', ...PURCHASE };
 const READ_LOCAL = {
-  path: '/shop/read-local',
+  path: '/shop/read',
+  consistency: 'local',
   variant: { shop: 'PostgreSQL', label: 'standbys', path: '/shop/read-standby' },
 };
 

@@ -27,7 +27,8 @@ const { execArgv } = process;
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
  * @param {{heartbeatIntervalMs?: number}} [options] for the members
- * @returns {Promise<Shop>}
+ * @returns {Promise<Shop & {setConsistency: (level?: string) => Promise<unknown>,
+ *   localReads: () => Promise<{answered: number, fallbacks: number}>}>}
  */
 export async function startClusterShop(directory, machines, options) {
   const folder = await mkdtemp(join(directory, 'shop-'));
@@ -51,7 +52,18 @@ export async function startClusterShop(directory, machines, options) {
     await Promise.all(children.map(({ started }) => started));
     await formCluster(members);
     const pids = children.map(({ pid }) => pid);
-    return { name: 'cluster', listeners, pids, call: children[0].call, close };
+    const setConsistency = (level = 'leader') =>
+      Promise.all(children.map(({ call }) => call('setConsistency', level)));
+    const localReads = () => countLocalReads(children);
+    return {
+      name: 'cluster',
+      listeners,
+      pids,
+      call: children[0].call,
+      setConsistency,
+      localReads,
+      close,
+    };
   } catch (error) {
     await close();
     throw error;
@@ -85,6 +97,12 @@ export async function startPostgresShop(directory, machines, programs) {
     await close();
     throw error;
   }
+}
+
+async function countLocalReads(members) {
+  const stats = await Promise.all(members.map(({ call }) => call('stats')));
+  const sum = (name) => stats.reduce((total, counts) => total + counts[name], 0);
+  return { answered: sum('localReads'), fallbacks: sum('localReadFallbacks') };
 }
 
 async function freePorts(count) {

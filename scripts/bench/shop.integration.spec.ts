@@ -20,6 +20,7 @@ it('serves every route of the shop on one member, and stores each purchase', asy
 
   let acknowledged = 0;
   for (const row of ROWS) {
+    await shop.setConsistency(row.consistency);
     for (const { path } of routesOf(row, shop.name)) {
       const body = row.isPost ? () => ({}) : undefined;
       const subject = { path, body, at: shop.listeners, pids: [] };
@@ -29,6 +30,7 @@ it('serves every route of the shop on one member, and stores each purchase', asy
     }
   }
 
+  expect((await shop.localReads()).answered).toBeGreaterThan(0);
   expect(acknowledged).toBeGreaterThan(0);
   expect(violationsOf(before, await shop.call('totals'), acknowledged)).toEqual([]);
 });
