@@ -56,6 +56,7 @@ export class LocalPool {
   async acquire(read: LocalRead): Promise<PooledConnection | undefined> {
     if (this.#closed !== undefined) throw this.#closed;
     const { replica } = this.#options;
+    if (replica?.isSpare === true) await replica.checkPromotion(read);
     const needed = replica?.positionFor(read) ?? (await replica?.confirmFor(read));
     if (replica?.hasCopy === true && needed !== undefined && read.attempts < MAX_ATTEMPTS) {
       const freeSlots = await this.#takeSlots(replica, read.deadline);

@@ -136,6 +136,18 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     expect(await valueOf(client)).toBe(1);
   });
 
+  it('keep working on a spare that was promoted just before the quorum was lost', async () => {
+    await using cluster = await TestCluster.of(2, { standBys: 0, adjustIntervalMs: 30_000 });
+    const [leader, { app }] = cluster.members;
+    const client = app.client('test');
+    await client.exec('CREATE TABLE counter AS SELECT 0 AS n');
+
+    await leader.app.assign(app.id, 'voter');
+    await close(leader);
+
+    expect(await valueOf(client, { deadlineMs: 5000 })).toBe(0);
+  });
+
   it('are not answered by a leader that cannot confirm its quorum', async () => {
     const { members, clients } = await start(3, { networkLatencyMs: 500 });
     await close(members[1], members[2]);

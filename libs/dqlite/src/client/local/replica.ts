@@ -12,6 +12,9 @@ import { ReadRequirements } from './read-requirements.js';
 /** The time between two calls of {@link Replica.refresh}. A read with a larger bound does not wait for the network. */
 export const REFRESH_INTERVAL_MS = 1000;
 
+/** How long a spare keeps its unused connections to the voters. */
+const KEEP_CONNECTIONS_MS = 30_000;
+
 /** Half of the database process's worker threads. Raft needs the others for its disk. */
 const MAX_READERS = 16;
 
@@ -37,6 +40,9 @@ export class Replica {
   #voters: readonly string[] | undefined;
   #isReplicating = false;
   #isNodeUsable = true;
+  #isSpare = false;
+  #ownReport: Promise<NodeReport | undefined> | undefined;
+  #askedAt = -Infinity;
   /** Whether the last poll found a leader, or a node on another build, which cannot confirm one. */
   #mayHaveLeader = true;
   #failedAt = -Infinity;
@@ -52,6 +58,16 @@ export class Replica {
   /** Whether a read should try the local copy. The guarantees depend on the positions alone. */
   get hasCopy(): boolean {
     return this.#isReplicating && this.#isNodeUsable;
+  }
+
+  /** Whether the member's node, when it was last asked, lacked only a role in order to have a copy. */
+  get isSpare(): boolean {
+    return this.#isSpare;
+  }
+
+  /** Updates {@link hasCopy} before the next refresh, because a cluster promotes a spare when it is losing voters. */
+  checkPromotion(read: LocalRead): Promise<unknown> {
+    return untilDeadline(this.#askOwnNode(), read);
   }
 
   /** Makes later local reads see everything that a node had applied when it responded with `position`. */
@@ -75,8 +91,7 @@ export class Replica {
   /** Like {@link positionFor}, after a new confirmation. Does not ask for one if the last attempt has just failed. */
   async confirmFor(read: LocalRead): Promise<Position | undefined> {
     if (performance.now() - this.#failedAt < REFRESH_INTERVAL_MS) return undefined;
-    const timeout = read.deadline.toSignal();
-    await untilAbort(this.#confirm(), timeout.signal).finally(timeout.dispose);
+    await untilDeadline(this.#confirm(), read);
     return this.positionFor(read);
   }
 
@@ -94,8 +109,9 @@ export class Replica {
 
   /** Checks the member's node, and confirms its copy in advance: that is impossible once the quorum is lost. */
   async refresh(): Promise<void> {
-    this.#poll.keepOnly([this.address, ...this.#candidates()]);
-    const own = await this.#poll.ask(this.address);
+    const isAsking = performance.now() - this.#askedAt < KEEP_CONNECTIONS_MS;
+    this.#poll.keepOnly([this.address, ...(isAsking ? this.#candidates() : [])]);
+    const own = await this.#askOwnNode();
     if (own === undefined) {
       if (!this.hasCopy) return;
       await this.#confirm();
@@ -107,13 +123,27 @@ export class Replica {
     this.#isNodeUsable = own.position !== undefined;
     if (own.position === undefined) return;
     this.#requirements.reached(own.position.index);
+    // A spare asks once, so that it has a confirmation from the moment of its promotion.
+    const shouldAsk = this.#replicates(own) || this.#askedAt === -Infinity;
     // A node may never learn that it has become a spare, so the leader's report takes precedence.
-    if (!this.#replicates(own) || !(await this.#confirm()))
-      this.#isReplicating = this.#replicates(own);
+    if (!shouldAsk || !(await this.#confirm())) this.#isReplicating = this.#replicates(own);
   }
 
   close(): void {
     this.#poll.close();
+  }
+
+  /** Concurrent callers share a request. */
+  #askOwnNode(): Promise<NodeReport | undefined> {
+    this.#ownReport ??= inRootContext(async () => {
+      const own = await this.#poll.ask(this.address);
+      this.#ownReport = undefined;
+      const replicates = own !== undefined && this.#replicates(own);
+      if (this.#isSpare && replicates) this.#isReplicating = true;
+      this.#isSpare = own?.position !== undefined && !replicates;
+      return own;
+    });
+    return this.#ownReport;
   }
 
   /** Resolves with whether a confirmation succeeded that began after this call. Concurrent callers share it. */
@@ -130,6 +160,7 @@ export class Replica {
 
   async #askVoters(): Promise<boolean> {
     const startedAt = performance.now();
+    this.#askedAt = startedAt;
     const reports = await this.#poll.askVoters(this.#candidates());
     const leader = confirmedLeader(reports);
     this.#mayHaveLeader =
@@ -153,4 +184,9 @@ export class Replica {
   #replicates({ members }: NodeReport): boolean {
     return members.some(({ address, role }) => address === this.address && role !== 'spare');
   }
+}
+
+function untilDeadline(work: Promise<unknown>, { deadline }: LocalRead): Promise<unknown> {
+  const timeout = deadline.toSignal();
+  return untilAbort(work, timeout.signal).finally(timeout.dispose);
 }
