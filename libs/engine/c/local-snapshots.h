@@ -17,4 +17,6 @@ struct local_readers {
 	/* Differs between two snapshots that have different contents. */
 	uint32_t version;
 	queue snapshots;
+	/* How many pages the running checkpoint has copied for them. */
+	unsigned copies;
 };

@@ -4,8 +4,10 @@
  * The caller of a function that takes a snapshot must hold `readers.mtx` of its database.
  */
 
-/* 32 MiB. Limits the memory of one snapshot, and the time that a checkpoint spends on it. */
+/* 32 MiB. Limits the memory of one snapshot. */
 #define MAX_PRESERVED_PAGES 8192
+/* 128 MiB. Limits the time that one checkpoint spends on all snapshots. */
+#define MAX_COPIES_PER_CHECKPOINT 32768
 
 struct local_snapshot {
 	/* In local_readers.snapshots, unless the snapshot has ended or was aborted. */
@@ -90,7 +92,8 @@ static bool preserve_page(struct vfsDatabase *d, struct local_snapshot *s, uint3
 	if (page == NULL || find_page(&s->preserved, s->preserved.count, number) != NULL) {
 		return true;
 	}
-	struct vfsFrame *copy = s->preserved.count < MAX_PRESERVED_PAGES ? vfsFrameCreate(s->page_size) : NULL;
+	bool has_room = s->preserved.count < MAX_PRESERVED_PAGES && d->readers.copies++ < MAX_COPIES_PER_CHECKPOINT;
+	struct vfsFrame *copy = has_room ? vfsFrameCreate(s->page_size) : NULL;
 	if (copy == NULL) {
 		return false;
 	}
@@ -121,6 +124,7 @@ static void microcluster_pause_readers(struct vfsDatabase *d, enum wal_reset rea
 {
 	struct local_readers *readers = &d->readers;
 	mtx_lock(&readers->mtx);
+	readers->copies = 0;
 	for (queue *item = queue_head(&readers->snapshots); item != &readers->snapshots;) {
 		struct local_snapshot *s = QUEUE_DATA(item, struct local_snapshot, queue);
 		item = item->next;

@@ -217,17 +217,23 @@ export const DQLITE_ERRORS = {
    * @remedy End read transactions promptly, and read large tables in pages
    * ([limits](explanation/consistency.md#long-reads)).
    */
-  LOCAL_READ_ABORTED: entry(
-    'A local read was aborted because replication has replaced the data that it was reading',
-    'transaction',
-    'not-executed',
-    "retry it, or use the consistency level 'leader' for a long read",
-  ),
   SNAPSHOT_TOO_OLD: entry(
     'A read transaction or stream was ended because {reason}',
     'none',
     'not-executed',
     'end read transactions promptly, and read large tables in pages',
+  ),
+  /**
+   * A read transaction or stream at the `local` level stayed open during very large writes, or while its member
+   * installed a snapshot.
+   *
+   * @remedy Retry it, or use the level `leader` for a long read ([limits](explanation/consistency.md#local-reads)).
+   */
+  LOCAL_READ_ABORTED: entry(
+    'A local read was aborted because replication has replaced the data that it was reading',
+    'transaction',
+    'not-executed',
+    "retry it, or use the consistency level 'leader' for a long read",
   ),
   INCOMPATIBLE_DEPENDENCY: entry(
     'The installed {dependency} ({version}) is not compatible with @microcluster/dqlite: {api} is missing or has changed',

@@ -120,6 +120,21 @@ describe.runIf(isPinned)('a local copy', () => {
     await expect(reader.query(CONTENTS)).rejects.toMatchObject(ABORTED);
   });
 
+  it('aborts the reads for which one checkpoint would copy more than 128 MiB', async () => {
+    const { leader, writer } = await startPair();
+    await writer.exec(insert(7000));
+    const readers = await Promise.all(Array.from({ length: 6 }, () => openCopy(leader, writer)));
+    await Promise.all(readers.map(beginSnapshot));
+
+    await writer.exec('UPDATE t SET data = randomblob(3500)');
+
+    const results = await Promise.allSettled(readers.map((reader) => reader.query(CONTENTS)));
+    expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([
+      { reason: ABORTED },
+      { reason: ABORTED },
+    ]);
+  });
+
   it('installs a snapshot from the leader despite an open read, an unread result and a running statement', async () => {
     const { follower, writer } = await startPair({ snapshot: { threshold: 64, trailing: 64 } });
     await writer.exec(insert(300));
