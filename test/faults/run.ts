@@ -8,7 +8,13 @@ import { Clients } from './clients.js';
 import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.js';
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
-import { FAULTS, PARTITION_ALL, rollingUpgrade, SKEW_CLOCKS } from './nemesis/faults/index.js';
+import {
+  DELAY_REPLICATION,
+  FAULTS,
+  PARTITION_ALL,
+  rollingUpgrade,
+  SKEW_CLOCKS,
+} from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
 import { schedule, type FaultStep } from './nemesis/schedule.js';
@@ -27,6 +33,8 @@ const OPENING_STEPS = [
   { faults: [SKEW_CLOCKS.name], durationMs: 0, pauseMs: 0 },
   // The schedule may never inject it alone. Its second half is beyond the default of `maxStalenessMs`.
   { faults: [PARTITION_ALL.name], durationMs: 12_000, pauseMs: 1_000 },
+  // Few other faults make local reads alternate between the copy and the leader.
+  { faults: [DELAY_REPLICATION.name], durationMs: 12_000, pauseMs: 1_000 },
 ];
 
 export interface RunOptions extends FaultClusterOptions {

@@ -49,6 +49,7 @@ it(
     const steps = [
       step(0, 'jump-leader-clock'),
       step(4_000, 'partition-all'),
+      step(3_000, 'delay-replication'),
       step(2_000, 'skew-clocks', 'crash-leader'),
       step(6_000, 'partition-leader'),
       step(0, 'stall-follower'),

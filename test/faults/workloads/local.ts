@@ -1,10 +1,12 @@
 /** Writes of every form, and reads with `consistency: 'local'`. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { checkLocalAvailability } from '../checkers/local-availability.js';
 import { checkLocalReads } from '../checkers/local-reads.js';
 import type { Verdict } from '../checkers/violation.js';
 import {
   localResultSchema,
   READ_FORMS,
+  successful,
   WRITE_FORMS,
   type LocalCall,
   type LocalOperation,
@@ -20,6 +22,13 @@ import { RecordedWorkload } from './workload.js';
 
 const BOUNDS_MS = [0, 50, 300, 1_500, 5_000];
 const HOLD_MS = { least: 100, most: 3_000 };
+/** A member's own writes keep its reads current, which would hide a violation of the other guarantees. */
+const WRITER_PAUSE = { probability: 0.1, ms: 2_500 };
+/**
+ * After a read on the leader, a member's clients pause for longer than `delay-replication` delays its copy. Otherwise each
+ * read would send the next one to the leader too.
+ */
+const CATCH_UP_MS = 900;
 const DEADLINE_MS = 10_000;
 /** Short, so that a partitioned member gets reads with every bound, and a frozen one resumes with recent requests. */
 const BOUNDED_TIMEOUT_MS = 1_000;
@@ -38,9 +47,12 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
     (session, random) => this.readSlowly(session, random),
   ];
   override readonly clientFactor = this.tasks.length;
+  /** By host, when its clients continue. */
+  private readonly pausedUntil = new Map<number, number>();
   private nextId = 1;
 
   async act(session: Session, random: Random): Promise<void> {
+    if (this.clock() < (this.pausedUntil.get(session.member.host) ?? 0)) return;
     await this.tasks[session.client % this.tasks.length]?.(session, random);
   }
 
@@ -79,6 +91,7 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
   private async writeAndRead(session: Session, random: Random): Promise<void> {
     await this.send(session, { kind: 'write', id: this.nextId++, form: random.pick(WRITE_FORMS) });
     await this.read(session, random);
+    if (random.fraction() < WRITER_PAUSE.probability) await sleep(WRITER_PAUSE.ms);
   }
 
   /** The first read may go to the leader. The second must then not return to an older copy. */
@@ -95,7 +108,7 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
     return this.read(session, random, { form: 'transaction', holdMs });
   }
 
-  private read(
+  private async read(
     session: Session,
     random: Random,
     options?: Partial<ReadCall>,
@@ -105,7 +118,11 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
       maxStalenessMs: Infinity,
       deadlineMs: DEADLINE_MS,
     };
-    return this.send(session, { kind: 'read', ...defaults, ...options });
+    const operation = await this.send(session, { kind: 'read', ...defaults, ...options });
+    if (successful([operation], 'read')[0]?.result.source === 'leader') {
+      this.pausedUntil.set(session.member.host, operation.ended + CATCH_UP_MS);
+    }
+    return operation;
   }
 
   private send(session: Session, body: LocalRequest): Promise<LocalOperation> {

@@ -47,7 +47,7 @@ export abstract class RecordedWorkload<Call, Result> implements Workload {
   protected readonly history: Operation<Call, Result>[] = [];
   private readonly successes = new Map<number, number>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(protected readonly clock: Clock) {}
 
   abstract act(session: Session, random: Random): Promise<void>;
   abstract finish(session: Session): Promise<void>;

@@ -63,6 +63,7 @@ export class LinkProxies implements AsyncDisposable {
           const condition = (from: number, to: number): Partial<LinkCondition> =>
             conditions
               .filter((it) => it.from === from && it.to === to)
+              .filter((it) => it.isOutboundOnly !== true || from === host)
               .reduce<Partial<LinkCondition>>((all, it) => ({ ...all, ...it }), {});
           return [
             address,

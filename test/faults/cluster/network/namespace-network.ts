@@ -57,9 +57,10 @@ export class NamespaceNetwork implements Network {
         run(['ip', 'netns', 'exec', namespace, 'nft', '-f', '-'], ruleset(host, conditions)),
       ),
       this.proxies?.shape(
-        conditions.map(({ from, to, delayMs, bytesPerSecond }) => ({
+        conditions.map(({ from, to, delayMs, bytesPerSecond, isOutboundOnly = false }) => ({
           from,
           to,
+          isOutboundOnly,
           ...(delayMs !== undefined && { delayMs }),
           ...(bytesPerSecond !== undefined && { bytesPerSecond }),
         })),

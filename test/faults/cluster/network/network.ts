@@ -15,6 +15,8 @@ export interface LinkCondition extends Link {
   /** Added latency. */
   readonly delayMs?: number;
   readonly bytesPerSecond?: number;
+  /** Applies `delayMs` and `bytesPerSecond` only to the connections that `from` has opened. */
+  readonly isOutboundOnly?: boolean;
 }
 
 /** How to start a process on a host of the network. */

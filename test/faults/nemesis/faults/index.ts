@@ -9,7 +9,7 @@ import { PROCESS_FAULTS } from './processes.js';
 import { ROLLING_RESTART } from './rolling.js';
 
 export { SKEW_CLOCKS } from './clocks.js';
-export { PARTITION_ALL } from './links.js';
+export { DELAY_REPLICATION, PARTITION_ALL } from './links.js';
 export { ROLLING_UPGRADE, rollingUpgrade } from './rolling.js';
 
 export const FAULTS: readonly Fault[] = [

@@ -1,10 +1,12 @@
 /** Network faults: partitions of several shapes, delay, packet loss and limited bandwidth. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Link, LinkCondition } from '../../cluster/network/index.js';
-import { always, takeLeader, type Fault, type FaultContext } from '../fault.js';
+import { always, takeFollower, takeLeader, type Fault, type FaultContext } from '../fault.js';
 
 /** Long enough for the operations of paused clients to finish, unless another fault delays them. */
 const DRAIN_MS = 500;
+/** Long enough for the other members to elect a leader and write, unless another fault delays them. */
+const FAILOVER_MS = 8_000;
 
 const both = (one: number, other: number): Link[] => [
   { from: one, to: other },
@@ -59,6 +61,27 @@ const PARTITION_WRITING_LEADER: Fault = {
       return await context.cluster.breakLinks(alone(context, leader.host));
     } finally {
       for (const member of others) member.areClientsPaused = false;
+    }
+  },
+};
+
+/**
+ * Partitions the leader, and freezes it during the failover. It then resumes as a leader with stale data. Without the
+ * freeze, it usually steps down before its successor has acknowledged a write.
+ */
+const PARTITION_FROZEN_LEADER: Fault = {
+  name: 'partition-frozen-leader',
+  concerns: 'network',
+  isPossible: always,
+  async begin(context) {
+    const leader = await takeLeader(context);
+    leader.signalAll('SIGSTOP');
+    try {
+      const heal = await context.cluster.breakLinks(alone(context, leader.host));
+      await sleep(FAILOVER_MS);
+      return heal;
+    } finally {
+      leader.signalAll('SIGCONT');
     }
   },
 };
@@ -124,14 +147,28 @@ function lossy(context: FaultContext): LinkCondition[] {
 /** Isolates every member, so that there is no quorum. */
 export const PARTITION_ALL = onLinks('partition-all', (context) => cut(allLinks(hostsOf(context))));
 
+/**
+ * Delays the Raft messages to one follower, but not the responses to its queries. Its copy is then behind what it has
+ * written and read on the leader.
+ */
+export const DELAY_REPLICATION = onLinks('delay-replication', async (context) => {
+  const { host } = await takeFollower(context);
+  const delayMs = context.random.integer(300, 700);
+  return allLinks(hostsOf(context))
+    .filter(({ to }) => to === host)
+    .map((link) => ({ ...link, delayMs, isOutboundOnly: true }));
+});
+
 export const LINK_FAULTS: readonly Fault[] = [
   onLinks('partition-leader', leaderAlone),
   PARTITION_WRITING_LEADER,
+  PARTITION_FROZEN_LEADER,
   PARTITION_ALL,
   onLinks('partition-halves', halves),
   onLinks('partition-ring', ring),
   onLinks('partition-one-way', oneWay),
   onLinks('delay', slow),
+  DELAY_REPLICATION,
   onLinks('distance', distant),
   onLinks('throttle', narrow),
   onLinks('loss', lossy),
