@@ -2,6 +2,7 @@
 import { atStatement } from '../client/connection/sequence.js';
 import { DqliteError } from '../errors/index.js';
 import { type Builder, isBuilder, runnerOf } from './compat/batched-builder.js';
+import { parameterizedSql } from './compat/display-sql.js';
 import type { BuiltQuery } from './read-back.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 
@@ -29,7 +30,7 @@ function parseStatement(statement: unknown, index: number): BatchInput {
   if (!Array.isArray(parameters)) throw misuse(index, "'parameters' must be an array");
   let source: BatchInput['source'];
   if (isBuilder(query)) source = query;
-  else if (typeof sql === 'string') source = [sql, parameters];
+  else if (typeof sql === 'string') source = snapshot(sql, parameters);
   else throw misuse(index, 'pass a query builder, { query: builder } or { sql, parameters }');
   // A misspelled expectation must not let the batch commit.
   const known = ['expectAffected', ...(source === query ? ['query'] : ['sql', 'parameters'])];
@@ -40,6 +41,12 @@ function parseStatement(statement: unknown, index: number): BatchInput {
   if (typeof expectAffected !== 'number' || !Number.isInteger(expectAffected) || expectAffected < 0)
     throw misuse(index, "'expectAffected' must be an integer of 0 or more");
   return { source, expectAffected };
+}
+
+/** The caller may reuse its array. That of `getQueryAndParameters()` is kept, because it identifies the conversions. */
+function snapshot(sql: string, parameters: unknown[]): BuiltQuery {
+  const isPlain = parameterizedSql(sql, parameters).values === parameters;
+  return [sql, isPlain ? [...parameters] : parameters];
 }
 
 function checkOwner(builder: Builder, runner: TransactionalQueryRunner, index: number): void {

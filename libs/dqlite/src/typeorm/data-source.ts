@@ -151,6 +151,10 @@ export class DqliteDataSource extends SqliteDataSource {
     statements: readonly BatchStatement[],
     options: SqlCallOptions = {},
   ): Promise<unknown[]> {
+    if ('expectAffected' in options) {
+      const reason = "put 'expectAffected' on a statement, not in the options";
+      throw new DqliteError('MISUSE', { what: 'batch()', reason });
+    }
     const runner = this.driver.createQueryRunner('master');
     Object.assign(runner, { manager: this.createEntityManager(runner) });
     try {

@@ -257,6 +257,20 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
     expect(await state()).toEqual([10]);
   });
 
+  it('rejects an expectation among the options', async () => {
+    await expect(source.batch([order('a')], { expectAffected: 0 } as never)).rejects.toThrow(
+      'on a statement',
+    );
+  });
+
+  it('takes its parameters when it is called', async () => {
+    const statement = order('a');
+    const running = source.batch([statement]);
+    statement.parameters[0] = 'b';
+    await running;
+    expect(await state()).toEqual([10, 'a']);
+  });
+
   it('logs its statements and calls subscribers', async () => {
     const events: string[] = [];
     const logged = vi.spyOn(source.logger, 'logQuery');

@@ -1,5 +1,6 @@
 /** The writes that wait for a group commit, and those that share one transaction. */
 import type { DqliteError } from '../../errors/index.js';
+import { clearTimeout, setTimeout } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
 import type { Sequence, StepResult } from '../connection/sequence.js';
 import { outcomeUnknown } from '../connection/server-failure.js';
@@ -8,6 +9,7 @@ import { Deadline } from '../deadline.js';
 import type { Waiter } from '../fifo-lock.js';
 import type { StatementOptions } from '../leader/statement-options.js';
 import type { Statement } from '../sql/statement.js';
+import { SLOW_MS } from './slow-statements.js';
 
 /**
  * Limits the encoded size of a batch, because its writes wait for one another, and the Raft log keeps its latest entries in memory.
@@ -54,9 +56,11 @@ export class Batch {
   readonly writes: PreparedWrite[] = [];
   readonly entries: PendingWrite[] = [];
   readonly #abort = new AbortController();
-  /** Expires when every write in the batch has timed out or been aborted. */
+  /** Expires when every write in the batch has timed out or been aborted, or the batch is interrupted. */
   readonly deadline = new Deadline({ signal: this.#abort.signal, deadlineMs: Infinity });
   #bytes = 0;
+  #isExecuted = false;
+  #interruption: NodeJS.Timeout | undefined;
 
   constructor(address: string) {
     this.address = address;
@@ -72,10 +76,20 @@ export class Batch {
     return true;
   }
 
+  /** Records that no statement is running any more. From here on, an interruption could make the outcome unknown. */
+  executed(): void {
+    this.#isExecuted = true;
+    clearTimeout(this.#interruption);
+  }
+
   /** Detaches a write that timed out or was aborted. The others continue. @returns its `OUTCOME_UNKNOWN` error */
   cancel(pending: PendingWrite): DqliteError {
     pending.batch = undefined;
     if (this.entries.every(({ batch }) => batch !== this)) this.#abort.abort();
+    else if (!this.#isExecuted) {
+      // The canceled write may never finish. After the interruption, the others run separately.
+      this.#interruption ??= setTimeout(() => this.#abort.abort(), SLOW_MS);
+    }
     return outcomeUnknown(pending.write.deadline.error(OPERATION), this.address);
   }
 }

@@ -258,17 +258,18 @@ export class GroupCommit {
    * unknown outcome.
    */
   async #commitBatch(
-    { address, writes, entries, deadline }: Batch,
+    batch: Batch,
     ownWrite: PreparedWrite,
     fillBatch: () => void,
     session: SqlSession,
     beginDeadline: Deadline,
   ): Promise<BatchOutcome> {
+    const { address, writes, entries, deadline } = batch;
     const { number, writes: first } = this.#markers.next();
     try {
       const build = (): BatchRequest => {
         fillBatch();
-        return { first, writes, deadline };
+        return { first, writes, deadline, onExecuted: () => batch.executed() };
       };
       const { outcomes, commitError } = await session.runBatch(beginDeadline, build, ownWrite);
       for (const [at, { write }] of entries.entries()) {

@@ -7,7 +7,7 @@ import type { Statement } from '../sql/statement.js';
  * With a lower value, a pause of the event loop looks like a slow statement. With a higher value, one statement can
  * delay a batch for longer.
  */
-const SLOW_MS = 250;
+export const SLOW_MS = 250;
 const MAX_ENTRIES = 100;
 
 export class SlowStatements {

@@ -31,6 +31,8 @@ export interface BatchRequest {
   readonly writes: readonly PreparedWrite[];
   /** Applies to all the writes and to COMMIT. */
   readonly deadline: Deadline;
+  /** Called when the writes have finished or failed, before COMMIT is sent. */
+  readonly onExecuted?: () => void;
 }
 
 /** The result of a batch. */
@@ -236,7 +238,7 @@ export class SqlSession {
             restore?.();
             await this.#sequences.requireReturning(unchecked, deadline);
             batch = buildBatch();
-            outcomes.push(...(await this.#sendBatch(batch)));
+            outcomes.push(...(await this.#sendBatch(batch).finally(batch.onExecuted)));
           },
           () => batch?.deadline ?? deadline,
         ),
