@@ -37,8 +37,8 @@ describe('OnDemandAsyncStorage', () => {
   });
 
   it('disables its storage when the last scope ends, and enables it for the next', async () => {
-    const turnedOff = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
     const scopes = new OnDemandAsyncStorage<string>();
+    const turnedOff = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
     const long = scopes.run('long', () => nextTurn().then(nextTurn));
     await scopes.run('short', () => Promise.resolve());
     expect(turnedOff).not.toHaveBeenCalled();

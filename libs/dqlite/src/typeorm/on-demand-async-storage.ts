@@ -18,6 +18,11 @@ export class OnDemandAsyncStorage<T> {
   private readonly storage = new AsyncLocalStorage<Scope<T> | undefined>();
   private open = 0;
 
+  constructor() {
+    // With `--no-async-context-frame`, Node 24 enables a storage when it is created.
+    this.storage.disable();
+  }
+
   /** The value of the caller's innermost open scope. */
   get(): T | undefined {
     return this.innermost()?.value;
