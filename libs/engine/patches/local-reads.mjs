@@ -7,7 +7,13 @@ export default {
     'docs/explanation/local-reads.md has the safety argument.',
   test: 'libs/dqlite/test/engine/local-reads.integration.spec.ts',
   suitsUpstream: false,
-  files: ['local-snapshots.h', 'local-snapshots.inc.h', 'local-file.inc.h', 'local-requests.c'],
+  files: [
+    'local-snapshots.h',
+    'local-snapshots.inc.h',
+    'local-file.inc.h',
+    'local-open.inc.h',
+    'local-requests.c',
+  ],
   edits: [
     {
       file: 'src/vfs.c',
@@ -86,8 +92,12 @@ export default {
       after: '\tSTART_V0(open, db);\n',
       insert:
         '\tif (request.flags == MICROCLUSTER_LOCAL_MARKER) {\n' +
-        '\t\tif (microcluster_open_local(g, request.filename)) {\n\t\t\tSUCCESS_V0(db, DB);\n' +
-        '\t\t} else {\n\t\t\tfailure(req, SQLITE_CANTOPEN, "no local copy");\n\t\t}\n\t\treturn 0;\n\t}\n',
+        '\t\treturn handle_open_local(g, req, request.filename);\n\t}\n',
+    },
+    {
+      file: 'src/gateway.c',
+      before: 'static int handle_open(',
+      insert: '#include "../microcluster/local-open.inc.h"\n\n',
     },
     {
       file: 'src/conn.c',
