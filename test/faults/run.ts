@@ -194,7 +194,9 @@ async function inject(
     if (!step.faults.every((name) => names.includes(name))) continue;
     await nemesis.carryOut({ ...step, seed: options.seed }, signal);
   }
-  for (const step of options.steps ?? schedule(random.fork('schedule'), names)) {
+  // Many faults need a leader in order to begin, and would wait for one until their timeout.
+  const steps = options.steps ?? schedule(random.fork('schedule'), names, PARTITION_ALL.name);
+  for (const step of steps) {
     if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
     await nemesis.carryOut(step, signal);
   }

@@ -4,8 +4,8 @@ import { schedule, type FaultStep } from './schedule.js';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
-function take(count: number, seed: number): FaultStep[] {
-  const steps = schedule(new Random(seed), NAMES);
+function take(count: number, seed: number, last?: string): FaultStep[] {
+  const steps = schedule(new Random(seed), NAMES, last);
   return Array.from({ length: count }, () => steps.next().value);
 }
 
@@ -25,5 +25,14 @@ describe('a schedule', () => {
   it('pairs some faults', () => {
     const sizes = new Set(take(50, 1).map(({ faults }) => faults.length));
     expect([...sizes].toSorted()).toEqual([1, 2]);
+  });
+
+  it('begins the given fault after the other one of its pair', () => {
+    const positions = (last?: string) =>
+      take(200, 1, last)
+        .filter(({ faults }) => new Set(faults).size === 2 && faults.includes('a'))
+        .map(({ faults }) => faults.indexOf('a'));
+    expect(positions()).toContain(0);
+    expect(positions('a')).toEqual(positions().map(() => 1));
   });
 });

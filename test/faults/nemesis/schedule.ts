@@ -21,8 +21,13 @@ const MAX_SEED = 2 ** 31;
  * An endless schedule that uses every fault before it repeats one.
  *
  * @param names the faults to choose from, in an order that is stable between runs
+ * @param last a fault that begins after the other one of its pair
  */
-export function* schedule(random: Random, names: readonly string[]): Generator<FaultStep, never> {
+export function* schedule(
+  random: Random,
+  names: readonly string[],
+  last?: string,
+): Generator<FaultStep, never> {
   let rest: string[] = [];
   const next = (): string => {
     if (rest.length === 0) rest = random.shuffled(names);
@@ -31,8 +36,9 @@ export function* schedule(random: Random, names: readonly string[]): Generator<F
   for (;;) {
     const first = next();
     const isPair = random.fraction() < SHARE_OF_PAIRS;
+    const faults = isPair ? [first, next()] : [first];
     yield {
-      faults: isPair ? [first, next()] : [first],
+      faults: first === last ? faults.toReversed() : faults,
       durationMs: random.integer(DURATION_MS.least, DURATION_MS.most),
       pauseMs: random.integer(PAUSE_MS.least, PAUSE_MS.most),
       seed: random.integer(0, MAX_SEED),
