@@ -6,6 +6,7 @@ import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { preamble } from '../../src/process/compat/raft-messages.js';
+import type { Relay } from './relay.fixture.js';
 import {
   clientOf,
   insertMegabytes,
@@ -15,6 +16,8 @@ import {
 } from './relayed-voters.fixture.js';
 
 const { isPinned } = findLibrary().profile;
+/** The response to a heartbeat has 70 bytes in TLS. Each side of a handshake sends several hundred. */
+const MAX_RESPONSE_BYTES = 100;
 
 it('starts no election when only one voter has lost the leader', async () => {
   const [leader, alone, other] = await relayedVoters(1_000);
@@ -63,6 +66,16 @@ async function requestVote(voter: RelayedVoter, { member }: RelayedVoter, term: 
   await closed;
 }
 
+/** A follower knows its leader before it has opened the connection for its responses. */
+async function untilResponding(relay: Relay): Promise<void> {
+  let seen = relay.sentBytes;
+  await eventually('a response to a heartbeat', () => {
+    const added = relay.sentBytes - seen;
+    seen = relay.sentBytes;
+    return added > 0 && added <= MAX_RESPONSE_BYTES;
+  });
+}
+
 describe.runIf(isPinned)('a former leader with an entry that was never committed', () => {
   /** Isolates the leader with a write, lets another voter take over, and heals the network. */
   async function depose(ballastMegabytes: number) {
@@ -98,6 +111,7 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
     await writer.query('SELECT count(*) FROM t');
     // Concurrent dumps keep the engine busy for several heartbeat intervals.
     const dumpers = await Promise.all(Array.from({ length: 4 }, () => former.connect()));
+    await untilResponding(former.to(leader));
     former.to(leader).hold({ newConnections: false });
     await eventually('a delayed response', () => former.to(leader).hasHeldBytes);
     for (const voter of [former, follower]) leader.to(voter).hold();
