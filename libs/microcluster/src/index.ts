@@ -82,8 +82,8 @@ export {
   type ManagementRequest,
   type ManagementRouteOptions,
   type MemberRequest,
-} from './operations/extensions/decorators.js';
-export { NeedsProvider } from './operations/extensions/needs-provider.js';
+} from './operations/features/decorators.js';
+export { NeedsProvider } from './operations/features/needs-provider.js';
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-routes/core-route.js';
@@ -91,7 +91,7 @@ export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';
-export { LocalFiles } from './operations/extensions/local-files.js';
+export { LocalFiles } from './operations/features/local-files.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {

@@ -3,9 +3,9 @@ import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { ApiTokens } from '../operations/credentials/api-tokens.js';
-import { auditable, bearerToken } from '../operations/credentials/formats.js';
-import { Tickets } from '../operations/credentials/tickets.js';
+import { ApiTokens } from '../auth/credentials/api-tokens.js';
+import { auditable, bearerToken } from '../auth/credentials/formats.js';
+import { Tickets } from '../auth/credentials/tickets.js';
 import {
   API_TOKENS_PATH,
   apiTokenRequestSchema,

@@ -12,11 +12,11 @@ import {
   REVOCATIONS_PATH,
   revocationsSchema,
   type MemberSessions,
-} from '../operations/credentials/credential-peers.js';
-import { CredentialSync } from '../operations/credentials/credential-sync.js';
-import { LoginLinks } from '../operations/credentials/login-links.js';
-import { Sessions } from '../operations/credentials/sessions.js';
-import { Tickets } from '../operations/credentials/tickets.js';
+} from '../auth/credentials/credential-peers.js';
+import { CredentialSync } from '../auth/credentials/credential-sync.js';
+import { LoginLinks } from '../auth/credentials/login-links.js';
+import { Sessions } from '../auth/credentials/sessions.js';
+import { Tickets } from '../auth/credentials/tickets.js';
 import { parseValue } from '../protocol/parse-body.js';
 
 @Injectable()

@@ -9,9 +9,9 @@ import {
   type CoreRequest,
   type CoreRouteDefinition,
 } from '../http/core-routes/core-route.js';
-import type { ManagementRequest, MemberRequest } from '../operations/extensions/decorators.js';
-import { ExtensionCommands } from '../operations/extensions/extension-commands.js';
-import type { ExtensionMethod } from '../operations/extensions/extension-methods.js';
+import type { ManagementRequest, MemberRequest } from '../operations/features/decorators.js';
+import { ExtensionCommands } from '../operations/features/extension-commands.js';
+import type { ExtensionMethod } from '../operations/features/extension-methods.js';
 import {
   commandCallSchema,
   commandGroupsSchema,

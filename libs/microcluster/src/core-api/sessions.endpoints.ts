@@ -6,14 +6,14 @@ import { isMicroclusterError, MicroclusterError } from '../errors/microcluster-e
 import type { Actor } from '../http/authorization/actor.js';
 import { Authorizer } from '../http/authorization/authorizer.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { CredentialSync } from '../operations/credentials/credential-sync.js';
-import { FailedLogins } from '../operations/credentials/failed-logins.js';
-import { auditable, bearerToken, pastedCode, PREFIXES } from '../operations/credentials/formats.js';
-import { HandOvers } from '../operations/credentials/hand-overs.js';
-import { LoginLinks } from '../operations/credentials/login-links.js';
-import type { SessionClaims } from '../operations/credentials/session-claims.js';
-import { SessionDirectory } from '../operations/credentials/session-directory.js';
-import { actorOf, Sessions } from '../operations/credentials/sessions.js';
+import { CredentialSync } from '../auth/credentials/credential-sync.js';
+import { FailedLogins } from '../auth/credentials/failed-logins.js';
+import { auditable, bearerToken, pastedCode, PREFIXES } from '../auth/credentials/formats.js';
+import { HandOvers } from '../auth/credentials/hand-overs.js';
+import { LoginLinks } from '../auth/credentials/login-links.js';
+import type { SessionClaims } from '../auth/credentials/session-claims.js';
+import { SessionDirectory } from '../auth/credentials/session-directory.js';
+import { actorOf, Sessions } from '../auth/credentials/sessions.js';
 import {
   handOverSchema,
   LOGIN_LINKS_PATH,

@@ -9,7 +9,7 @@ import {
   CliGroup,
   ManagementRoute,
   type ManagementRequest,
-} from '../operations/extensions/decorators.js';
+} from '../operations/features/decorators.js';
 import { TestApplication } from './application.fixture.js';
 import { MicroclusterModule } from './microcluster.module.js';
 
