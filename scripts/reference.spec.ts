@@ -91,7 +91,7 @@ it('every heading that a comment cites, as in protocol.md, "Trust", exists', () 
     [...joined(text).matchAll(/([\w-]+\.md), "([^"]+)"/g)].map(
       ([name, page = '', heading = '']) => ({
         where: `${file}: ${name}`,
-        isThere: texts.get(`docs/reference/${page}`)?.includes(`# ${heading}\n`) === true,
+        isThere: texts.get(`docs/internals/${page}`)?.includes(`# ${heading}\n`) === true,
       }),
     ),
   );

@@ -39,7 +39,7 @@ const applications = [
 ];
 
 it('the catalog lists every endpoint of the protocol', async () => {
-  const page = await readFile(join(REPOSITORY, 'docs/reference/protocol.md'), 'utf8');
+  const page = await readFile(join(REPOSITORY, 'docs/internals/protocol.md'), 'utf8');
   const endpoints = [...page.matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map((match) => match[1]);
   const rows = catalog.map(({ method, path }) => `${method} ${path}`);
   expect(rows.toSorted()).toEqual(endpoints.toSorted());

@@ -36,7 +36,7 @@ const COMPILED_ELSEWHERE = new Set([
   'examples/notes/README.md',
   'libs/dqlite/README.md',
   'libs/testing/README.md',
-  'docs/getting-started.md',
+  'docs/tutorial.md',
   'docs/how-to/monitor.md',
   'docs/how-to/move-an-application.md',
   'docs/how-to/openapi.md',
@@ -151,7 +151,7 @@ it.concurrent(
 
 it('the code in the README is an excerpt of the tutorial', async () => {
   const excerpt = (await blocksOf('README.md', 'ts')).join('').split('\n');
-  const tutorial = (await blocksOf('docs/getting-started.md', 'ts')).join('').split('\n');
+  const tutorial = (await blocksOf('docs/tutorial.md', 'ts')).join('').split('\n');
   expect(excerpt.length).toBeGreaterThan(5);
   expect(tutorial).toEqual(expect.arrayContaining(excerpt));
 });
@@ -177,7 +177,7 @@ it('the example of @microcluster/dqlite runs', async () => {
 });
 
 it('every test in the table of guarantees exists', async () => {
-  const text = await readFile(join(REPOSITORY, 'docs/reference/guarantees.md'), 'utf8');
+  const text = await readFile(join(REPOSITORY, 'docs/internals/guarantees.md'), 'utf8');
   const paths = [...text.matchAll(/`((?:test|libs)\/[^`\s]+)`/g)].map((match) => match[1] ?? '');
   expect(paths.length).toBeGreaterThan(50);
   expect(paths.filter((path) => !existsSync(join(REPOSITORY, path)))).toEqual([]);

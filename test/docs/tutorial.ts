@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { blocksBelow, type CodeBlock } from './document.js';
 
-export const TUTORIAL = 'docs/getting-started.md';
+export const TUTORIAL = 'docs/tutorial.md';
 
 /** The sections that follow either way of creating the project. */
 export const APPLICATION_SECTIONS = ['Write the application', 'Run a cluster'];

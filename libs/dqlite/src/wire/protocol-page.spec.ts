@@ -1,9 +1,9 @@
-/** `docs/reference/dqlite-protocol.md` lists the same type numbers that the codec uses. */
+/** `docs/internals/dqlite-protocol.md` lists the same type numbers that the codec uses. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { REQUEST_TYPE, RESPONSE_TYPE } from './constants.js';
 
-const PAGE = new URL('../../../../docs/reference/dqlite-protocol.md', import.meta.url);
+const PAGE = new URL('../../../../docs/internals/dqlite-protocol.md', import.meta.url);
 
 it.each([
   ['Requests', REQUEST_TYPE],

@@ -1,4 +1,4 @@
-/** Checks that `docs/reference/protocol.md` lists every endpoint with its listeners and access rules. */
+/** Checks that `docs/internals/protocol.md` lists every endpoint with its listeners and access rules. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
@@ -6,7 +6,7 @@ import type { CoreRouteDefinition } from '../http/core-routes/core-route.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { TestApplication } from '../module/application.fixture.js';
 
-const PAGE = new URL('../../../../docs/reference/protocol.md', import.meta.url);
+const PAGE = new URL('../../../../docs/internals/protocol.md', import.meta.url);
 const ROW = /^\| `([A-Z]+ \/core\S*)` *\| `([^`]+)` *\|(?: `([^`]+)`)? *\|/gm;
 
 /** The exceptions to the default access rule, as the page lists them. */

@@ -22,7 +22,7 @@ function entry(status: number, text: string, hint?: string): CatalogEntry {
 }
 
 /**
- * Append-only: the codes are public and stable. Messages that appear in `docs/reference/protocol.md` are part of the
+ * Append-only: the codes are public and stable. Messages that appear in `docs/internals/protocol.md` are part of the
  * wire protocol and must not be reworded. Entries with a doc comment are listed in `docs/troubleshooting.md`.
  */
 export const MICROCLUSTER_ERRORS = {

@@ -1,4 +1,4 @@
-/** What a member knows about its own copy of the databases (docs/explanation/local-reads.md). Its clients share it. */
+/** What a member knows about its own copy of the databases (docs/internals/local-reads.md). Its clients share it. */
 import { inRootContext } from '../../root-context.js';
 import { performance } from '../../timers.js';
 import { untilAbort } from '../../until-abort.js';
