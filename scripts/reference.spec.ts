@@ -91,7 +91,9 @@ it('every heading that a comment cites, as in protocol.md, "Trust", exists', () 
     [...joined(text).matchAll(/([\w-]+\.md), "([^"]+)"/g)].map(
       ([name, page = '', heading = '']) => ({
         where: `${file}: ${name}`,
-        isThere: texts.get(`docs/internals/${page}`)?.includes(`# ${heading}\n`) === true,
+        isThere: ['internals', 'reference'].some((folder) =>
+          texts.get(`docs/${folder}/${page}`)?.includes(`# ${heading}\n`),
+        ),
       }),
     ),
   );

@@ -105,7 +105,7 @@ export interface MetricsArgs {
   readonly coreApi?: boolean;
 }
 
-/** The listener for people and scripts (`docs/how-to/grant-access.md`). */
+/** The listener for people and scripts (`docs/how-to/console.md`). */
 export interface ManagementArgs {
   /**
    * `ip:port`, or `:port` for all interfaces, with TLS. `http://127.0.0.1:port` serves plain HTTP, on loopback only.
@@ -158,7 +158,7 @@ export interface BackupS3Settings extends S3Connection {
   readonly url?: string;
 }
 
-/** How machines form a cluster without an operator (`docs/how-to/form-a-cluster.md`). */
+/** How machines form a cluster without an operator (`docs/how-to/members.md`). */
 export interface FormationSettings {
   /**
    * The name under which this machine joins. A member keeps its recorded name. Default: the environment variable
