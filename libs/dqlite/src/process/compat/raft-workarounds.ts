@@ -1,5 +1,5 @@
 /**
- * Enables each workaround that synthesizes a Raft message, depending on the libdqlite build. docs/reference/engine.md
+ * Enables each workaround that synthesizes a Raft message, depending on the libdqlite build. docs/internals/engine.md
  * lists the messages.
  */
 import type { LibraryProfile } from '../../native/library-profile.js';

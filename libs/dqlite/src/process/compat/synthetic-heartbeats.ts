@@ -2,7 +2,7 @@
  * Synthetic heartbeats to one follower, or a follower's synthetic responses to its leader. They use a separate
  * connection, because libdqlite's may be occupied by a large message.
  *
- * Neither message can commit an entry, so either may arrive at any time. docs/reference/engine.md has the argument.
+ * Neither message can commit an entry, so either may arrive at any time. docs/internals/engine.md has the argument.
  */
 import { performance } from '../../timers.js';
 import { WORD } from '../../wire/constants.js';
