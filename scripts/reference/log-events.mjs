@@ -65,7 +65,7 @@ export const WARNING_EVENTS = {
   'background-queries-dropped': {
     description:
       '1,000 ticks of one timer are waiting for the database, and further ticks are dropped.',
-    hint: 'Initialize or upgrade the member, or [start the timer in a `databaseOpen` hook](how-to/start-with-data.md#run-work-only-while-the-database-is-open).',
+    hint: 'Initialize or upgrade the member, or [start the timer in a `databaseOpen` hook](how-to/hooks-and-events.md#run-work-only-while-the-database-is-open).',
   },
   'bootstrap-failed': {
     description: '`microctl init --bootstrap` failed and was rolled back.',

@@ -15,6 +15,101 @@ const OLD_DATABASE = `
   INSERT INTO books (title, added, authorId) VALUES ('Emma', '1815-12-23 10:00:00', 1);
 `;
 
+/** The files of the guide's application that the move does not change. */
+const APPLICATION = [
+  `// src/book.entity.ts
+import { Column, CreateDateColumn, Entity, ManyToOne, PrimaryGeneratedColumn } from 'typeorm';
+
+@Entity('authors')
+export class Author {
+  @PrimaryGeneratedColumn()
+  id: number;
+
+  @Column({ unique: true })
+  name: string;
+}
+
+@Entity('books')
+export class Book {
+  @PrimaryGeneratedColumn()
+  id: number;
+
+  @Column()
+  title: string;
+
+  @ManyToOne(() => Author, { cascade: true, eager: true })
+  author: Author;
+
+  @CreateDateColumn()
+  added: Date;
+}
+`,
+  `// src/books.controller.ts
+import { Body, Controller, Get, Post } from '@nestjs/common';
+import { InjectRepository } from '@nestjs/typeorm';
+import { Repository } from 'typeorm';
+import { Author, Book } from './book.entity.js';
+
+@Controller('books')
+export class BooksController {
+  constructor(
+    @InjectRepository(Book) private readonly books: Repository<Book>,
+    @InjectRepository(Author) private readonly authors: Repository<Author>,
+  ) {}
+
+  @Get()
+  list(): Promise<Book[]> {
+    return this.books.find({ order: { id: 'ASC' } });
+  }
+
+  @Post()
+  async add(@Body() { title, author: name }: { title: string; author: string }): Promise<Book> {
+    const author = (await this.authors.findOneBy({ name })) ?? this.authors.create({ name });
+    return this.books.save({ title, author });
+  }
+}
+`,
+  `// src/books.module.ts
+import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import { Author, Book } from './book.entity.js';
+import { BooksController } from './books.controller.js';
+
+@Module({ imports: [TypeOrmModule.forFeature([Author, Book])], controllers: [BooksController] })
+export class BooksModule {}
+`,
+];
+
+/** The application's test, with the changes that the guide describes in prose. */
+const SPEC = `// src/app.spec.ts
+import { Test } from '@microcluster/testing'; // instead of '@nestjs/testing'
+import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { AppModule } from './app.module.js';
+
+let app: NestFastifyApplication;
+
+beforeEach(async () => {
+  const module = await Test.createTestingModule(
+    { imports: [AppModule] },
+    { bootstrap: true }, // opens the database
+  ).compile();
+  app = module.createNestApplication<NestFastifyApplication>(new FastifyAdapter());
+  await app.init();
+});
+
+afterEach(async () => {
+  await app.close();
+});
+
+it('adds a book', async () => {
+  const payload = { title: 'Emma', author: 'Austen' };
+  const response = await app.inject({ method: 'POST', url: '/books', payload });
+  expect(response.statusCode).toBe(201);
+  expect(response.json()).toMatchObject({ id: 1, title: 'Emma', author: { name: 'Austen' } });
+});
+`;
+
 const hasShell = await promisify(execFile)('sqlite3', ['--version']).then(
   () => true,
   () => false,
@@ -24,6 +119,7 @@ it.runIf(hasShell)(
   'the guide moves an existing application and its data',
   async () => {
     await using sandbox = await Sandbox.create();
+    for (const source of APPLICATION) await sandbox.addSource(source);
     const blocks = (await codeBlocks('docs/how-to/move-an-application.md')).filter(
       ({ language }) => language !== 'text',
     );
@@ -32,6 +128,7 @@ it.runIf(hasShell)(
       `sqlite3 books.db "${OLD_DATABASE}"`,
       ...blocks.map(commandsOf),
       'npx microctl --state-dir /tmp/books/1 shutdown',
+      commandsOf({ language: 'ts', text: SPEC }),
       'VITEST= npx vitest run --dir src',
     ]
       .join('\n')

@@ -88,10 +88,12 @@ await served('socket-io', async (url) => {
 });
 
 const { Audit, AuditModule } = await import('./dist/library/audit.module.js');
+const { AuditFeed } = await import('./dist/library/audit-feed.js');
 const { AuditBuffer } = await import('./dist/library/audit-buffer.js');
 const imports = [MicroclusterModule.forRoot({ version: '1.0.0' }), AuditModule];
-await withApp({ imports, providers: [AuditBuffer] }, {}, async (app) => {
+await withApp({ imports, providers: [AuditBuffer, AuditFeed] }, {}, async (app) => {
   await app.get(Audit).record('login');
+  app.get(AuditFeed).announce('login');
   const response = await inject(app, {
     method: 'POST',
     url: '/core/control/commands/trail/list',
