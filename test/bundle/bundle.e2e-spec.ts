@@ -1,19 +1,19 @@
-/** Follows the bundling guide, and starts the bundle in a folder without node_modules. */
+/** Follows the recipe for Rolldown, and starts the bundle in a folder without node_modules. */
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { blocksOf } from '../docs/document.js';
+import { MINIMAL_SOURCES } from '../docs/minimal-project.js';
 import { Sandbox } from '../docs/sandbox.js';
-import { TUTORIAL } from '../docs/tutorial.js';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
 import { overSocket } from '../support/requests.js';
 
-const PAGE = 'docs/how-to/bundle.md';
+const PAGE = 'libs/tools/README.md';
 const START_TIMEOUT_MS = 60_000;
 
-/** A scheduled job that adds a queued job. The test adds this module to the tutorial's application. */
+/** A scheduled job that adds a queued job. The test adds this module to the minimal application. */
 const JOBS = `// src/jobs.module.ts
 import { Injectable, Module } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
@@ -42,7 +42,7 @@ export class JobsModule {}
 
 it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node', async () => {
   await using project = await Sandbox.create();
-  for (const source of await blocksOf(TUTORIAL, 'ts')) await project.addSource(source);
+  await cp(MINIMAL_SOURCES, join(project.directory, 'src'), { recursive: true });
   await project.addSource(JOBS);
   const root = join(project.directory, 'src/app.module.ts');
   const withJobs = (await readFile(root, 'utf8')).replace('imports: [', '$&JobsModule, ');

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { freeAddresses } from '../support/addresses.js';
 import { REPOSITORY, runProgram } from '../support/programs.js';
 import { blocksBelow, blocksOf, codeBlocks, commandsOf } from './document.js';
+import { MINIMAL_SOURCES } from './minimal-project.js';
 import { Sandbox } from './sandbox.js';
 
 const LONG_TEST_MS = 800_000;
@@ -38,10 +39,9 @@ const COMPILED_ELSEWHERE = new Set([
   'libs/testing/README.md',
   'docs/tutorial.md',
   'docs/how-to/monitor.md',
+  'docs/how-to/add-a-console-page.md',
   'docs/how-to/move-an-application.md',
   'docs/how-to/openapi.md',
-  'docs/how-to/deploy.md',
-  'docs/how-to/ship-an-appliance.md',
   'docs/how-to/test-your-application.md',
 ]);
 
@@ -61,7 +61,7 @@ describe('every document', () => {
 
   it.each(DOCUMENTS)('%s has code blocks only in languages that are tested', async (path) => {
     const languages = new Set((await codeBlocks(path)).map((block) => block.language));
-    expect(['sh', 'ts', 'js', 'console', 'ini', 'yaml', 'text']).toEqual(
+    expect(['sh', 'ts', 'js', 'console', 'ini', 'yaml', 'text', 'mermaid']).toEqual(
       expect.arrayContaining([...languages]),
     );
   });
@@ -99,9 +99,14 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const [, ...commands] = await blocksOf('docs/how-to/members.md', 'sh');
+    const members = await blocksOf('docs/how-to/members.md', 'sh');
+    const commands = members.filter((block) => block.includes('/tmp/items/'));
+    // The guide supposes that the third daemon is lost before the fifth one starts.
+    const replacement = commands.findIndex((block) => block.includes('/tmp/items/5'));
+    commands.splice(replacement, 0, 'kill -KILL %3');
     for (const guide of ['rotate-certificates', 'back-up-and-restore']) {
       commands.push(...(await blocksOf(`docs/how-to/${guide}.md`, 'sh')));
+      commands.push('npx microctl --state-dir /tmp/items/2 cluster list');
     }
     // By now the third member is lost, the fourth was removed, and a fifth has replaced it.
     for (const member of [5, 4, 2, 1]) {
@@ -111,9 +116,28 @@ it.concurrent(
     const { code, output } = await sandbox.run(script);
     expect(code, output).toBe(0);
     const lists = output.split('\n').filter((line) => line.includes('"metadata":[{"id":1,'));
-    expect({ lists, output }).toMatchObject({ lists: { length: 3 } });
+    expect({ lists, output }).toMatchObject({ lists: { length: 2 } });
     expect(output).toMatch(/\| c3 +\|/);
     expect(output).toMatch(/Restored \d+ rows in \d+ tables/);
+    await sandbox.idle();
+  },
+);
+
+it.concurrent(
+  'the commands of the members guide form a cluster automatically',
+  { timeout: LONG_TEST_MS },
+  async () => {
+    await using sandbox = await Sandbox.create();
+    const members = await blocksOf('docs/how-to/members.md', 'sh');
+    const commands = [
+      ...members.filter((block) => block.includes('/tmp/formed/')),
+      'for name in n2 n3; do npx microctl --state-dir /tmp/formed/$name waitready; done',
+      'npx microctl --state-dir /tmp/formed/n1 cluster list',
+      'for name in n3 n2 n1; do npx microctl --state-dir /tmp/formed/$name shutdown; done',
+    ];
+    const { code, output } = await sandbox.run(await sandbox.relocate(commands.join('\n')));
+    expect(code, output).toBe(0);
+    expect(output.match(/\| n\d +\|/g), output).toHaveLength(3);
     await sandbox.idle();
   },
 );
@@ -123,11 +147,18 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const [, ...form] = await blocksBelow('docs/how-to/members.md', '## Form a cluster');
+    const form = await blocksBelow('docs/how-to/members.md', '## Form a cluster');
     const recover = await blocksOf('docs/how-to/recover.md', 'sh');
     const first = 'npx microctl --state-dir /tmp/items/1';
     const allVote = `until [ "$(${first} cluster list | grep -c '| voter')" = 3 ]; do sleep 1; done`;
-    const commands = [...form.map(commandsOf), allVote, ...recover, `${first} shutdown`].join('\n');
+    const commands = [
+      ...form.map(commandsOf),
+      allVote,
+      'kill -KILL %2 %3',
+      ...recover,
+      `${first} cluster list`,
+      `${first} shutdown`,
+    ].join('\n');
     const { code, output } = await sandbox.run(await sandbox.relocate(commands));
     expect(code, output).toBe(0);
     expect(output.match(/Cluster changes applied/g)).toHaveLength(2);
@@ -142,18 +173,26 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const commands = await blocksOf('docs/how-to/deploy.md', 'sh');
+    const blocks = await blocksBelow('docs/how-to/deploy.md', '## Move from one machine to many');
+    const commands = [
+      ...blocks.map(commandsOf),
+      'ls /tmp/single/database/embedded.db.before-dqlite',
+      'npx microctl --state-dir /tmp/single shutdown',
+    ];
     const { code, output } = await sandbox.run(await sandbox.relocate(commands.join('\n')));
     expect(code, output).toBe(0);
     await sandbox.idle();
   },
 );
 
-it('the code in the README is an excerpt of the tutorial', async () => {
+it('the code in the README is an excerpt of the minimal application', async () => {
   const excerpt = (await blocksOf('README.md', 'ts')).join('').split('\n');
-  const tutorial = (await blocksOf('docs/tutorial.md', 'ts')).join('').split('\n');
+  const files = ['app.module.ts', 'main.ts'].map((file) =>
+    readFile(join(MINIMAL_SOURCES, file), 'utf8'),
+  );
+  const source = (await Promise.all(files)).join('').split('\n');
   expect(excerpt.length).toBeGreaterThan(5);
-  expect(tutorial).toEqual(expect.arrayContaining(excerpt));
+  expect(source).toEqual(expect.arrayContaining(excerpt));
 });
 
 it('the index links to every page', async () => {

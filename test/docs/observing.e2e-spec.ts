@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
@@ -20,12 +20,7 @@ const MONITOR = 'docs/how-to/monitor.md';
 describe('the systemd units', () => {
   it('contain only sections and settings, and refer to each other', async () => {
     const units = await unitFiles();
-    expect(units.map(({ name }) => name)).toEqual([
-      'notes.service',
-      'notes-control.socket',
-      'notes-core.socket',
-      'notes-metrics.socket',
-    ]);
+    expect(units.map(({ name }) => name)).toEqual(['notes.service', 'notes-core.socket']);
     for (const { name, text } of units) {
       const wrong = text
         .split('\n')
@@ -45,7 +40,7 @@ describe('the systemd units', () => {
       for (const { name, text } of units) {
         // The program and the user exist only on a real installation.
         const here = text.replace('/usr/bin/notes', process.execPath).replace(/^User=.*$/m, '');
-        await writeFile(join(directory, name), here.replace(/^Socket(User|Group)=.*$/gm, ''));
+        await writeFile(join(directory, name), here);
       }
       const files = units.map(({ name }) => join(directory, name));
       const { stderr, status } = spawnSync('systemd-analyze', ['verify', '--man=no', ...files], {
@@ -60,11 +55,9 @@ describe('the systemd units', () => {
   });
 });
 
-it('the code of both guides compiles as one application', async () => {
+it('the code of Monitor compiles as one application', async () => {
   await using sandbox = await Sandbox.create();
-  for (const path of [SYSTEMD, MONITOR]) {
-    for (const source of await blocksOf(path, 'ts')) await sandbox.addSource(source);
-  }
+  for (const source of await blocksOf(MONITOR, 'ts')) await sandbox.addSource(source);
   expect(await sandbox.run('npx tsc')).toEqual({ code: 0, output: '' });
 });
 
@@ -114,10 +107,8 @@ it('the alerts use metrics and labels that exist', async () => {
 });
 
 async function unitFiles(): Promise<{ name: string; text: string }[]> {
-  return (await blocksOf(SYSTEMD, 'ini')).map((text) => {
-    const path = /^# (\/\S+)\n/.exec(text)?.[1];
-    if (path === undefined)
-      throw new Error('a unit must begin with "# /etc/systemd/system/<name>"');
-    return { name: basename(path), text };
+  return (await blocksOf(SYSTEMD, 'ini')).flatMap((text) => {
+    const [, name] = /^# \/etc\/systemd\/system\/(\S+)\n/.exec(text) ?? [];
+    return name === undefined ? [] : [{ name, text }];
   });
 }

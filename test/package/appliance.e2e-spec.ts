@@ -1,4 +1,4 @@
-/** Follows "Ship an appliance" with a bundle, on three hosts in network namespaces. */
+/** Follows the deployment guide with a bundle, on three hosts in network namespaces. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { blocksBelow, commandsOf } from '../docs/document.js';
 import { canCreateHosts, Hosts, type Host } from '../support/hosts.js';
-import { GeneratedProject } from './generated-project.js';
+import { GeneratedProject, secondRelease } from './generated-project.js';
 
-const GUIDE = 'docs/how-to/ship-an-appliance.md';
+const GUIDE = 'docs/how-to/deploy.md';
 const POLL = { timeout: 120_000, interval: 200 };
 
 const section = (heading: string) => blocksBelow(GUIDE, `## ${heading}`);
@@ -84,10 +84,10 @@ class Machine {
 it.skipIf(!canCreateHosts)(
   'three machines with the same bundle form a cluster, follow new addresses, and upgrade',
   async ({ onTestFinished }) => {
-    const [build, start] = await section('Use a bundle instead');
+    const [build, start] = await section('Build a bundle');
     const [generateSecret, environment] = await section('Configure the cluster');
-    const [write] = await section('Write a note');
-    const [read] = await section('Change all addresses');
+    const [, requests] = await section('Install the package');
+    const [write, read] = requests.text.split('\n');
     await using project = await GeneratedProject.installed();
     const inProject = async (...blocks) => {
       const { code, output } = await project.run(blocks.map(commandsOf).join('\n'));
@@ -120,22 +120,22 @@ it.skipIf(!canCreateHosts)(
     await expect.poll(() => n1.readiness(), POLL).toContain('n2 at n2:8443 is unreachable');
     n2.start(start.text);
     await allReady();
-    expect(await n2.curl(write.text)).toEqual({ id: 1, text: 'hello' });
+    expect(await n2.curl(write)).toEqual({ id: 1, text: 'hello' });
 
     await hosts.renumber(7);
-    await expect.poll(() => n1.curl(read.text), POLL).toEqual([{ id: 1, text: 'hello' }]);
+    await expect.poll(() => n1.curl(read), POLL).toEqual([{ id: 1, text: 'hello' }]);
     await allReady();
 
-    await inProject(...(await section('Build a second release')), build);
+    await inProject({ language: 'sh', text: await secondRelease() }, build);
     for (const machine of machines) {
-      await expect.poll(() => n1.curl(read.text), POLL).toEqual([{ id: 1, text: 'hello' }]);
+      await expect.poll(() => n1.curl(read), POLL).toEqual([{ id: 1, text: 'hello' }]);
       expect(await machine.stop()).toBe(0);
       await machine.install(project);
       machine.start(start.text);
       await allReady();
     }
 
-    expect(await n1.curl(read.text)).toEqual([{ id: 1, text: 'hello', pinned: false }]);
+    expect(await n1.curl(read)).toEqual([{ id: 1, text: 'hello', pinned: false }]);
     expect(await n2.control('--version')).toBe('0.2.0\n');
     // The roles in the list are updated once per heartbeat.
     const members = async () => JSON.parse(await n2.control('cluster', 'list', '--format', 'json'));

@@ -1,7 +1,7 @@
 /** Builds two releases of a generated project with `npm run deb`, and installs them with dpkg in a throwaway root. */
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { blocksOf } from '../docs/document.js';
+import { blocksBelow } from '../docs/document.js';
 import { ciTool } from '../support/ci-tool.js';
 import { GeneratedProject } from './generated-project.js';
 import { canCreateRoot, ThrowawayRoot } from './throwaway-root.js';
@@ -59,9 +59,9 @@ describe.runIf(hasDpkg)('the Debian package', () => {
   });
 
   it('has the unit of the deployment guide', async () => {
-    const [documented = ''] = await blocksOf('docs/how-to/deploy.md', 'ini');
+    const [documented] = await blocksBelow('docs/how-to/deploy.md', '## The service unit');
     const packaged = await inProject(`dpkg-deb --fsys-tarfile release/*.deb | tar -xO .${UNIT}`);
-    expect(packaged).toBe(documented.replace(/^#.*\n/, ''));
+    expect(packaged).toBe(documented.text.replace(/^#.*\n/, ''));
   });
 
   it.runIf(lintian)('has no errors or warnings from lintian', async () => {

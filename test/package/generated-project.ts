@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withLock } from '../../scripts/setup/lock.mjs';
+import { blocksBelow, commandsOf } from '../docs/document.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
 import { REPOSITORY } from '../support/programs.js';
 
@@ -83,6 +84,12 @@ export class GeneratedProject implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.sandbox[Symbol.asyncDispose]();
   }
+}
+
+/** Shell commands that make the tutorial's change of the schema, as version 0.2.0. */
+export async function secondRelease(): Promise<string> {
+  const [entity, generate] = await blocksBelow('docs/tutorial.md', '## Change an entity');
+  return `${commandsOf(entity)}${commandsOf(generate)}npm version 0.2.0 --no-git-tag-version`;
 }
 
 /** Installs the project, unless it was already installed from the same packages. */

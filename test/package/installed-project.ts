@@ -1,4 +1,4 @@
-/** The project of Getting started, created by running the page's own commands with real npm installations. */
+/** A project with the minimal application, in which npm has installed the packed packages. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -10,9 +10,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { commandsOf } from '../docs/document.js';
+import { blocksBelow } from '../docs/document.js';
+import { failoverScript } from '../docs/minimal-project.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
-import { APPLICATION_SECTIONS, tutorialBlocks } from '../docs/tutorial.js';
 import { REPOSITORY } from '../support/programs.js';
 
 /** The compiler options for type-checking a program. */
@@ -26,22 +26,23 @@ export interface CheckOptions {
 export class InstalledProject implements AsyncDisposable {
   private constructor(
     private readonly sandbox: Sandbox,
-    /** The output of the page's commands. */
+    /** The output of the installation and of the failover. */
     readonly printed: ScriptResult,
   ) {}
 
-  /** Follows the tutorial literally. Its first command runs in the repository, and the others in a new folder. */
-  static async fromTutorial(): Promise<InstalledProject> {
+  /** Installs the packages into a new project as the manual says, and runs the minimal application in it. */
+  static async create(): Promise<InstalledProject> {
     const sandbox = await Sandbox.empty();
-    const [pack, ...others] = await tutorialBlocks('Create a project', ...APPLICATION_SECTIONS);
-    if (pack === undefined) throw new Error('the tutorial has no command that packs the packages');
-    const steps = [
-      'cd "$CLONE"',
-      commandsOf(pack),
-      'mkdir "$PROJECT"; cd "$PROJECT"',
-      ...others.map(commandsOf),
-    ];
-    const printed = await sandbox.run(await sandbox.relocate(steps.join('\n')), {
+    const [pack, install] = await blocksBelow('docs/install.md', '## In an existing project');
+    const setUp = await sandbox.relocate(`
+      cd "$CLONE"
+      ${pack.text}
+      mkdir "$PROJECT"; cd "$PROJECT"
+      npm init --yes && npm pkg set type=module scripts.build=tsc
+      ${install.text}
+      npm install --save-dev typescript @types/node@20
+      npx tsc --init --rootDir src --outDir dist --types node --experimentalDecorators --emitDecoratorMetadata`);
+    const printed = await sandbox.run(`${setUp}\n${await failoverScript(sandbox)}`, {
       CLONE: REPOSITORY,
       PROJECT: join(sandbox.directory, 'project'),
     });
@@ -165,7 +166,7 @@ export class InstalledProject implements AsyncDisposable {
     await this.sandbox[Symbol.asyncDispose]();
   }
 
-  /** Waits until the page's daemons have exited. */
+  /** Waits until the project's daemons have exited. */
   async idle(): Promise<void> {
     await this.sandbox.idle();
   }

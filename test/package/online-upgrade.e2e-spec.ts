@@ -1,12 +1,12 @@
-/** Follows "Ship an appliance" with the Debian package, on three machines. Each test continues the previous one. */
+/** Follows the deployment guide with the Debian package, on three machines. Each test continues the previous one. */
 import { spawnSync } from 'node:child_process';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { blocksBelow, commandsOf } from '../docs/document.js';
+import { blocksBelow } from '../docs/document.js';
 import { canCreateHosts, Hosts } from '../support/hosts.js';
-import { GeneratedProject } from './generated-project.js';
+import { GeneratedProject, secondRelease } from './generated-project.js';
 import { canCreateRoot, ThrowawayRoot } from './throwaway-root.js';
 
 const hasDpkg = spawnSync('dpkg-shlibdeps', ['--version']).status === 0;
@@ -19,11 +19,10 @@ const PREPARE = `
   mkdir -p /run/systemd/system
   install /mnt/systemctl.sh /usr/bin/systemctl`;
 
-const section = (heading: string) =>
-  blocksBelow('docs/how-to/ship-an-appliance.md', `## ${heading}`);
-const [install] = await section('Start three machines');
-const [dryRun, upgrade] = await section('Upgrade');
-const [rollBack] = await section('Roll back');
+const section = (heading: string) => blocksBelow('docs/how-to/deploy.md', heading);
+const [install] = await section('## Install the package');
+const [dryRun, upgrade] = await section('### Upgrade');
+const [rollBack] = await section('### Roll back');
 
 /** Runs a block of the guide in the project's folder. */
 const follow = (machine: ThrowawayRoot, { text }: { text: string }) =>
@@ -60,13 +59,13 @@ describe.runIf(hasDpkg && canCreateHosts && canCreateRoot)(
         [
           'npm pkg set author="Ops <ops@example.com>"',
           DEB,
-          ...(await section('Build a second release')).map(commandsOf),
+          await secondRelease(),
           DEB,
           'node dist/cli.js secret generate secret',
         ].join('\n'),
       );
       if (code !== 0) throw new Error(output);
-      const [, environment] = await section('Configure the cluster');
+      const [, environment] = await section('## Configure the cluster');
       await project.write('notes.env', environment.text);
       await copyFile(join(import.meta.dirname, 'systemctl.sh'), join(project.path, 'systemctl.sh'));
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERIES } from '../../libs/engine/series.mjs';
-import { expectTutorialOutput } from '../docs/tutorial.js';
+import { expectFailoverOutput } from '../docs/minimal-project.js';
 import { REPOSITORY } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
@@ -27,7 +27,7 @@ const BUILT_BY_VITE = ['dist/built-files.js', 'dist/THIRD-PARTY-LICENSES.md'];
 let project: InstalledProject;
 
 beforeAll(async () => {
-  project = await InstalledProject.fromTutorial();
+  project = await InstalledProject.create();
   if (project.printed.code !== 0) throw new Error(project.printed.output);
 }, TIMEOUT_MS);
 
@@ -35,10 +35,10 @@ afterAll(async () => {
   await project[Symbol.asyncDispose]();
 });
 
-it('the tutorial forms a cluster that survives the loss of its leader', async () => {
+it('the installed application forms a cluster that survives the loss of its leader', async () => {
   const { code, output } = project.printed;
   expect(code, output).toBe(0);
-  expectTutorialOutput(output);
+  expectFailoverOutput(output);
   await project.idle();
 });
 

@@ -1,0 +1,4 @@
+import { runDaemon } from '@microcluster/nest';
+import { AppModule } from './app.module.js';
+
+await runDaemon(AppModule);
