@@ -1,0 +1,24 @@
+/** The types of the injection tokens that are not classes. */
+import type { DqliteDataSource } from '@microcluster/dqlite';
+import type { FORMATION } from '../../cluster/formation/formation-status.js';
+import type { Formation } from '../../cluster/formation/formation.js';
+import type { FAILPOINT_ACTION, FailpointAction } from '../../cluster/member/failpoints.js';
+import type {
+  FORWARD_TO_TARGET,
+  ForwardToTarget,
+} from '../../http/access/proxy-target.interceptor.js';
+import type { DAEMON_ARGS, ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { DAEMON_ARGS_ADJUSTMENT, DaemonArgsAdjustment } from '../adjust-daemon-args.js';
+
+/** Token of the data source that the framework and migrations use. Applications cannot inject it. */
+export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
+
+/** What each token injects. `provide` injects a symbol or a string that is missing here as `unknown`. */
+export interface TokenTypes {
+  [DAEMON_ARGS]: ParsedDaemonArgs;
+  [DAEMON_ARGS_ADJUSTMENT]: DaemonArgsAdjustment;
+  [FAILPOINT_ACTION]: FailpointAction;
+  [FORMATION]: Formation | null;
+  [FORWARD_TO_TARGET]: ForwardToTarget;
+  [INTERNAL_DATA_SOURCE]: DqliteDataSource;
+}
