@@ -20,6 +20,7 @@ import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
 import { MicroclusterFeatureModule } from './feature.module.js';
 import { MicroclusterManagementModule } from './management.module.js';
 import { MicroclusterCoreModule } from './microcluster-core.module.js';
+import { provide } from './providers/provide.js';
 import { pinTickObjectShape } from '../compat/node/next-tick-workaround.js';
 
 /** A class that creates the options, for `useClass` and `useExisting`. */
@@ -71,11 +72,9 @@ export class MicroclusterModule {
       [],
       [
         DEFAULT_ADJUSTMENT,
-        {
-          provide: DAEMON_ARGS,
-          inject: [DAEMON_ARGS_ADJUSTMENT],
-          useFactory: async (adjust: DaemonArgsAdjustment) => loadDaemonArgs(await adjust(args)),
-        },
+        provide(DAEMON_ARGS, { adjust: DAEMON_ARGS_ADJUSTMENT }, async ({ adjust }) =>
+          loadDaemonArgs(await adjust(args)),
+        ),
       ],
     );
   }
@@ -161,12 +160,9 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   return [
     DEFAULT_ADJUSTMENT,
     ...(useClass === undefined ? [] : [useClass]),
-    {
-      provide: DAEMON_ARGS,
-      inject: [DAEMON_ARGS_ADJUSTMENT, factory],
-      useFactory: async (adjust: DaemonArgsAdjustment, instance: DaemonArgsFactory) =>
-        combine(adjust, await instance.createDaemonArgs()),
-    },
+    provide(DAEMON_ARGS, { adjust: DAEMON_ARGS_ADJUSTMENT, factory }, async ({ adjust, factory }) =>
+      combine(adjust, await factory.createDaemonArgs()),
+    ),
   ];
 }
 

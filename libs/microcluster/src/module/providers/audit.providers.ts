@@ -7,9 +7,10 @@ import { AuditLog } from '../../http/authorization/audit-log.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { AuditTrail } from '../../auth/audit/audit-trail.js';
 import { LocalEntries } from '../../auth/audit/local-entries.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { provide } from './provide.js';
 
 /** After this time, a read responds with this member's own entries. */
 const READ_TIMEOUT_MS = 3_000;
@@ -17,24 +18,17 @@ const READ_TIMEOUT_MS = 3_000;
 const DISABLED: AuditLog = { begin: () => () => undefined, record: () => undefined };
 
 export const AUDIT_PROVIDERS: Provider[] = [
-  {
-    provide: AuditTrail,
-    inject: [
-      DAEMON_ARGS,
-      ManagementServer,
-      StateDirectory,
-      MemberIdentity,
-      DaemonState,
-      ClusterRecords,
-    ],
-    useFactory: async (
-      { logger }: ParsedDaemonArgs,
+  provide(
+    AuditTrail,
+    {
+      args: DAEMON_ARGS,
       management: ManagementServer,
       state: StateDirectory,
       identity: MemberIdentity,
       life: DaemonState,
       records: ClusterRecords,
-    ) => {
+    },
+    async ({ args: { logger }, management, state, identity, life, records }) => {
       const local = new LocalEntries(state.path, logger);
       if (management.isEnabled) await local.load();
       const trail = new AuditTrail({
@@ -49,14 +43,14 @@ export const AUDIT_PROVIDERS: Provider[] = [
       life.onTransition(() => trail.deliver());
       return trail;
     },
-  },
-  {
-    provide: AuditLog,
-    inject: [ManagementServer, AuditTrail],
+  ),
+  provide(
+    AuditLog,
+    { management: ManagementServer, trail: AuditTrail },
     // Not the trail itself, or Nest would call its shutdown hook twice.
-    useFactory: (management: ManagementServer, trail: AuditTrail): AuditLog =>
+    ({ management, trail }) =>
       management.isEnabled
         ? { begin: (entry) => trail.begin(entry), record: (entry) => trail.record(entry) }
         : DISABLED,
-  },
+  ),
 ];

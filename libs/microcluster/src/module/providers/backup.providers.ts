@@ -7,31 +7,24 @@ import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
 import { ClusterEvents } from '../../operations/events/cluster-events.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { provide } from './provide.js';
 
 export const BACKUP_PROVIDERS: Provider[] = [
-  {
-    provide: ScheduledBackups,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      Daemon,
-      MemberRuntime,
-      ClusterRecords,
-      ClusterEvents,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(
+    ScheduledBackups,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
       records: ClusterRecords,
       events: ClusterEvents,
-    ) =>
+    },
+    ({ args, state, identity, daemon, runtime, records, events }) =>
       new ScheduledBackups({
         state,
         settings: args.backups,
@@ -47,5 +40,5 @@ export const BACKUP_PROVIDERS: Provider[] = [
         publish: (event) => events.publish(event),
         logger: args.logger,
       }),
-  },
+  ),
 ];

@@ -19,35 +19,22 @@ import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { EventLog } from '../../operations/events/event-log.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { provide } from './provide.js';
 
 export const CERTIFICATE_PROVIDERS: Provider[] = [
-  {
-    provide: PendingCertificateUpdates,
-    inject: [StateDirectory],
-    useFactory: (state: StateDirectory) => new PendingCertificateUpdates(state.certificatesPath),
-  },
-  {
-    provide: LocalCertificates,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      DeclaredServers,
-      ListenerSet,
-      ServerListeners,
-      Daemon,
-      MemberRuntime,
-      EventLog,
-      ManagementServer,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(
+    PendingCertificateUpdates,
+    { state: StateDirectory },
+    ({ state }) => new PendingCertificateUpdates(state.certificatesPath),
+  ),
+  provide(
+    LocalCertificates,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -59,16 +46,10 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       events: EventLog,
       management: ManagementServer,
-    ) =>
+    },
+    ({ args, daemon, runtime, events, ...deps }) =>
       new LocalCertificates({
-        management,
-        state,
-        identity,
-        trust,
-        failpoints,
-        declared,
-        listeners,
-        servers,
+        ...deps,
         logger: args.logger,
         isMember: () => daemon.isMember,
         refreshTrust: () => runtime.refreshTrust(),
@@ -76,34 +57,19 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
           events.append({
             type: 'certificate-updated',
             time: currentDate(),
-            member: identity.name,
+            member: deps.identity.name,
             certificate,
             from: from ?? null,
             to,
           });
         },
       }),
-  },
-  {
-    provide: KeyProofs,
-    inject: [StateDirectory, MemberIdentity, TrustStore],
-    useFactory: (state: StateDirectory, identity: MemberIdentity, trust: TrustStore) =>
-      new KeyProofs({ state, identity, trust }),
-  },
-  {
-    provide: CertificateRotation,
-    inject: [
-      DAEMON_ARGS,
-      Failpoints,
-      Peers,
-      LocalCertificates,
-      PendingCertificateUpdates,
-      Daemon,
-      MemberIdentity,
-      KeyProofs,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(KeyProofs, { state: StateDirectory, identity: MemberIdentity, trust: TrustStore }),
+  provide(
+    CertificateRotation,
+    {
+      args: DAEMON_ARGS,
       failpoints: Failpoints,
       peers: Peers,
       local: LocalCertificates,
@@ -111,33 +77,18 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       daemon: Daemon,
       identity: MemberIdentity,
       proofs: KeyProofs,
-    ) =>
+    },
+    ({ daemon, ...deps }) =>
       new CertificateRotation({
-        args,
-        identity,
-        proofs,
-        failpoints,
-        peers,
-        local,
-        pendingUpdates,
-        logger: args.logger,
+        ...deps,
+        logger: deps.args.logger,
         isOpen: () => daemon.databaseStatus().open,
       }),
-  },
-  {
-    provide: IdentityRotation,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      Peers,
-      ClusterRecords,
-      MemberRuntime,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    IdentityRotation,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -145,86 +96,43 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       peers: Peers,
       records: ClusterRecords,
       runtime: MemberRuntime,
-    ) =>
+    },
+    ({ runtime, ...deps }) =>
       new IdentityRotation({
-        args,
-        state,
-        identity,
-        trust,
-        failpoints,
-        peers,
-        records,
-        logger: args.logger,
+        ...deps,
+        logger: deps.args.logger,
         refreshTrust: () => runtime.refreshTrust(),
       }),
-  },
-  {
-    provide: CertificateCatchUp,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      Peers,
-      LocalCertificates,
-      PendingCertificateUpdates,
-      KeyProofs,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    CertificateCatchUp,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       peers: Peers,
       local: LocalCertificates,
       pendingUpdates: PendingCertificateUpdates,
       proofs: KeyProofs,
-    ) =>
-      new CertificateCatchUp({
-        args,
-        proofs,
-        state,
-        identity,
-        peers,
-        local,
-        pendingUpdates,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: IdentityCatchUp,
-    inject: [DAEMON_ARGS, StateDirectory, MemberIdentity, Peers],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      peers: Peers,
-    ) => new IdentityCatchUp({ args, state, identity, peers, logger: args.logger }),
-  },
-  {
-    provide: CertificateUpkeep,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      ServerListeners,
-      CertificateCatchUp,
-      IdentityCatchUp,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    (deps) => new CertificateCatchUp({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    IdentityCatchUp,
+    { args: DAEMON_ARGS, state: StateDirectory, identity: MemberIdentity, peers: Peers },
+    (deps) => new IdentityCatchUp({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    CertificateUpkeep,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       servers: ServerListeners,
       catchUp: CertificateCatchUp,
       identityCatchUp: IdentityCatchUp,
-    ) =>
-      new CertificateUpkeep({
-        state,
-        identity,
-        servers,
-        catchUp,
-        identityCatchUp,
-        intervalMs: args.heartbeatIntervalMs,
-        logger: args.logger,
-      }),
-  },
+    },
+    ({ args, ...deps }) =>
+      new CertificateUpkeep({ ...deps, intervalMs: args.heartbeatIntervalMs, logger: args.logger }),
+  ),
 ];

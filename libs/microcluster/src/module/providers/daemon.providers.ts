@@ -19,7 +19,8 @@ import { STATUS_PROVIDERS } from './status.providers.js';
 
 /**
  * Nest runs the lifecycle hooks of these providers by their depth in the dependency graph, and in this order within one
- * depth. Changing an `inject` list can therefore change the order of hooks, which `daemon.providers.spec.ts` checks.
+ * depth. Changing the dependencies of a provider, or their order, can therefore change the order of hooks, which
+ * `daemon.providers.spec.ts` checks.
  */
 export const DAEMON_PROVIDERS: Provider[] = [
   ...STATE_PROVIDERS,

@@ -16,77 +16,58 @@ import { EventLog } from '../../operations/events/event-log.js';
 import { buildExtensions } from '../../protocol/extensions.js';
 import { Features } from '../../settings/features.js';
 import { extensionName } from '../../settings/migration-marks.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { createApplicationDataSource, createInternalDataSource } from '../data-sources.js';
 import { declaredFeatures } from '../feature.module.js';
-
-/** Token of the data source that the framework and migrations use. Applications cannot inject it. */
-export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
+import { provide } from './provide.js';
+import { INTERNAL_DATA_SOURCE } from './tokens.js';
 
 export const DATABASE_PROVIDERS: Provider[] = [
   EngineSlot,
   UpgradeNotices,
-  { provide: Features, inject: [ModulesContainer], useFactory: declaredFeatures },
-  {
-    provide: DaemonState,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => new DaemonState(args.logger),
-  },
-  {
-    provide: LifecycleHookGate,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => new LifecycleHookGate(args.logger),
-  },
-  {
-    provide: INTERNAL_DATA_SOURCE,
-    inject: [DAEMON_ARGS, EngineSlot, ModulesContainer],
-    useFactory: (args: ParsedDaemonArgs, slot: EngineSlot, modules: ModulesContainer) =>
-      createInternalDataSource({ args, slot, modules }),
-  },
-  {
-    provide: ApplicationDataSource,
-    inject: [
-      DAEMON_ARGS,
-      EngineSlot,
-      ModulesContainer,
-      LifecycleHookGate,
-      DaemonState,
-      // Unused, but must be created first: TypeORM binds Active Record entities to the last data source created.
-      INTERNAL_DATA_SOURCE,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(Features, { modules: ModulesContainer }, ({ modules }) => declaredFeatures(modules)),
+  provide(DaemonState, { args: DAEMON_ARGS }, ({ args }) => new DaemonState(args.logger)),
+  provide(
+    LifecycleHookGate,
+    { args: DAEMON_ARGS },
+    ({ args }) => new LifecycleHookGate(args.logger),
+  ),
+  provide(
+    INTERNAL_DATA_SOURCE,
+    { args: DAEMON_ARGS, slot: EngineSlot, modules: ModulesContainer },
+    createInternalDataSource,
+  ),
+  provide(
+    ApplicationDataSource,
+    {
+      args: DAEMON_ARGS,
       slot: EngineSlot,
       modules: ModulesContainer,
       hookGate: LifecycleHookGate,
       life: DaemonState,
-    ) => createApplicationDataSource({ args, slot, modules, hookGate, life }),
-  },
+      // Unused, but must be created first: TypeORM binds Active Record entities to the last data source created.
+      internal: INTERNAL_DATA_SOURCE,
+    },
+    createApplicationDataSource,
+  ),
   { provide: DqliteDataSource, useExisting: ApplicationDataSource },
   { provide: DataSource, useExisting: ApplicationDataSource },
-  {
-    provide: EntityManager,
-    inject: [ApplicationDataSource],
-    useFactory: (application: ApplicationDataSource) => application.manager,
-  },
-  {
-    provide: SchemaGate,
-    inject: [
-      DAEMON_ARGS,
-      INTERNAL_DATA_SOURCE,
-      ApplicationDataSource,
-      UpgradeNotices,
-      EventLog,
-      Features,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      dataSource: DqliteDataSource,
+  provide(
+    EntityManager,
+    { application: ApplicationDataSource },
+    ({ application }) => application.manager,
+  ),
+  provide(
+    SchemaGate,
+    {
+      args: DAEMON_ARGS,
+      dataSource: INTERNAL_DATA_SOURCE,
       application: ApplicationDataSource,
       notices: UpgradeNotices,
       events: EventLog,
       features: Features,
-    ) =>
+    },
+    ({ args, dataSource, application, notices, events, features }) =>
       new SchemaGate(
         args,
         dataSource,
@@ -99,11 +80,11 @@ export const DATABASE_PROVIDERS: Provider[] = [
         },
         features,
       ),
-  },
-  {
-    provide: ClusterRecords,
-    inject: [DAEMON_ARGS, INTERNAL_DATA_SOURCE, DaemonState],
-    useFactory: (args: ParsedDaemonArgs, dataSource: DqliteDataSource, life: DaemonState) =>
+  ),
+  provide(
+    ClusterRecords,
+    { args: DAEMON_ARGS, dataSource: INTERNAL_DATA_SOURCE, life: DaemonState },
+    ({ args, dataSource, life }) =>
       new ClusterRecords(dataSource, () => life.databaseStatus(), args.timeouts.ready),
-  },
+  ),
 ];

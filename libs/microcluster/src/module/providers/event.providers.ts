@@ -10,44 +10,36 @@ import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { EventStreams } from '../../operations/events/event-streams.js';
 import { ObserverTriggers } from '../../operations/events/observer-triggers.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { provide } from './provide.js';
 
 export const EVENT_PROVIDERS: Provider[] = [
-  { provide: EventLog, useFactory: () => new EventLog() },
-  {
-    provide: ClusterEvents,
-    inject: [DAEMON_ARGS, EventLog, ClusterBus],
-    useFactory: (args: ParsedDaemonArgs, events: EventLog, bus: ClusterBus) =>
-      new ClusterEvents(events, args.logger, bus),
-  },
-  {
-    provide: EventStreams,
-    inject: [EventLog, Daemon],
-    useFactory: (events: EventLog, daemon: Daemon) => new EventStreams(events, {}, daemon.signal),
-  },
-  {
-    provide: ClusterObserver,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      TrustStore,
-      Daemon,
-      MemberRuntime,
-      ClusterRecords,
-      EventLog,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(EventLog, {}, () => new EventLog()),
+  provide(
+    ClusterEvents,
+    { args: DAEMON_ARGS, events: EventLog, bus: ClusterBus },
+    ({ args, events, bus }) => new ClusterEvents(events, args.logger, bus),
+  ),
+  provide(
+    EventStreams,
+    { events: EventLog, daemon: Daemon },
+    ({ events, daemon }) => new EventStreams(events, {}, daemon.signal),
+  ),
+  provide(
+    ClusterObserver,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       trust: TrustStore,
       daemon: Daemon,
       runtime: MemberRuntime,
       records: ClusterRecords,
       events: EventLog,
-    ) => {
+    },
+    ({ args, identity, trust, daemon, runtime, records, events }) => {
       const observer = new ClusterObserver({
         intervalMs: args.heartbeatIntervalMs,
         log: events,
@@ -68,6 +60,6 @@ export const EVENT_PROVIDERS: Provider[] = [
       trust.onChange(() => observer.poll());
       return observer;
     },
-  },
+  ),
   ObserverTriggers,
 ];

@@ -9,9 +9,10 @@ import { ExtensionCommands } from '../../operations/features/extension-commands.
 import { ExtensionMethods } from '../../operations/features/extension-methods.js';
 import { NeededProviders } from '../../operations/features/needs-provider.js';
 import { LocalFiles } from '../../operations/features/local-files.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { provide } from './provide.js';
 
 export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionMethods,
@@ -19,16 +20,14 @@ export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionChecks,
   ExtensionCommands,
   LocalFiles,
-  {
-    provide: BusTransport,
-    inject: [DAEMON_ARGS, TrustStore, Peers, DaemonState],
-    useFactory: (args: ParsedDaemonArgs, trust: TrustStore, peers: Peers, life: DaemonState) =>
-      new BusTransport({ trust, peers, life, logger: args.logger }),
-  },
-  {
-    provide: ClusterBus,
-    inject: [DAEMON_ARGS, MemberIdentity, BusTransport],
-    useFactory: (args: ParsedDaemonArgs, identity: MemberIdentity, transport: BusTransport) =>
-      new ClusterBus({ transport, identity, logger: args.logger }),
-  },
+  provide(
+    BusTransport,
+    { args: DAEMON_ARGS, trust: TrustStore, peers: Peers, life: DaemonState },
+    ({ args, ...deps }) => new BusTransport({ ...deps, logger: args.logger }),
+  ),
+  provide(
+    ClusterBus,
+    { args: DAEMON_ARGS, identity: MemberIdentity, transport: BusTransport },
+    ({ args, ...deps }) => new ClusterBus({ ...deps, logger: args.logger }),
+  ),
 ];

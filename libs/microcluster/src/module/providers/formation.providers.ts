@@ -10,36 +10,18 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { provide } from './provide.js';
 
 export const FORMATION_PROVIDERS: Provider[] = [
-  {
-    provide: FormationStatus,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => new FormationStatus(args.logger),
-  },
-  {
-    provide: FORMATION,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      DaemonState,
-      Daemon,
-      MemberRuntime,
-      SchemaGate,
-      ClusterRecords,
-      Membership,
-      Reaper,
-      LifecycleHookGate,
-      FormationStatus,
-    ],
-    useFactory: async (
-      args: ParsedDaemonArgs,
+  provide(FormationStatus, { args: DAEMON_ARGS }, ({ args }) => new FormationStatus(args.logger)),
+  provide(
+    FORMATION,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -52,24 +34,10 @@ export const FORMATION_PROVIDERS: Provider[] = [
       reaper: Reaper,
       hookGate: LifecycleHookGate,
       status: FormationStatus,
-    ): Promise<Formation | null> => {
-      if (args.formation === undefined) return null;
-      return Formation.open({
-        args,
-        settings: args.formation,
-        state,
-        identity,
-        trust,
-        life,
-        daemon,
-        runtime,
-        schema,
-        records,
-        membership,
-        reaper,
-        hookGate,
-        status,
-      });
     },
-  },
+    async (deps) => {
+      const settings = deps.args.formation;
+      return settings === undefined ? null : Formation.open({ ...deps, settings });
+    },
+  ),
 ];

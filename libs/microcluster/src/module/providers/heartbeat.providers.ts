@@ -1,6 +1,5 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
-import type { DqliteDataSource } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
@@ -17,24 +16,25 @@ import { peerState, UpdateTurns } from '../../cluster/upgrade/schema-auto-update
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
-import { INTERNAL_DATA_SOURCE } from './database.providers.js';
+import { provide } from './provide.js';
+import { INTERNAL_DATA_SOURCE } from './tokens.js';
 
 export const HEARTBEAT_PROVIDERS: Provider[] = [
-  {
-    provide: SchemaAutoUpdate,
-    inject: [DAEMON_ARGS, MemberIdentity, StateDirectory, DaemonState, Peers, INTERNAL_DATA_SOURCE],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(
+    SchemaAutoUpdate,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       state: StateDirectory,
       life: DaemonState,
       peers: Peers,
-      dataSource: DqliteDataSource,
-    ) => {
+      dataSource: INTERNAL_DATA_SOURCE,
+    },
+    ({ args, identity, state, life, peers, dataSource }) => {
       const updates = new SchemaAutoUpdate({
         program: process.env['SCHEMA_UPDATE'] || undefined,
         logger: args.logger,
@@ -58,22 +58,11 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       );
       return updates;
     },
-  },
-  {
-    provide: HeartbeatService,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      TrustStore,
-      Peers,
-      MemberRuntime,
-      ClusterRecords,
-      HookRunner,
-      SchemaAutoUpdate,
-      ClusterObserver,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    HeartbeatService,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       trust: TrustStore,
       peers: Peers,
@@ -82,7 +71,8 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
       observer: ClusterObserver,
-    ) =>
+    },
+    ({ args, identity, peers, runtime, hooks, updates, observer, trust, records }) =>
       new HeartbeatService({
         trust,
         records,
@@ -96,21 +86,11 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         onNewerSchema: (newest) => updates.notice(newest),
         onReceived: () => observer.poll(),
       }),
-  },
-  {
-    provide: Rounds,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      Daemon,
-      MemberRuntime,
-      HeartbeatService,
-      LeadershipTracker,
-      ClusterObserver,
-      Reaper,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    Rounds,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
@@ -118,16 +98,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       watch: LeadershipTracker,
       observer: ClusterObserver,
       reaper: Reaper,
-    ) =>
-      new Rounds({
-        identity,
-        daemon,
-        runtime,
-        heartbeats,
-        watch,
-        observer,
-        reaper,
-        logger: args.logger,
-      }),
-  },
+    },
+    ({ args, ...deps }) => new Rounds({ ...deps, logger: args.logger }),
+  ),
 ];

@@ -12,74 +12,67 @@ import { ExtensionMethods } from '../../operations/features/extension-methods.js
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { resolveManagement } from '../../settings/management-settings.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { declaredManagement } from '../management.module.js';
+import { provide } from './provide.js';
 
 export const MANAGEMENT_PROVIDERS: Provider[] = [
-  {
-    provide: ScopeCatalog,
-    inject: [ModulesContainer],
-    useFactory: (modules: ModulesContainer) =>
-      new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
-  },
-  {
-    provide: Authorizer,
-    inject: [DAEMON_ARGS, ScopeCatalog, Credentials, AuditLog, ApplicationUsers],
-    useFactory: (
-      { logger }: ParsedDaemonArgs,
+  provide(
+    ScopeCatalog,
+    { modules: ModulesContainer },
+    ({ modules }) => new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
+  ),
+  provide(
+    Authorizer,
+    {
+      args: DAEMON_ARGS,
       scopes: ScopeCatalog,
       credentials: Credentials,
       audit: AuditLog,
       users: ApplicationUsers,
-    ) => new Authorizer({ scopes, credentials, users, audit, logger }),
-  },
-  {
-    provide: ApplicationUsers,
-    inject: [DAEMON_ARGS, ModulesContainer, ExtensionMethods],
-    useFactory: (args: ParsedDaemonArgs, modules: ModulesContainer, methods: ExtensionMethods) =>
+    },
+    ({ args, ...deps }) => new Authorizer({ ...deps, logger: args.logger }),
+  ),
+  provide(
+    ApplicationUsers,
+    { args: DAEMON_ARGS, modules: ModulesContainer, methods: ExtensionMethods },
+    ({ args, modules, methods }) =>
       new ApplicationUsers({
         authenticators: () => methods.of('authenticator').map(({ call }) => call),
         publicUrl: resolveManagement(args.management, declaredManagement(modules)).url,
         logger: args.logger,
       }),
-  },
-  {
-    provide: ManagementServer,
-    inject: [
-      DAEMON_ARGS,
-      ModulesContainer,
-      StateDirectory,
-      MemberIdentity,
-      ListenerSet,
-      DaemonState,
-    ],
-    useFactory: (
-      { management, logger }: ParsedDaemonArgs,
+  ),
+  provide(
+    ManagementServer,
+    {
+      args: DAEMON_ARGS,
       modules: ModulesContainer,
       state: StateDirectory,
       identity: MemberIdentity,
       listeners: ListenerSet,
       life: DaemonState,
-    ) => {
+    },
+    ({ args: { management, logger }, modules, life, ...deps }) => {
       const settings = resolveManagement(management, declaredManagement(modules));
-      const server = new ManagementServer({ settings, state, identity, listeners, logger });
+      const server = new ManagementServer({ ...deps, settings, logger });
       // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
       life.onTransition(({ name }) => {
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();
       });
       return server;
     },
-  },
-  {
-    provide: Symbol('the warnings about ignored settings'),
-    inject: [DAEMON_ARGS, ManagementServer],
-    useFactory: (args: ParsedDaemonArgs, server: ManagementServer) => {
+  ),
+  provide(
+    Symbol('the warnings about ignored settings'),
+    { args: DAEMON_ARGS, server: ManagementServer },
+    ({ args, server }) => {
       const ignored = allIgnoredSettings(args, server);
       for (const { problem, repair } of ignored)
         args.logger.warn({ event: 'setting-ignored', problem, advice: repair });
       return ignored;
     },
-  },
+  ),
 ];

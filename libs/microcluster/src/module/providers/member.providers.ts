@@ -1,6 +1,5 @@
 /** Providers that start, stop and describe this member. */
 import type { Provider } from '@nestjs/common';
-import type { DqliteDataSource } from '@microcluster/dqlite';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
@@ -26,75 +25,35 @@ import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { Features } from '../../settings/features.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
-import { INTERNAL_DATA_SOURCE } from './database.providers.js';
+import { provide } from './provide.js';
+import { INTERNAL_DATA_SOURCE } from './tokens.js';
 
 export const MEMBER_PROVIDERS: Provider[] = [
   HookRunner,
-  {
-    provide: MemberRuntime,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      ListenerSet,
-      ServerListeners,
-      EngineSlot,
-      INTERNAL_DATA_SOURCE,
-      ApplicationDataSource,
-      Features,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(
+    MemberRuntime,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
       listeners: ListenerSet,
       servers: ServerListeners,
       slot: EngineSlot,
-      dataSource: DqliteDataSource,
+      dataSource: INTERNAL_DATA_SOURCE,
       application: ApplicationDataSource,
       features: Features,
-    ) =>
-      new MemberRuntime({
-        args,
-        state,
-        identity,
-        trust,
-        listeners,
-        servers,
-        slot,
-        dataSource,
-        application,
-        features,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: Daemon,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      ListenerSet,
-      ServerListeners,
-      Peers,
-      DaemonState,
-      HookRunner,
-      LifecycleHookGate,
-      SchemaGate,
-      ClusterRecords,
-      MemberRuntime,
-      ManagementServer,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    (deps) => new MemberRuntime({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    Daemon,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -109,129 +68,66 @@ export const MEMBER_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       runtime: MemberRuntime,
       management: ManagementServer,
-    ) => {
-      const { logger } = args;
-      const startupDeps = { args, state, identity, trust, failpoints, runtime, logger };
+    },
+    (injected) => {
+      const { logger, timeouts } = injected.args;
+      const deps = { ...injected, logger };
       return new Daemon({
-        args,
-        state,
-        identity,
-        trust,
-        listeners,
-        servers,
-        life,
-        hooks,
-        hookGate,
-        runtime,
-        logger,
-        databaseHooks: new DatabaseHooks({ hooks, logger, timeoutMs: args.timeouts.request }),
+        ...deps,
+        databaseHooks: new DatabaseHooks({
+          hooks: deps.hooks,
+          logger,
+          timeoutMs: timeouts.request,
+        }),
         isInitialized: async () => {
-          await undoInterrupted(startupDeps);
-          return isInitialized(state);
+          await undoInterrupted(deps);
+          return isInitialized(deps.state);
         },
-        restart: (signal, waiting) =>
-          restartMember(
-            { ...startupDeps, peers, schema, records, life, management },
-            signal,
-            waiting,
-          ),
+        restart: (signal, waiting) => restartMember(deps, signal, waiting),
       });
     },
-  },
-  {
-    provide: ClusterState,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Daemon,
-      MemberRuntime,
-      SchemaGate,
-      Peers,
-      ApplicationDataSource,
-      DeclaredServers,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      trust: TrustStore,
-      daemon: Daemon,
-      runtime: MemberRuntime,
-      schema: SchemaGate,
-      peers: Peers,
-      application: ApplicationDataSource,
-      declared: DeclaredServers,
-    ) =>
-      new ClusterState({
-        args,
-        state,
-        identity,
-        trust,
-        daemon,
-        runtime,
-        schema,
-        peers,
-        declared,
-        dataSource: application,
-      }),
-  },
-  {
-    provide: DaemonConfiguration,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      DeclaredServers,
-      ServerListeners,
-      MemberRuntime,
-      Peers,
-      Failpoints,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      declared: DeclaredServers,
-      servers: ServerListeners,
-      runtime: MemberRuntime,
-      peers: Peers,
-      failpoints: Failpoints,
-    ) =>
-      new DaemonConfiguration({
-        args,
-        state,
-        identity,
-        declared,
-        servers,
-        runtime,
-        peers,
-        failpoints,
-      }),
-  },
-  {
-    provide: ContractRunner,
-    inject: [DAEMON_ARGS, Daemon, ClusterState, SchemaGate, UpgradeNotices, Peers],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      daemon: Daemon,
-      cluster: ClusterState,
-      schema: SchemaGate,
-      notices: UpgradeNotices,
-      peers: Peers,
-    ) => new ContractRunner({ args, daemon, cluster, schema, notices, peers }),
-  },
-  {
-    provide: MemberList,
-    inject: [DAEMON_ARGS, DaemonState, MemberIdentity, ClusterRecords, SchemaGate, Peers],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(ClusterState, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    schema: SchemaGate,
+    peers: Peers,
+    dataSource: ApplicationDataSource,
+    declared: DeclaredServers,
+  }),
+  provide(DaemonConfiguration, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    declared: DeclaredServers,
+    servers: ServerListeners,
+    runtime: MemberRuntime,
+    peers: Peers,
+    failpoints: Failpoints,
+  }),
+  provide(ContractRunner, {
+    args: DAEMON_ARGS,
+    daemon: Daemon,
+    cluster: ClusterState,
+    schema: SchemaGate,
+    notices: UpgradeNotices,
+    peers: Peers,
+  }),
+  provide(
+    MemberList,
+    {
+      args: DAEMON_ARGS,
       life: DaemonState,
       identity: MemberIdentity,
       records: ClusterRecords,
       schema: SchemaGate,
       peers: Peers,
-    ) => new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers),
-  },
+    },
+    ({ args, life, identity, records, schema, peers }) =>
+      new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers),
+  ),
 ];

@@ -22,50 +22,30 @@ import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { TargetProxy } from '../../core-api/target-proxy.js';
 import { FORWARD_TO_TARGET } from '../../http/access/proxy-target.interceptor.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { forwarderOf } from '../target-forwarding.js';
+import { provide } from './provide.js';
 
 /** How many membership changes may queue on the leader. Further callers are asked to retry. */
 const MAX_QUEUED_CHANGES = 64;
 
 export const MEMBERSHIP_PROVIDERS: Provider[] = [
   PendingResponses,
-  { provide: MembershipQueue, useFactory: () => new MembershipQueue(MAX_QUEUED_CHANGES) },
-  {
-    provide: ConsistencyCheck,
-    inject: [MemberIdentity, TrustStore, MemberRuntime, ClusterRecords],
-    useFactory: (
-      identity: MemberIdentity,
-      trust: TrustStore,
-      runtime: MemberRuntime,
-      records: ClusterRecords,
-    ) => new ConsistencyCheck({ identity, trust, runtime, records }),
-  },
-  {
-    provide: Membership,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      Peers,
-      TrustPropagation,
-      Daemon,
-      MemberRuntime,
-      HookRunner,
-      LifecycleHookGate,
-      SchemaGate,
-      ClusterRecords,
-      ConsistencyCheck,
-      MembershipQueue,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  provide(MembershipQueue, {}, () => new MembershipQueue(MAX_QUEUED_CHANGES)),
+  provide(ConsistencyCheck, {
+    identity: MemberIdentity,
+    trust: TrustStore,
+    runtime: MemberRuntime,
+    records: ClusterRecords,
+  }),
+  provide(
+    Membership,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -80,77 +60,32 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       consistency: ConsistencyCheck,
       queue: MembershipQueue,
-    ) =>
+    },
+    (deps) =>
       new Membership({
-        args,
-        state,
-        identity,
-        trust,
-        failpoints,
-        peers,
-        propagation,
-        daemon,
-        runtime,
-        hooks,
-        hookGate,
-        schema,
-        records,
-        consistency,
-        queue,
-        logger: args.logger,
-        additionalKeyPairs: () => loadAdditionalKeyPairs(state.certificatesPath),
+        ...deps,
+        logger: deps.args.logger,
+        additionalKeyPairs: () => loadAdditionalKeyPairs(deps.state.certificatesPath),
       }),
-  },
-  {
-    provide: NetworkEffects,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      MemberRuntime,
-      Peers,
-      TrustPropagation,
-      HookRunner,
-      Daemon,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    NetworkEffects,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       runtime: MemberRuntime,
       peers: Peers,
       propagation: TrustPropagation,
       hooks: HookRunner,
       daemon: Daemon,
-    ) =>
-      new NetworkEffects({
-        args,
-        identity,
-        runtime,
-        peers,
-        propagation,
-        hooks,
-        isOpen: () => daemon.databaseStatus().open,
-      }),
-  },
-  {
-    provide: Removal,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      Peers,
-      Daemon,
-      MemberRuntime,
-      SchemaGate,
-      UpgradeNotices,
-      ClusterRecords,
-      ConsistencyCheck,
-      NetworkEffects,
-      PendingResponses,
-      MembershipQueue,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    ({ daemon, ...deps }) =>
+      new NetworkEffects({ ...deps, isOpen: () => daemon.databaseStatus().open }),
+  ),
+  provide(
+    Removal,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       trust: TrustStore,
       failpoints: Failpoints,
@@ -164,39 +99,13 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       effects: NetworkEffects,
       responses: PendingResponses,
       queue: MembershipQueue,
-    ) =>
-      new Removal({
-        args,
-        identity,
-        trust,
-        failpoints,
-        peers,
-        daemon,
-        runtime,
-        schema,
-        notices,
-        records,
-        consistency,
-        effects,
-        responses,
-        queue,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: MemberReset,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      Daemon,
-      MemberRuntime,
-      PendingResponses,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    (deps) => new Removal({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    MemberReset,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -204,32 +113,13 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       daemon: Daemon,
       runtime: MemberRuntime,
       responses: PendingResponses,
-    ) =>
-      new MemberReset({
-        state,
-        identity,
-        trust,
-        failpoints,
-        daemon,
-        runtime,
-        responses,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: Reaper,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      Failpoints,
-      Peers,
-      MemberRuntime,
-      ClusterRecords,
-      NetworkEffects,
-      MembershipQueue,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    ({ args, ...deps }) => new MemberReset({ ...deps, logger: args.logger }),
+  ),
+  provide(
+    Reaper,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       failpoints: Failpoints,
       peers: Peers,
@@ -237,33 +127,13 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       effects: NetworkEffects,
       queue: MembershipQueue,
-    ) =>
-      new Reaper({
-        args,
-        identity,
-        failpoints,
-        peers,
-        runtime,
-        records,
-        effects,
-        queue,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: MoveCoordinator,
-    inject: [
-      DAEMON_ARGS,
-      MemberIdentity,
-      TrustStore,
-      Failpoints,
-      Peers,
-      MemberRuntime,
-      ClusterRecords,
-      MembershipQueue,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+    },
+    (deps) => new Reaper({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    MoveCoordinator,
+    {
+      args: DAEMON_ARGS,
       identity: MemberIdentity,
       trust: TrustStore,
       failpoints: Failpoints,
@@ -271,43 +141,21 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       records: ClusterRecords,
       queue: MembershipQueue,
-    ) =>
-      new MoveCoordinator({
-        args,
-        identity,
-        trust,
-        failpoints,
-        peers,
-        runtime,
-        records,
-        queue,
-        logger: args.logger,
-      }),
-  },
-  {
-    provide: IpWatch,
-    inject: [DAEMON_ARGS, MemberIdentity, Peers, Daemon],
-    useFactory: (args: ParsedDaemonArgs, identity: MemberIdentity, peers: Peers, daemon: Daemon) =>
-      new IpWatch({ args, identity, peers, daemon }),
-  },
-  {
-    provide: TargetProxy,
-    inject: [MemberIdentity, ClusterRecords, Peers, MemberRuntime],
-    useFactory: (
-      identity: MemberIdentity,
-      records: ClusterRecords,
-      peers: Peers,
-      runtime: MemberRuntime,
-    ) =>
+    },
+    (deps) => new MoveCoordinator({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(IpWatch, { args: DAEMON_ARGS, identity: MemberIdentity, peers: Peers, daemon: Daemon }),
+  provide(
+    TargetProxy,
+    { identity: MemberIdentity, records: ClusterRecords, peers: Peers, runtime: MemberRuntime },
+    ({ runtime, ...deps }) =>
       new TargetProxy({
-        identity,
-        records,
-        peers,
+        ...deps,
         onForwardedWrite: () => {
           // The proxy looks up its target on the leader, so a member without a quorum does not get here.
           if (runtime.isOpen) runtime.opened.requireCurrentCopy();
         },
       }),
-  },
-  { provide: FORWARD_TO_TARGET, inject: [TargetProxy], useFactory: forwarderOf },
+  ),
+  provide(FORWARD_TO_TARGET, { proxy: TargetProxy }, ({ proxy }) => forwarderOf(proxy)),
 ];

@@ -23,45 +23,29 @@ import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.j
 import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { provide } from './provide.js';
 
 export const MONITORING_PROVIDERS: Provider[] = [
   LeadershipTracker,
-  { provide: EventLoopMonitor, useFactory: () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS) },
-  {
-    provide: AddressMonitor,
-    inject: [DAEMON_ARGS, MemberIdentity, ListenerSet, MemberRuntime],
-    useFactory: (
-      { logger }: ParsedDaemonArgs,
-      identity: MemberIdentity,
-      listeners: ListenerSet,
-      runtime: MemberRuntime,
-    ) => {
+  provide(EventLoopMonitor, {}, () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS)),
+  provide(
+    AddressMonitor,
+    { args: DAEMON_ARGS, identity: MemberIdentity, listeners: ListenerSet, runtime: MemberRuntime },
+    ({ args: { logger }, identity, listeners, runtime }) => {
       const boundAddress = () => listeners.addressOf(CORE_LISTENER);
       const monitor = new AddressMonitor({ identity, boundAddress, logger });
       // The monitor must see an IP before it is lost, also if no client probes the readiness.
       runtime.onRound(async () => void (await monitor.check()));
       return monitor;
     },
-  },
-  {
-    provide: Health,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      ListenerSet,
-      Daemon,
-      MemberRuntime,
-      EventLoopMonitor,
-      ExtensionChecks,
-      FormationStatus,
-      AddressMonitor,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    Health,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       listeners: ListenerSet,
@@ -71,36 +55,21 @@ export const MONITORING_PROVIDERS: Provider[] = [
       checks: ExtensionChecks,
       formation: FormationStatus,
       addresses: AddressMonitor,
-    ) =>
+    },
+    ({ args, state, identity, listeners, checks, addresses, ...deps }) =>
       new Health({
-        daemon,
-        runtime,
-        formation,
-        eventLoop,
+        ...deps,
         isListening: () => listeners.has(CORE_LISTENER),
         lostAddress: () => addresses.check(),
         certificates: () => presentedExpiries({ identity, state }),
         extraChecks: () => checks.readiness(),
         timeoutMs: args.timeouts.probe,
       }),
-  },
-  {
-    provide: Metrics,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      Daemon,
-      MemberRuntime,
-      LifecycleHookGate,
-      EngineSlot,
-      LeadershipTracker,
-      HeartbeatService,
-      BusTransport,
-      ScheduledBackups,
-    ],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    Metrics,
+    {
+      args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
       daemon: Daemon,
@@ -111,17 +80,13 @@ export const MONITORING_PROVIDERS: Provider[] = [
       heartbeats: HeartbeatService,
       bus: BusTransport,
       backups: ScheduledBackups,
-    ) => {
+    },
+    ({ args, state, identity, hookGate, slot, ...deps }) => {
       const metrics = new Metrics(
         () =>
           takeSnapshot({
+            ...deps,
             identity,
-            daemon,
-            runtime,
-            watch,
-            heartbeats,
-            bus,
-            backups,
             version: args.version,
             certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,
@@ -131,16 +96,11 @@ export const MONITORING_PROVIDERS: Provider[] = [
       slot.observe(metrics.observeTransaction);
       return metrics;
     },
-  },
-  {
-    provide: MetricsListener,
-    inject: [DAEMON_ARGS, Metrics, Health, InheritedSockets],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      metrics: Metrics,
-      health: Health,
-      inherited: InheritedSockets,
-    ) => {
+  ),
+  provide(
+    MetricsListener,
+    { args: DAEMON_ARGS, metrics: Metrics, health: Health, inherited: InheritedSockets },
+    ({ args, metrics, health, inherited }) => {
       const probes = new Map([
         ['/livez', async () => health.live()],
         ['/readyz', () => health.ready()],
@@ -148,5 +108,5 @@ export const MONITORING_PROVIDERS: Provider[] = [
       ]);
       return new MetricsListener(args.metrics.address, metrics, probes, inherited, args.logger);
     },
-  },
+  ),
 ];

@@ -8,61 +8,52 @@ import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { declareServers } from '../../http/servers/declare-servers.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { lazyDispatcher } from '../application-adapter.js';
 import { controllersIn } from '../application-classes.js';
+import { provide } from './provide.js';
 
 export const NETWORK_PROVIDERS: Provider[] = [
-  {
-    provide: InheritedSockets,
-    inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => inheritSockets(args.logger),
-  },
-  {
-    provide: ListenerSet,
-    inject: [DAEMON_ARGS, HttpAdapterHost, InheritedSockets, TrustStore],
-    useFactory: (
-      args: ParsedDaemonArgs,
-      host: HttpAdapterHost,
-      inherited: InheritedSockets,
-      trust: TrustStore,
-    ) =>
+  provide(InheritedSockets, { args: DAEMON_ARGS }, ({ args }) => inheritSockets(args.logger)),
+  provide(
+    ListenerSet,
+    { args: DAEMON_ARGS, host: HttpAdapterHost, inherited: InheritedSockets, trust: TrustStore },
+    ({ args, host, inherited, trust }) =>
       new ListenerSet(lazyDispatcher(host), {
         inherited,
         limits: { maxUntrustedConnections: args.maxUntrustedConnections },
         isMember: (fingerprint) => trust.byFingerprint(fingerprint) !== undefined,
         trusted: trust.connections,
       }),
-  },
-  {
-    provide: DeclaredServers,
-    inject: [DAEMON_ARGS, DiscoveryService],
-    useFactory: (args: ParsedDaemonArgs, discovery: DiscoveryService) =>
+  ),
+  provide(
+    DeclaredServers,
+    { args: DAEMON_ARGS, discovery: DiscoveryService },
+    ({ args, discovery }) =>
       declareServers(args.servers, controllersIn(discovery), args.preInitListenAddress),
-  },
-  {
-    provide: ServerListeners,
-    inject: [DAEMON_ARGS, DeclaredServers, StateDirectory, MemberIdentity, ListenerSet],
-    useFactory: (
-      args: ParsedDaemonArgs,
+  ),
+  provide(
+    ServerListeners,
+    {
+      args: DAEMON_ARGS,
       declared: DeclaredServers,
       state: StateDirectory,
       identity: MemberIdentity,
       listeners: ListenerSet,
-    ) => new ServerListeners({ args, declared, state, identity, listeners, logger: args.logger }),
-  },
-  {
-    provide: Peers,
-    inject: [DAEMON_ARGS, MemberIdentity, TrustStore],
-    useFactory: (args: ParsedDaemonArgs, identity: MemberIdentity, trust: TrustStore) =>
-      new Peers(identity, trust, args, args.logger),
-  },
-  {
-    provide: TrustPropagation,
-    inject: [TrustStore, Peers],
-    useFactory: (trust: TrustStore, peers: Peers) => new TrustPropagation(trust, peers),
-  },
+    },
+    (deps) => new ServerListeners({ ...deps, logger: deps.args.logger }),
+  ),
+  provide(
+    Peers,
+    { args: DAEMON_ARGS, identity: MemberIdentity, trust: TrustStore },
+    ({ args, identity, trust }) => new Peers(identity, trust, args, args.logger),
+  ),
+  provide(
+    TrustPropagation,
+    { trust: TrustStore, peers: Peers },
+    ({ trust, peers }) => new TrustPropagation(trust, peers),
+  ),
 ];

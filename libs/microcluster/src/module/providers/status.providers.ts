@@ -20,29 +20,25 @@ import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
+import { provide } from './provide.js';
 
 export const STATUS_PROVIDERS: Provider[] = [
-  {
-    provide: ReportBuilder,
-    inject: [
-      DAEMON_ARGS,
-      StateDirectory,
-      MemberIdentity,
-      TrustStore,
-      Daemon,
-      MemberRuntime,
-      SchemaGate,
-      ClusterRecords,
-      ExtensionChecks,
-      AddressMonitor,
-      FormationStatus,
-      ScheduledBackups,
-      ManagementServer,
-      EntityCheck,
-    ],
-    useFactory: (...dependencies: ConstructorParameters<typeof ReportBuilder>) =>
-      new ReportBuilder(...dependencies),
-  },
+  provide(ReportBuilder, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    schema: SchemaGate,
+    records: ClusterRecords,
+    checks: ExtensionChecks,
+    addresses: AddressMonitor,
+    formation: FormationStatus,
+    backups: ScheduledBackups,
+    management: ManagementServer,
+    entities: EntityCheck,
+  }),
   EntityCheck,
   MemberSurvey,
   StatusMemory,

@@ -50,38 +50,40 @@ type Exposure = Awaited<ReturnType<Tables['exposedKeys']['list']>>[number] & {
   readonly address?: string | undefined;
 };
 
+export interface ReportBuilderDeps {
+  readonly args: ParsedDaemonArgs;
+  readonly state: StateDirectory;
+  readonly identity: MemberIdentity;
+  readonly trust: TrustStore;
+  readonly daemon: Daemon;
+  readonly runtime: MemberRuntime;
+  readonly schema: SchemaGate;
+  readonly records: Pick<ClusterRecords, 'read'>;
+  readonly checks: { findings(): Promise<ReportedFinding[]> };
+  readonly addresses: {
+    readonly boundAddress: string | undefined;
+    check(): Promise<string | undefined>;
+  };
+  readonly formation: Pick<FormationStatus, 'findings'>;
+  readonly backups: { readonly status: BackupStatus[] };
+  readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
+  readonly entities: Pick<EntityCheck, 'mismatches'>;
+}
+
 export class ReportBuilder {
   /** Every member with a management server asks for a report after the same event, so they share the queries. */
   private readonly view = new SharedCall(() => this.readView());
   private readonly exposures = new SharedCall(() => this.readExposures());
   private readonly size = new SharedCall(() => this.readSize());
-  private readonly findings = new SharedCall(() => this.checks.findings());
-  private readonly upgrade = new SharedCall(() => this.schema.status(this.queryLimit()));
+  private readonly findings = new SharedCall(() => this.deps.checks.findings());
+  private readonly upgrade = new SharedCall(() => this.deps.schema.status(this.queryLimit()));
 
-  constructor(
-    private readonly args: ParsedDaemonArgs,
-    private readonly state: StateDirectory,
-    private readonly identity: MemberIdentity,
-    private readonly trust: TrustStore,
-    private readonly daemon: Daemon,
-    private readonly runtime: MemberRuntime,
-    private readonly schema: SchemaGate,
-    private readonly records: Pick<ClusterRecords, 'read'>,
-    private readonly checks: { findings(): Promise<ReportedFinding[]> },
-    private readonly addresses: {
-      readonly boundAddress: string | undefined;
-      check(): Promise<string | undefined>;
-    },
-    private readonly formation: Pick<FormationStatus, 'findings'>,
-    private readonly backups: { readonly status: BackupStatus[] },
-    private readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>,
-    private readonly entities: Pick<EntityCheck, 'mismatches'>,
-  ) {}
+  constructor(private readonly deps: ReportBuilderDeps) {}
 
   /** Where the Core API listens, if that is not the member's address. */
   get listenAddress(): string | undefined {
-    const { boundAddress } = this.addresses;
-    return boundAddress === this.identity.address ? undefined : boundAddress;
+    const { boundAddress } = this.deps.addresses;
+    return boundAddress === this.deps.identity.address ? undefined : boundAddress;
   }
 
   /** @param signal ends the wait for the database, and the report is built from what is known by then */
@@ -89,8 +91,8 @@ export class ReportBuilder {
     const [disk, { exposures, findings, ...database }, lostAddress, node] = await Promise.all([
       this.disk(),
       this.clusterPart(signal),
-      this.addresses.check(),
-      askLocalNode(this.runtime, signal),
+      this.deps.addresses.check(),
+      askLocalNode(this.deps.runtime, signal),
     ]);
     const exposed = await this.exposedKeys(exposures);
     const memory = await this.memory();
@@ -98,31 +100,31 @@ export class ReportBuilder {
       ...(await this.lostMembers()),
       ...exposures.flatMap(({ member: name, address }) => (address ? [{ name, address }] : [])),
     ];
-    const formation = [...this.formation.findings];
-    const settings = allIgnoredSettings(this.args, this.management);
-    const backups = this.backups.status;
-    const status = this.daemon.databaseStatus();
-    const features = [...this.schema.featureVersions.keys()];
+    const formation = [...this.deps.formation.findings];
+    const settings = allIgnoredSettings(this.deps.args, this.deps.management);
+    const backups = this.deps.backups.status;
+    const status = this.deps.daemon.databaseStatus();
+    const features = [...this.deps.schema.featureVersions.keys()];
     const { blockedBy = [] } = status;
     const { listenAddress } = this;
-    const { url } = this.management;
+    const { url } = this.deps.management;
     return {
-      name: this.identity.name,
-      address: this.identity.address,
+      name: this.deps.identity.name,
+      address: this.deps.identity.address,
       ...(listenAddress !== undefined && { listen_address: listenAddress }),
       ...(url !== undefined && { management_url: url }),
       ...(lostAddress !== undefined && { lost_address: lostAddress }),
-      version: this.args.version,
+      version: this.deps.args.version,
       time: currentDate(),
       database_open: status.open,
       database_status: status.text,
-      engine: this.runtime.isOpen ? this.runtime.opened.name : '',
+      engine: this.deps.runtime.isOpen ? this.deps.runtime.opened.name : '',
       ...this.databaseProcess(),
       node_responds: node.node_responds,
-      schema_internal_version: this.schema.versions.internal,
-      schema_external_version: this.schema.versions.external,
-      extensions: [...this.schema.extensions],
-      trusted: this.trust
+      schema_internal_version: this.deps.schema.versions.internal,
+      schema_external_version: this.deps.schema.versions.external,
+      extensions: [...this.deps.schema.extensions],
+      trusted: this.deps.trust
         .list()
         .map(({ name, address, fingerprint }) => ({ name, address, fingerprint })),
       ...database,
@@ -143,32 +145,32 @@ export class ReportBuilder {
 
   /** Never uses a previous result, which could promise a rollback that is no longer possible. */
   async upgradeReport(signal: AbortSignal): Promise<UpgradeReport | undefined> {
-    if (!this.daemon.databaseStatus().transactions) return undefined;
+    if (!this.deps.daemon.databaseStatus().transactions) return undefined;
     const status = await this.upgrade.result(signal);
     return status && upgradeReportOf(status);
   }
 
   async splitEvidence(): Promise<SplitEvidence> {
     const lost = (await this.lostMembers()).map(({ fingerprint }) => fingerprint);
-    return { member: fingerprintOf(this.identity.server.certificate), lost };
+    return { member: fingerprintOf(this.deps.identity.server.certificate), lost };
   }
 
   /** Omits a member that has joined again with the same certificate. */
   private async lostMembers(): Promise<{ name: string; address: string; fingerprint: string }[]> {
-    return (await readLostMembers(this.state.path))
-      .filter(({ fingerprint }) => this.trust.byFingerprint(fingerprint) === undefined)
+    return (await readLostMembers(this.deps.state.path))
+      .filter(({ fingerprint }) => this.deps.trust.byFingerprint(fingerprint) === undefined)
       .map(({ name, address, fingerprint }) => ({ name, address, fingerprint }));
   }
 
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
   private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
-    const { open } = this.daemon.databaseStatus();
+    const { open } = this.deps.daemon.databaseStatus();
     const [view, exposures, findings, size, mismatches, upgrade] = await Promise.all([
       this.view.result(signal),
       open ? this.exposures.resultOrPrevious(signal) : [],
       open ? this.findings.resultOrPrevious(signal) : [],
       open ? this.size.resultOrPrevious(signal) : undefined,
-      this.entities.mismatches(signal),
+      this.deps.entities.mismatches(signal),
       this.upgradeReport(signal),
     ]);
     return {
@@ -183,11 +185,11 @@ export class ReportBuilder {
   }
 
   private async readView(): Promise<EngineView> {
-    return this.runtime.opened.view(this.queryLimit());
+    return this.deps.runtime.opened.view(this.queryLimit());
   }
 
   private async readExposures(): Promise<readonly Exposure[]> {
-    const clusterKey = publicKeyIdOf(this.identity.cluster.certificate);
+    const clusterKey = publicKeyIdOf(this.deps.identity.cluster.certificate);
     const read = async (tables: Tables): Promise<Exposure[]> => {
       const found: Exposure[] = [];
       for (const exposure of await tables.exposedKeys.list()) {
@@ -197,21 +199,21 @@ export class ReportBuilder {
       }
       return found;
     };
-    return this.records.read(read, { signal: this.queryLimit() });
+    return this.deps.records.read(read, { signal: this.queryLimit() });
   }
 
   private async readSize(): Promise<number> {
     const options = { signal: this.queryLimit(), internal: true };
-    const { rows } = await this.runtime.opened.sql.run(DATABASE_SIZE, [], options);
+    const { rows } = await this.deps.runtime.opened.sql.run(DATABASE_SIZE, [], options);
     return Number(rows[0]?.[0]);
   }
 
   private queryLimit(): AbortSignal {
-    return AbortSignal.any([this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
+    return AbortSignal.any([this.deps.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
   }
 
   private databaseProcess(): Pick<MemberReport, 'database_process'> {
-    const { library, stalls } = this.runtime.isOpen ? this.runtime.opened : {};
+    const { library, stalls } = this.deps.runtime.isOpen ? this.deps.runtime.opened : {};
     if (library === undefined || stalls === undefined) return {};
     return {
       database_process: {
@@ -228,7 +230,7 @@ export class ReportBuilder {
 
   /** The exposures of this member's keys, from its local record and from the cluster's table. */
   private async exposedKeys(known: readonly Exposure[]): Promise<MemberReport['exposed_keys']> {
-    const { state, args, identity } = this;
+    const { state, args, identity } = this.deps;
     // Record readable keys now, or fixing a file's mode would hide the exposure from the doctor.
     await recordReadableKeys(state.path, args.logger);
     const inFiles = await exposedKeys(state.path).catch(() => []);
@@ -247,16 +249,16 @@ export class ReportBuilder {
   }
 
   private certificates(): MemberReport['certificates'] {
-    const { server, hasCluster } = this.identity;
+    const { server, hasCluster } = this.deps.identity;
     const pairs = [['server', server.certificate]];
-    if (hasCluster) pairs.push(['cluster', this.identity.cluster.certificate]);
-    const { certificate } = this.management;
+    if (hasCluster) pairs.push(['cluster', this.deps.identity.cluster.certificate]);
+    const { certificate } = this.deps.management;
     if (certificate !== undefined) pairs.push([MANAGEMENT_CERTIFICATE, certificate]);
     return pairs.map(([name = '', pem = '']) => describeCertificate(name, pem));
   }
 
   private async memory(): Promise<Pick<MemberReport, 'memory'>> {
-    const { processId } = this.runtime.isOpen ? this.runtime.opened : {};
+    const { processId } = this.deps.runtime.isOpen ? this.deps.runtime.opened : {};
     // Without a limit, Node reports 0 or a huge number, depending on its version.
     const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
     try {
@@ -268,7 +270,7 @@ export class ReportBuilder {
 
   private async disk(): Promise<Pick<MemberReport, 'disk_free' | 'disk_total'>> {
     try {
-      const { bavail, blocks, bsize } = await statfs(this.state.path);
+      const { bavail, blocks, bsize } = await statfs(this.deps.state.path);
       return { disk_free: bavail * bsize, disk_total: blocks * bsize };
     } catch {
       return { disk_free: 0, disk_total: 0 };
