@@ -6,7 +6,9 @@ import { isLoopback, ownIps, parseMemberAddress } from '../protocol/member-addre
 import { quoted } from '../protocol/operator-input/typed-word.js';
 
 export interface MemberAddresses {
+  /** The canonical address that this member advertises. */
   readonly address: string | undefined;
+  /** An IP with or without a port. `coreListenAddress` applies the defaults. */
   readonly listenAddress: string | undefined;
 }
 

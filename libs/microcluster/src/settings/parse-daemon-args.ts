@@ -26,7 +26,7 @@ import {
   parseManagement,
   type ParsedManagement,
 } from './management-settings.js';
-import { parseMemberAddresses } from './member-addresses.js';
+import { parseMemberAddresses, type MemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
 
@@ -47,41 +47,22 @@ export interface UnparsedDaemonArgs extends StaticDaemonArgs, Omit<DynamicSettin
 }
 
 /** The options with all defaults applied. All durations are in milliseconds. */
-export interface ParsedDaemonArgs {
-  readonly stateDir: string;
-  readonly version: string;
-  readonly socketGroup: string | undefined;
-  /** The canonical address that this member advertises. */
-  readonly address: string | undefined;
-  /** An IP with or without a port. `coreListenAddress` applies the defaults. */
-  readonly listenAddress: string | undefined;
-  readonly preInitListenAddress: string | undefined;
-  readonly allowPreInitCertificateChanges: boolean;
-  readonly heartbeatIntervalMs: number;
-  /** `undefined` if neither the options nor the environment select an engine. */
-  readonly engine: EngineName | undefined;
-  readonly networkLatencyMs: number;
+export interface ParsedDaemonArgs extends PlainArgs, ConvertedArgs {}
+
+type Validated = z.output<typeof settings>;
+
+/** The options that have the type that the schema gives them. */
+type PlainArgs = {
+  readonly [Name in keyof Omit<Validated, keyof ConvertedArgs | 'extensionsSchema'>]: Readonly<
+    Validated[Name]
+  >;
+};
+
+/** The options that `parseDaemonArgs` adds, or whose type it changes, after the validation. */
+interface ConvertedArgs extends MemberAddresses {
   readonly failureDomain: bigint;
-  readonly drainConnectionsTimeout: number;
-  readonly updateTrialTimeout: number;
-  readonly maxUntrustedConnections: number;
-  readonly timeouts: {
-    readonly request: number;
-    readonly statement: number;
-    readonly stall: number;
-    readonly ready: number;
-    readonly probe: number;
-    readonly handover: number;
-  };
-  readonly metrics: {
-    /** The canonical address, or `undefined` if metrics have no dedicated listener. */
-    readonly address: string | undefined;
-    readonly coreApi: boolean;
-  };
   /** Without the defaults of libraries. `ManagementServer` has the settings in force. */
   readonly management: ParsedManagement;
-  readonly minimumFreeBytes: number;
-  readonly poolSize?: number | undefined;
   readonly backups: ParsedBackups | undefined;
   /** `undefined` if neither the options nor the environment name the founders. */
   readonly formation: ParsedFormation | undefined;
@@ -167,6 +148,7 @@ const settings = z.object({
     )
     .optional(),
   heartbeatIntervalMs: milliseconds(100, hour).default(10_000),
+  /** `undefined` if neither the options nor the environment select an engine. */
   engine: z.enum(['dqlite', 'sqlite'], { error: "must be 'dqlite' or 'sqlite'" }).optional(),
   networkLatencyMs: milliseconds(1, 60_000).default(200),
   failureDomain: z
@@ -194,6 +176,7 @@ const settings = z.object({
     .prefault({}),
   metrics: z
     .object({
+      /** `undefined` if metrics have no dedicated listener. */
       address: z
         .string({ error: 'must be ip:port, or :port for loopback' })
         .transform((text) => (text.startsWith(':') ? `127.0.0.1${text}` : text))
@@ -289,11 +272,9 @@ export function parseDaemonArgs(
   return {
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
-    socketGroup: data.socketGroup,
     ...addresses,
     address: formation?.address ?? addresses.address,
     preInitListenAddress: canonical(data.preInitListenAddress),
-    engine: data.engine,
     backups,
     formation,
     ignoredSettings: findIgnoredSettings(args, environment, { formation, backups }),
