@@ -89,6 +89,7 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export { RoundLoop } from './app/round-loop.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';

@@ -71,9 +71,11 @@ export class DqliteApp {
     this.#dial = dial;
     const servers = (): readonly NodeInfo[] => context.store.members;
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
+    const retryDelayMs = 1000;
     this.#replica = new Replica({ address: context.address, dial, servers });
     this.#replicaLoop = new RoundLoop({
       round: () => this.#replica.refresh().then(() => REFRESH_INTERVAL_MS),
+      retryDelayMs,
       onError,
     });
     const rounds = new Rounds({
@@ -86,10 +88,7 @@ export class DqliteApp {
       },
       onRemoved: () => this.#stopAfterRemoval(),
     });
-    this.#loop = new RoundLoop({
-      round: (signal) => rounds.run(signal),
-      onError,
-    });
+    this.#loop = new RoundLoop({ round: (signal) => rounds.run(signal), retryDelayMs, onError });
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
       if (status !== 'failed') return;
       const { address } = context;

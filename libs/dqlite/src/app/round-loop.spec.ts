@@ -1,9 +1,9 @@
 /** The loop never runs two rounds at a time, and none after a stop. */
 import { once } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { timeLimit } from '../time-limit.js';
 import { eventually } from './app.fixture.js';
-import { RoundLoop } from './round-loop.js';
+import { RoundLoop, type Round } from './round-loop.js';
 
 const aborted = (signal: AbortSignal): Promise<number> =>
   new Promise((_, reject) => {
@@ -111,5 +111,63 @@ describe('a round loop', () => {
     await loop.stop();
 
     expect({ rounds, isDone }).toEqual({ rounds: 1, isDone: true });
+  });
+});
+
+describe('a scheduled round loop', () => {
+  /** A loop on a fake clock that records when each round starts. */
+  function scheduled(round: Round = () => undefined) {
+    vi.useFakeTimers({ now: 0 });
+    onTestFinished(() => void vi.useRealTimers());
+    const starts: number[] = [];
+    const loop = new RoundLoop({
+      round: (signal) => {
+        starts.push(Date.now());
+        return round(signal);
+      },
+      onError: () => undefined,
+    });
+    return { loop, starts };
+  }
+  const slowRound = () => new Promise<void>((resolve) => setTimeout(resolve, 15));
+
+  it('keeps a fixed rate, and skips a round while another is running', async () => {
+    const { loop, starts } = scheduled(slowRound);
+    loop.schedule({ intervalMs: 10 });
+    await vi.advanceTimersByTimeAsync(50);
+    expect(starts).toEqual([10, 30, 50]);
+  });
+
+  it('lets isDue skip a round, or request one during another', async () => {
+    const { loop, starts } = scheduled(slowRound);
+    loop.schedule({ intervalMs: 10, isDue: () => [20, 30].includes(Date.now()) });
+    await vi.advanceTimersByTimeAsync(100);
+    expect(starts).toEqual([20, 35]);
+  });
+
+  it('replaces the previous schedule', async () => {
+    const { loop, starts } = scheduled();
+    loop.schedule({ intervalMs: 10 });
+    loop.schedule({ intervalMs: 10, firstDelayMs: 1 });
+    await vi.advanceTimersByTimeAsync(25);
+    expect(starts).toEqual([1, 11, 21]);
+  });
+
+  it('does not retry a failed round before the next one is due', async () => {
+    const { loop, starts } = scheduled(() => Promise.reject(new Error('failed')));
+    loop.schedule({ intervalMs: 5000 });
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(starts).toEqual([5000, 10_000]);
+  });
+
+  it('aborts the round with the reason of the stop, and leaves no timer', async () => {
+    const reason = new Error('stopping');
+    let seen: unknown;
+    const { loop } = scheduled((signal) => aborted(signal).finally(() => (seen = signal.reason)));
+    loop.schedule({ intervalMs: 10 });
+    loop.wake();
+    await loop.stop(reason);
+    loop.schedule({ intervalMs: 10 });
+    expect([seen, vi.getTimerCount()]).toEqual([reason, 0]);
   });
 });
