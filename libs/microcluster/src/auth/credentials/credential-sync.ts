@@ -1,6 +1,6 @@
 /** Keeps the store and the database in step: API tokens flow from the database, and revocations in both directions. */
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
+import { RoundLoop } from '@microcluster/dqlite/internal';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
@@ -27,17 +27,16 @@ export interface CredentialSyncDeps {
 export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private readonly reads = new SerialQueue();
+  private readonly loop = new RoundLoop({ round: () => this.reconcile() });
   private queuedRead: Promise<boolean> | undefined;
-  private round: Promise<void> | undefined;
-  private timer: NodeJS.Timeout | undefined;
   /** The revocations that the last successful read found in the database. */
   private replicated: ReadonlyMap<string, Revocation> = new Map();
   private wasRead = false;
 
   constructor(private readonly deps: CredentialSyncDeps) {
     deps.life.onTransition(({ name }) => {
-      if (name === 'ready') this.wake();
-      if (name === 'stopping') this.stop();
+      if (name === 'ready' && deps.isEnabled && !this.loop.isRunning) this.loop.wake();
+      if (name === 'stopping') void this.stop();
     });
   }
 
@@ -48,12 +47,11 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
 
   /** Nest's later hooks do not run while a restarted member waits for a quorum, and revocations must spread then too. */
   onModuleInit(): void {
-    if (this.deps.isEnabled) this.timer = setInterval(() => this.wake(), INTERVAL_MS).unref();
+    if (this.deps.isEnabled) this.loop.schedule({ intervalMs: INTERVAL_MS });
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    this.stop();
-    await this.round;
+    await this.stop();
     await this.deps.store.flushed();
   }
 
@@ -115,16 +113,9 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     if (missing.length > 0 || hasObsolete) await this.write(missing);
   }
 
-  private stop(): void {
-    clearInterval(this.timer);
+  private stop(): Promise<void> {
     this.closing.abort(new Error('The daemon is stopping'));
-  }
-
-  private wake(): void {
-    if (!this.deps.isEnabled || this.closing.signal.aborted) return;
-    this.round ??= inRootContext(() => this.reconcile()).finally(() => {
-      this.round = undefined;
-    });
+    return this.loop.stop();
   }
 
   private async read(): Promise<boolean> {

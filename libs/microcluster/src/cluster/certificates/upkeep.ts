@@ -2,7 +2,8 @@
  * Periodic certificate tasks: loading renewed files, warning before expiry, and updating members that missed a
  * rotation.
  */
-import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
+import { RoundLoop } from '@microcluster/dqlite/internal';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,
@@ -36,51 +37,35 @@ export interface CertificateUpkeepDeps {
 
 /** Runs from application bootstrap until shutdown. */
 export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicationShutdown {
-  private readonly closing = new AbortController();
-  private readonly timers: NodeJS.Timeout[] = [];
-  private running: Promise<void> | undefined;
+  private readonly expiry = new RoundLoop({
+    round: async () => {
+      const { state, identity, logger } = this.deps;
+      logExpiry(await presentedCertificates(identity, state), currentDate(), logger);
+    },
+    onError: (error) => this.deps.logger.warn({ event: 'certificate-dates-unknown', error }),
+  });
+  private readonly renewals = new RoundLoop({ round: () => this.deps.servers.followRenewals() });
+  private readonly catchUp = new RoundLoop({
+    round: async (signal) => {
+      await this.deps.catchUp.round(signal);
+      await this.deps.identityCatchUp.round(signal);
+    },
+    onError: (error) => this.deps.logger.warn({ event: 'certificate-catch-up-failed', error }),
+  });
 
   constructor(private readonly deps: CertificateUpkeepDeps) {}
 
   onApplicationBootstrap(): void {
-    void this.warn();
-    this.every(EXPIRY_INTERVAL, () => void this.warn());
-    this.every(RENEWAL_INTERVAL, () => void this.deps.servers.followRenewals());
-    this.every(Math.min(this.deps.intervalMs, LONGEST_ROUND), () => {
-      this.running ??= this.round();
-    });
+    this.expiry.wake();
+    this.expiry.schedule({ intervalMs: EXPIRY_INTERVAL });
+    this.renewals.schedule({ intervalMs: RENEWAL_INTERVAL });
+    this.catchUp.schedule({ intervalMs: Math.min(this.deps.intervalMs, LONGEST_ROUND) });
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    for (const timer of this.timers) clearInterval(timer);
-    this.closing.abort(new Error('The daemon is stopping'));
-    await this.running;
-  }
-
-  /** Checks the validity period of each of this member's certificates. Never rejects. */
-  async warn(): Promise<void> {
-    const { state, identity, logger } = this.deps;
-    try {
-      logExpiry(await presentedCertificates(identity, state), currentDate(), logger);
-    } catch (error) {
-      logger.warn({ event: 'certificate-dates-unknown', error });
-    }
-  }
-
-  private async round(): Promise<void> {
-    try {
-      await this.deps.catchUp.round(this.closing.signal);
-      await this.deps.identityCatchUp.round(this.closing.signal);
-    } catch (error) {
-      if (!this.closing.signal.aborted) {
-        this.deps.logger.warn({ event: 'certificate-catch-up-failed', error });
-      }
-    } finally {
-      this.running = undefined;
-    }
-  }
-
-  private every(milliseconds: number, action: () => void): void {
-    this.timers.push(setInterval(action, milliseconds).unref());
+    // These two only read files, so the shutdown need not wait for them.
+    void this.expiry.stop();
+    void this.renewals.stop();
+    await this.catchUp.stop(new Error('The daemon is stopping'));
   }
 }

@@ -1,8 +1,7 @@
 /** Polls the cluster's state from this member, and reports what has changed since the previous poll. */
 import { performance } from 'node:perf_hooks';
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { RoundLoop } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { decideEvents, type ClusterView, type ObservedRow } from './decide-events.js';
 import type { EventLog } from './event-log.js';
@@ -37,11 +36,12 @@ export interface ObserverDeps {
  * so an older result cannot follow a newer one.
  */
 export class ClusterObserver {
+  private readonly loop = new RoundLoop({
+    round: (signal) => this.pollOnce(signal),
+    // A failed poll is not an event. The next poll catches up.
+    onError: (error) => this.deps.logger.debug?.({ event: 'cluster-not-observed', error }),
+  });
   private view: ClusterView | undefined;
-  private running: Promise<void> | undefined;
-  private isPollRequested = false;
-  private readonly closing = new AbortController();
-  private timer: NodeJS.Timeout | undefined;
   private lastPollAt = 0;
 
   constructor(private readonly deps: ObserverDeps) {}
@@ -52,56 +52,35 @@ export class ClusterObserver {
    */
   start(): void {
     const { intervalMs } = this.deps;
-    this.timer ??= setInterval(
-      () => {
-        const isStale = performance.now() - this.lastPollAt >= intervalMs;
-        if (this.view === undefined || isStale) this.poll();
-      },
-      Math.min(intervalMs, FIRST_POLL_MS),
-    ).unref();
+    this.loop.schedule({
+      intervalMs: Math.min(intervalMs, FIRST_POLL_MS),
+      isDue: () => this.view === undefined || performance.now() - this.lastPollAt >= intervalMs,
+    });
   }
 
   /** Polls now, or once more after the poll in progress. */
   poll(): void {
-    if (this.closing.signal.aborted) return;
-    this.isPollRequested = true;
-    this.running ??= inRootContext(() => this.run()).finally(() => {
-      this.running = undefined;
-    });
+    this.loop.wake();
   }
 
   /** Resolves when no poll is running or requested. */
-  async settled(): Promise<void> {
-    while (this.running !== undefined) await this.running;
+  settled(): Promise<void> {
+    return this.loop.settled();
   }
 
   /** Aborts the poll in progress and stops polling. */
-  async close(): Promise<void> {
-    clearInterval(this.timer);
-    this.closing.abort();
-    await this.running;
+  close(): Promise<void> {
+    return this.loop.stop();
   }
 
-  private async run(): Promise<void> {
-    while (this.isPollRequested && !this.closing.signal.aborted) {
-      this.isPollRequested = false;
-      try {
-        await this.pollOnce();
-      } catch (error) {
-        // A failed poll is not an event. The next poll catches up.
-        this.deps.logger.debug?.({ event: 'cluster-not-observed', error });
-      }
-    }
-  }
-
-  private async pollOnce(): Promise<void> {
+  private async pollOnce(closing: AbortSignal): Promise<void> {
     const { deps } = this;
     this.lastPollAt = performance.now();
     const state = deps.memberStatus();
     if (state === 'uninitialized') this.view = undefined;
     if (state !== 'open') return;
     const timeoutMs = Math.max(2 * deps.intervalMs, 10_000);
-    const signal = AbortSignal.any([this.closing.signal, timeLimit(timeoutMs)]);
+    const signal = AbortSignal.any([closing, timeLimit(timeoutMs)]);
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
     // Results from a database that was closing may be incomplete.

@@ -1,5 +1,5 @@
 /** Diagnoses the cluster while no client asks, so that a problem's start time does not depend on an open console. */
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import { RoundLoop } from '@microcluster/dqlite/internal';
 import {
   Inject,
   Injectable,
@@ -21,9 +21,8 @@ const EVENT_DELAY_MS = 1_000;
 /** Does nothing without a management server. */
 @Injectable()
 export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutdown {
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private readonly loop = new RoundLoop({ round: () => this.run() });
   private isDueSoon = false;
-  private isStopped = false;
 
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
@@ -39,30 +38,23 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     if (!this.management.isEnabled) return;
     this.events.onEvent(({ type }) => type !== 'feature' && this.runSoon());
     this.daemon.onTransition(({ name }) => name === 'ready' && this.runSoon());
-    this.schedule(INTERVAL_MS);
+    this.loop.schedule({ intervalMs: INTERVAL_MS });
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    this.isStopped = true;
-    clearTimeout(this.timer);
+    await this.loop.stop();
     await this.memory.saved();
   }
 
   private runSoon(): void {
     if (this.isDueSoon) return;
     this.isDueSoon = true;
-    this.schedule(EVENT_DELAY_MS);
+    this.loop.schedule({ intervalMs: INTERVAL_MS, firstDelayMs: EVENT_DELAY_MS });
   }
 
-  private schedule(delayMs: number): void {
-    clearTimeout(this.timer);
-    if (this.isStopped || this.daemon.isShuttingDown()) return;
-    this.timer = setTimeout(() => this.run(), delayMs).unref();
-  }
-
+  /** Only starts the diagnosis, which cannot be aborted and must not delay the shutdown. */
   private run(): void {
     this.isDueSoon = false;
-    this.schedule(INTERVAL_MS);
     if (this.daemon.isShuttingDown()) return;
     this.status.current('background').catch((error: unknown) => {
       if (isMicroclusterError(error, 'UNAVAILABLE')) return;
