@@ -3,13 +3,11 @@
  * `transaction-scope.ts`).
  */
 import {
-  type DeepPartial,
   EntityManager,
   type EntityTarget,
   type ObjectLiteral,
   type QueryRunner,
   QueryRunnerProviderAlreadyReleasedError,
-  type SaveOptions,
   type SelectQueryBuilder,
   type TreeRepository,
 } from 'typeorm';
@@ -48,31 +46,21 @@ export class AmbientTransactionManager extends EntityManager {
     return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
   }
 
-  override save<E>(entities: E[], options?: SaveOptions): Promise<E[]>;
-  override save<E>(entity: E, options?: SaveOptions): Promise<E>;
-  override save<E, T extends DeepPartial<E>>(
-    target: EntityTarget<E>,
-    entities: T[],
-    options: SaveOptions & { reload: false },
-  ): Promise<T[]>;
-  override save<E, T extends DeepPartial<E>>(
-    target: EntityTarget<E>,
-    entities: T[],
-    options?: SaveOptions,
-  ): Promise<(T & E)[]>;
-  override save<E, T extends DeepPartial<E>>(
-    target: EntityTarget<E>,
-    entity: T,
-    options: SaveOptions & { reload: false },
-  ): Promise<T>;
-  override save<E, T extends DeepPartial<E>>(
-    target: EntityTarget<E>,
-    entity: T,
-    options?: SaveOptions,
-  ): Promise<T & E>;
-  /** Like TypeORM's `save()`, but skips the transaction if only one write is needed. */
-  override save(...args: readonly unknown[]): Promise<unknown> {
-    return Reflect.apply(super.save, this, skipTransactionIfSingleStatement(this.dataSource, args));
+  // Callers see the overloads of `EntityManager`. `Promise<never>` satisfies all of them without repeating them.
+  override save(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'save', args);
+  }
+
+  override remove(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'remove', args);
+  }
+
+  override softRemove(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'softRemove', args);
+  }
+
+  override recover(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'recover', args);
   }
 
   override transaction<T>(work: Work<T>): Promise<T>;
@@ -102,34 +90,33 @@ export class AmbientTransactionManager extends EntityManager {
   }
 }
 
-// These methods are wrapped in place, because an override would have to repeat TypeORM's many overloads.
-for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
-  const method = AmbientTransactionManager.prototype[name];
-  Object.defineProperty(AmbientTransactionManager.prototype, name, {
-    configurable: true,
-    writable: true,
-    value(this: AmbientTransactionManager, ...args: readonly unknown[]): unknown {
-      const persist = (): Promise<unknown> =>
-        sharingCommit(this, (manager) => {
-          disableLocalReads(manager.queryRunner);
-          return Reflect.apply(method, manager, args);
-        });
-      return participating(this.queryRunner, () =>
-        name === 'remove' ? persist() : whilePersisting(this.dataSource, persist),
-      );
-    },
-  });
+/** Calls TypeORM's method. Unlike TypeORM's, `save()` skips the transaction if only one write is needed. */
+function persist<T>(
+  manager: EntityManager,
+  method: 'save' | 'remove' | 'softRemove' | 'recover',
+  args: readonly unknown[],
+): Promise<T> {
+  const { dataSource, queryRunner } = manager;
+  const run = (): Promise<T> =>
+    sharingCommit(manager, (bound) => {
+      disableLocalReads(bound.queryRunner);
+      const actual = method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
+      return Reflect.apply(EntityManager.prototype[method], bound, actual);
+    });
+  return participating(queryRunner, () =>
+    method === 'remove' ? run() : whilePersisting(dataSource, run),
+  );
 }
 
-/** Lets the transaction of `persist` share its commit. For that, it creates the query runner that TypeORM would create. */
+/** Lets the transaction of `work` share its commit. For that, it creates the query runner that TypeORM would create. */
 async function sharingCommit<T>(
   manager: EntityManager,
-  persist: (manager: EntityManager) => Promise<T>,
+  work: (manager: EntityManager) => Promise<T>,
 ): Promise<T> {
-  if (manager.queryRunner) return persist(manager);
+  if (manager.queryRunner) return work(manager);
   const queryRunner = manager.dataSource.createQueryRunner();
   const run = (): Promise<T> =>
-    persist(Object.create(manager, { queryRunner: { value: queryRunner } }));
+    work(Object.create(manager, { queryRunner: { value: queryRunner } }));
   try {
     return await (queryRunner instanceof TransactionalQueryRunner
       ? queryRunner.sharing.during(run)
