@@ -93,13 +93,10 @@ export type {
   RestoredBackup,
   RestoreOptions,
   RestorePreview,
+  VerifiedBackup,
 } from '../operations/backup/backup-client.js';
 export type { BackupSourceOptions } from '../operations/backup/backup-source.js';
-export {
-  listBackups,
-  verifyStoredBackup,
-  type VerifiedBackup,
-} from '../operations/backup/backup-tools.js';
+export { listBackups, verifyStoredBackup } from '../operations/backup/backup-tools.js';
 export type { StorageOptions, StoredBackup } from '../operations/backup/stored-backups.js';
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';

@@ -10,7 +10,13 @@ import { isClientError, MicroclusterClientError } from '../../errors/client-erro
 import type { DaemonBackupSettings } from '../../protocol/backup-status.js';
 import type { BackupHeader } from './backup-format.js';
 import type { BackupSourceOptions, PlainBackup } from './backup-source.js';
-import type { VerifiedBackup } from './backup-tools.js';
+
+/** A backup that has been read completely, and is intact. */
+export interface VerifiedBackup {
+  /** Its path or `s3://` URL. */
+  readonly location: string;
+  readonly header: BackupHeader;
+}
 
 /** The result of a restore. */
 export interface RestoredBackup {

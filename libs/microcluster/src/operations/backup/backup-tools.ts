@@ -1,14 +1,7 @@
 /** Lists and verifies backups without a daemon or a state directory. The code is loaded with the first call. */
-import type { BackupHeader } from './backup-format.js';
+import type { VerifiedBackup } from './backup-client.js';
 import type { BackupSourceOptions } from './backup-source.js';
 import type { StorageOptions, StoredBackup } from './stored-backups.js';
-
-/** A backup that has been read completely, and is intact. */
-export interface VerifiedBackup {
-  /** Its path or `s3://` URL. */
-  readonly location: string;
-  readonly header: BackupHeader;
-}
 
 /** Lists the scheduled backups in a directory or under an `s3://` URL, oldest first. */
 export async function listBackups(
