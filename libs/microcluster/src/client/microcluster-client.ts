@@ -212,9 +212,7 @@ export class MicroclusterClient {
       ...options,
       body: member === undefined ? {} : { member },
     });
-    const leader: unknown = Object(reply)['leader'];
-    if (typeof leader === 'string') return leader;
-    throw this.#badReply(path, 'the leader must be a string');
+    return (await this.#parse((schemas) => schemas.leaderReplySchema, reply, path)).leader;
   }
 
   /**
@@ -236,7 +234,12 @@ export class MicroclusterClient {
             query: { ...options?.query, generate: '1' },
           })
         : await this.#send('PUT', path, (schemas) => schemas.keyPairSchema, pair, options);
-    return textsOf(reply, 'members');
+    const { members } = await this.#parse(
+      (schemas) => schemas.rotationReplySchema,
+      reply ?? {},
+      path,
+    );
+    return members ?? {};
   }
 
   /**
@@ -504,16 +507,6 @@ function forced<Options extends RequestOptions & { readonly force?: boolean }>({
 }: Options): Omit<Options, 'force'> {
   if (force !== true) return options;
   return { ...options, query: { ...options.query, force: '1' } };
-}
-
-/** The string values of `reply[key]`. Empty if the response has no such object, as from a Go member. */
-function textsOf(reply: unknown, key: string): Record<string, string> {
-  const object: unknown = Object(reply)[key];
-  return Object.fromEntries(
-    Object.entries(Object(object)).flatMap(([name, text]) =>
-      typeof text === 'string' ? [[name, text]] : [],
-    ),
-  );
 }
 
 async function textOf({ status, statusText, headers, body }: RawReply): Promise<ReplyText> {

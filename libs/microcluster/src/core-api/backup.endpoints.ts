@@ -89,7 +89,7 @@ export class BackupEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'Show where scheduled backups are stored', reply: backupSettingsSchema },
   })
-  settings(): unknown {
+  settings() {
     const { directory, s3 } = this.args.backups ?? {};
     return encodeValue(backupSettingsSchema, {
       directory,
@@ -113,7 +113,7 @@ export class BackupEndpoints {
       reply: RESTORED,
     },
   })
-  async restore(request: CoreRequest): Promise<unknown> {
+  async restore(request: CoreRequest) {
     if (this.isRestoring) {
       throw new MicroclusterError('CONFLICT', { reason: 'A restore is already in progress' });
     }
@@ -134,7 +134,7 @@ export class BackupEndpoints {
       reply: restorePreviewSchema,
     },
   })
-  preview(request: CoreRequest): Promise<unknown> {
+  preview(request: CoreRequest) {
     return this.withUpload(request, async (file, signal) => {
       const { sql } = this.runtime.opened;
       const backup = await inspectBackup(file, 'The backup', sql.name, signal);
@@ -168,7 +168,7 @@ export class BackupEndpoints {
     }
   }
 
-  private async restoreFile(file: string, signal: AbortSignal): Promise<unknown> {
+  private async restoreFile(file: string, signal: AbortSignal) {
     const { schema } = this;
     const { header, tables, rows, droppedTables } = await restoreBackup(
       this.runtime.observedSql,

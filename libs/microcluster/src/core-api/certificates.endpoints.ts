@@ -2,7 +2,6 @@
  * Certificate rotation: `PUT /core/1.0/cluster/certificates/{name}` (protocol.md, "Certificates") and its first phase.
  */
 import { Inject, Injectable } from '@nestjs/common';
-import { z } from 'zod';
 import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
 import { KEY_PROOF_PATH, KeyProofs, keyProofsSchema } from '../cluster/certificates/key-proofs.js';
 import { LocalCertificates } from '../cluster/certificates/local-certificates.js';
@@ -14,11 +13,8 @@ import {
 } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
-import { keyPairSchema } from '../protocol/schemas.js';
+import { keyPairSchema, rotationReplySchema } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
-
-/** For each member that did not get the new certificate, the reason, by member name. */
-const replacementSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
 
 @Injectable()
 export class CertificatesEndpoints {
@@ -53,10 +49,10 @@ export class CertificatesEndpoints {
           'certificate keeps it.',
       },
       body: keyPairSchema,
-      reply: replacementSchema,
+      reply: rotationReplySchema,
     },
   })
-  async replace({ params, query, body, context }: CoreRequest): Promise<unknown> {
+  async replace({ params, query, body, context }: CoreRequest) {
     // The pre-init listener trusts every client, which is too permissive for this endpoint.
     if (context.listener === PRE_INIT_LISTENER && !this.args.allowPreInitCertificateChanges) {
       throw new MicroclusterError('NOT_AUTHORIZED', {});
@@ -70,7 +66,7 @@ export class CertificatesEndpoints {
       fanOut: !context.isNotification,
       replaces: query.get('replaces') ?? undefined,
     });
-    return Object.keys(failures).length === 0 ? undefined : { members: failures };
+    return Object.keys(failures).length === 0 ? {} : { members: failures };
   }
 
   /**

@@ -47,7 +47,7 @@ export class ClusterEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'List the members of the cluster', reply: clusterMembersSchema },
   })
-  async members(): Promise<unknown> {
+  async members() {
     const { members, ageMs } = await this.list.read();
     const metadata = encodeValue(clusterMembersSchema, members);
     return ageMs === undefined ? metadata : staleReply(metadata, ageMs);
@@ -63,7 +63,7 @@ export class ClusterEndpoints {
       reply: tokenResponseSchema,
     },
   })
-  async join({ body, context }: CoreRequest): Promise<unknown> {
+  async join({ body, context }: CoreRequest) {
     const status = this.daemon.databaseStatus();
     if (!status.open && context.trusted) throw databaseNotOpen(status, true);
     const joiner = parseValue(clusterMemberSchema, body, 'ClusterMember');
@@ -97,7 +97,7 @@ export class ClusterEndpoints {
       reply: removalReplySchema,
     },
   })
-  async remove({ params, query, context, socket, afterReply }: CoreRequest): Promise<unknown> {
+  async remove({ params, query, context, socket, afterReply }: CoreRequest) {
     // A member that requests its own removal loses trust before the response.
     afterReply(this.trust.connections.hold(socket));
     const address = query.get('address') ?? '';
@@ -110,7 +110,7 @@ export class ClusterEndpoints {
       signal: AbortSignal.any([this.daemon.signal, timeLimit(REMOVAL_TIMEOUT_MS)]),
       afterReply,
     });
-    if (skipped.length === 0) return undefined;
+    if (skipped.length === 0) return {};
     return encodeValue(removalReplySchema, { skipped: [...skipped] });
   }
 

@@ -53,7 +53,7 @@ export class CredentialPeersEndpoints {
       reply: z.looseObject({}),
     },
   })
-  async redeem({ body }: CoreRequest): Promise<object> {
+  async redeem({ body }: CoreRequest) {
     const { secret } = parseValue(redemptionSchema, body, 'redemption');
     const result = this.tickets.redeemOwn(secret) ?? (await this.links.redeemOwn(secret));
     if (result === undefined) throw new MicroclusterError('RECORD_NOT_FOUND', { what: 'Code' });

@@ -35,7 +35,7 @@ export class DaemonEndpoints {
     listeners: CLUSTER_LISTENERS,
     doc: { summary: 'Show the addresses of the additional servers', reply: serverConfigsSchema },
   })
-  async servers(): Promise<unknown> {
+  async servers() {
     return encodeValue(serverConfigsSchema, (await this.configuration.read()).servers);
   }
 
@@ -62,7 +62,7 @@ export class DaemonEndpoints {
       query: IN_FORCE,
     },
   })
-  async config({ query }: CoreRequest): Promise<unknown> {
+  async config({ query }: CoreRequest) {
     const active = booleanParameter(query, 'in-force');
     const config = await this.configuration.read({ active });
     const reply = encodeValue(daemonConfigSchema, config);

@@ -43,7 +43,7 @@ export class ExtensionEndpoints {
       reply: commandGroupsSchema,
     },
   })
-  listCommands(): unknown {
+  listCommands() {
     return this.commands.describe();
   }
 
@@ -56,7 +56,7 @@ export class ExtensionEndpoints {
       reply: commandResultSchema,
     },
   })
-  runCommand(request: CoreRequest): Promise<unknown> {
+  runCommand(request: CoreRequest) {
     const { params, body, signal } = request;
     const call = { ...parseValue(commandCallSchema, body, 'CommandCall'), signal };
     return this.commands.run(params['group'] ?? '', params['command'] ?? '', call, request);

@@ -13,6 +13,7 @@ import {
   FORMATION_PATH,
   MAX_FORMATION_BYTES,
   sealedSchema,
+  type AdmissionsReply,
 } from '../protocol/formation.js';
 import { parseMemberName } from '../protocol/member-name.js';
 import { parseValue } from '../protocol/parse-body.js';
@@ -36,7 +37,7 @@ export class FormationEndpoints {
       reply: sealedSchema,
     },
   })
-  async exchange({ body, socket, signal }: CoreRequest): Promise<unknown> {
+  async exchange({ body, socket, signal }: CoreRequest) {
     if (this.formation === null || !(socket instanceof TLSSocket)) {
       throw new MicroclusterError('NOT_FOUND', {});
     }
@@ -50,7 +51,7 @@ export class FormationEndpoints {
       summary: 'List the removed members that need an admission to join with the shared secret',
     },
   })
-  async admissions({ signal }: CoreRequest): Promise<{ readonly removed: readonly string[] }> {
+  async admissions({ signal }: CoreRequest): Promise<AdmissionsReply> {
     if (this.formation === null) return { removed: [] };
     const { removed } = await this.records.read(readRoster, { signal });
     return { removed };

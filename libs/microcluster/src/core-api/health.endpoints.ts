@@ -40,7 +40,7 @@ export class HealthEndpoints {
     ...PROBE,
     doc: { summary: 'Report whether the daemon is live', reply: healthReportSchema },
   })
-  live({ context }: CoreRequest): unknown {
+  live({ context }: CoreRequest) {
     return probeReply('The daemon is not live', this.health.live(), context.trusted);
   }
 
@@ -51,7 +51,7 @@ export class HealthEndpoints {
       reply: healthReportSchema,
     },
   })
-  async ready({ context }: CoreRequest): Promise<unknown> {
+  async ready({ context }: CoreRequest) {
     return probeReply('The daemon is not ready', await this.health.ready(), context.trusted);
   }
 
@@ -62,7 +62,7 @@ export class HealthEndpoints {
       reply: healthReportSchema,
     },
   })
-  async rollout({ context }: CoreRequest): Promise<unknown> {
+  async rollout({ context }: CoreRequest) {
     const [{ checks }, releases] = await Promise.all([
       this.health.rollout(),
       context.trusted ? this.releases.checks() : [],
@@ -76,7 +76,7 @@ export class HealthEndpoints {
 }
 
 /** Responds with 200 or 503 and the checks as metadata. Untrusted clients get only the status. */
-function probeReply(text: string, report: HealthReport, trusted: boolean): unknown {
+function probeReply(text: string, report: HealthReport, trusted: boolean): HealthReport | RawReply {
   const status = report.status === 'ok' ? 200 : 503;
   if (!trusted) return new RawReply(status);
   if (status === 200) return report;

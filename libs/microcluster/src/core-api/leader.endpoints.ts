@@ -5,8 +5,8 @@ import { transferLeadership } from '../cluster/leadership/transfer-leadership.js
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { leaderReplySchema, leaderRequestSchema } from '../protocol/leader.js';
 import { parseValue } from '../protocol/parse-body.js';
+import { leaderReplySchema, leaderRequestSchema, type LeaderReply } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { TrustStore } from '../state/trust/trust-store.js';
 
@@ -29,7 +29,7 @@ export class LeaderEndpoints {
       reply: leaderReplySchema,
     },
   })
-  async transfer({ body, audit }: CoreRequest): Promise<{ leader: string }> {
+  async transfer({ body, audit }: CoreRequest): Promise<LeaderReply> {
     const name = parseValue(leaderRequestSchema, body ?? {}, 'transfer').member ?? undefined;
     if (name !== undefined) audit({ target: name });
     const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);

@@ -41,7 +41,7 @@ export class MoveEndpoints {
       reply: moveReportSchema,
     },
   })
-  check(request: CoreRequest): Promise<unknown> {
+  check(request: CoreRequest) {
     const check = parseValue(moveCheckSchema, request.body, 'check');
     callerOf(request);
     const { args, peers, runtime } = this;
@@ -56,7 +56,7 @@ export class MoveEndpoints {
       reply: moveReplySchema,
     },
   })
-  async move(request: CoreRequest): Promise<unknown> {
+  async move(request: CoreRequest) {
     const move = parseValue(moveRequestSchema, request.body, 'move');
     const name = callerOf(request);
     const signal = AbortSignal.any([request.signal, this.daemon.signal]);

@@ -39,7 +39,7 @@ export class ReportEndpoints {
       reply: memberReportSchema,
     },
   })
-  async report({ query, signal }: CoreRequest): Promise<unknown> {
+  async report({ query, signal }: CoreRequest) {
     const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS) ?? DATABASE_TIMEOUT_MS;
     const limit = AbortSignal.any([signal, timeLimit(timeoutMs)]);
     const names = query.get('reach')?.split(',');

@@ -33,7 +33,7 @@ export class ServerEndpoints {
       reply: serverSchema,
     },
   })
-  info(): unknown {
+  info() {
     return encodeValue(serverSchema, {
       name: this.identity.name,
       address: this.identity.address,

@@ -21,7 +21,7 @@ import { sqlPreviewSchema } from '../protocol/sql-preview.js';
 
 /** The timeout of one request. */
 const SQL_TIMEOUT_MS = 30_000;
-const DUMP: CoreRouteOptions = {
+const DUMP = {
   scope: 'sql',
   audit: 'sql.dump',
   listeners: [UNIX_LISTENER],
@@ -30,8 +30,8 @@ const DUMP: CoreRouteOptions = {
     query: { schema: '`1` dumps only the schema.' },
     reply: sqlDumpSchema,
   },
-};
-const BATCH: CoreRouteOptions = {
+} satisfies CoreRouteOptions;
+const BATCH = {
   scope: 'sql',
   audit: 'sql.run',
   listeners: [UNIX_LISTENER],
@@ -45,7 +45,7 @@ const BATCH: CoreRouteOptions = {
     body: sqlQuerySchema,
     reply: z.union([sqlBatchSchema, sqlPreviewSchema]),
   },
-};
+} satisfies CoreRouteOptions;
 
 @Injectable()
 export class SqlEndpoints {
@@ -55,26 +55,26 @@ export class SqlEndpoints {
   ) {}
 
   @CoreRoute('GET', '/core/internal/sql', DUMP)
-  dumpInternal(request: CoreRequest): Promise<unknown> {
+  dumpInternal(request: CoreRequest) {
     return this.dump(request);
   }
 
   @CoreRoute('GET', '/core/control/sql', DUMP)
-  dumpControl(request: CoreRequest): Promise<unknown> {
+  dumpControl(request: CoreRequest) {
     return this.dump(request);
   }
 
   @CoreRoute('POST', '/core/internal/sql', BATCH)
-  batchInternal(request: CoreRequest): Promise<unknown> {
+  batchInternal(request: CoreRequest) {
     return this.batch(request);
   }
 
   @CoreRoute('POST', '/core/control/sql', BATCH)
-  batchControl(request: CoreRequest): Promise<unknown> {
+  batchControl(request: CoreRequest) {
     return this.batch(request);
   }
 
-  private async dump({ query, signal }: CoreRequest): Promise<unknown> {
+  private async dump({ query, signal }: CoreRequest) {
     const text = await dumpDatabase(this.runtime.opened.sql, {
       schemaOnly: query.get('schema') === '1',
       signal: this.withTimeout(signal),
@@ -82,7 +82,7 @@ export class SqlEndpoints {
     return encodeValue(sqlDumpSchema, { text });
   }
 
-  private async batch({ audit, body, query, signal }: CoreRequest): Promise<unknown> {
+  private async batch({ audit, body, query, signal }: CoreRequest) {
     const { query: text } = parseValue(sqlQuerySchema, body, 'SQLQuery');
     const readOnly = query.get('read_only') === '1';
     const writes = readOnly ? undefined : summarizeWrites(text);

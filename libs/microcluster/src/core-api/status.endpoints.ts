@@ -105,7 +105,7 @@ export class StatusEndpoints {
       reply: clusterEventSchema.array(),
     },
   })
-  recentEvents({ query }: CoreRequest): unknown {
+  recentEvents({ query }: CoreRequest) {
     const limit = integerParameter(query, 'limit', EVENT_CAPACITY) ?? DEFAULT_EVENT_LIMIT;
     return encodeValue(clusterEventSchema.array(), this.events.retained.slice(-limit).toReversed());
   }

@@ -64,7 +64,7 @@ export class TokensEndpoints {
     scope: 'members',
     doc: { summary: 'List the join tokens', reply: tokenRecordsSchema },
   })
-  async list(): Promise<unknown> {
+  async list() {
     const stored = await this.records.read(({ tokens }) => tokens.list(currentDate()));
     return encodeValue(
       tokenRecordsSchema,

@@ -42,6 +42,8 @@ export type {
   DaemonConfig,
   DaemonConfigPatch,
   HeartbeatInfo,
+  LeaderReply,
+  RemovalReply,
   Server,
   ServerConfigs,
   SkippedStep,
@@ -65,6 +67,8 @@ export type {
   Session,
   SessionRevocation,
 } from '../protocol/credentials.js';
+export type { CommandGroup, CommandResult } from '../protocol/commands.js';
+export type { AdmissionsReply } from '../protocol/formation.js';
 export type { SqlPreview, StatementPreview, ValuePreview } from '../protocol/sql-preview.js';
 export type { CollectOptions } from '../operations/doctor/collect.js';
 export type { MemberEngine } from '../operations/doctor/check-database-processes.js';
@@ -101,7 +105,11 @@ export type { StorageOptions, StoredBackup } from '../operations/backup/stored-b
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';
 export type { AuditEntry, AuditPage } from '../protocol/audit.js';
-export type { BackupDownload, DaemonBackupSettings } from '../protocol/backup-status.js';
+export type {
+  BackupDownload,
+  DaemonBackupSettings,
+  RestorePreviewReply,
+} from '../protocol/backup-status.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,

@@ -56,3 +56,4 @@ export const restorePreviewSchema = z.object({
   /** The tables that a restore would drop, and that the backup lacks. */
   dropped_tables: z.array(z.string()),
 });
+export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;

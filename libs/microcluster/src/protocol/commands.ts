@@ -41,3 +41,4 @@ export const commandResultSchema = z.object({
   message: z.string().optional(),
   rows: z.array(z.record(z.string(), z.unknown())).optional(),
 });
+export type CommandResult = z.output<typeof commandResultSchema>;

@@ -18,6 +18,12 @@ export const MAX_SECRETS = 2;
 /** A request has the hello once for each of the sender's secrets. A response has the answer once. */
 export const sealedSchema = z.object({ sealed: z.array(z.string()).min(1).max(MAX_SECRETS) });
 
+/** Response of `GET /core/control/formation/admissions`. */
+export interface AdmissionsReply {
+  /** The removed members that need an admission to join with the shared secret. */
+  readonly removed: readonly string[];
+}
+
 /** Each direction has its own key, so that a hello cannot be sent back as an answer. */
 export type Direction = 'hello' | 'answer';
 

@@ -61,6 +61,14 @@ export type SkippedStep = z.output<typeof skippedStepSchema>;
 export const removalReplySchema = goObject({
   skipped: z.array(skippedStepSchema).optional(),
 });
+export type RemovalReply = z.output<typeof removalReplySchema>;
+
+/** Body of `POST /core/1.0/leader`. It is strict, because a misspelled field would transfer to any voter. */
+export const leaderRequestSchema = z.strictObject({ member: z.string().nullish() });
+
+/** Its response: the name of the new leader. */
+export const leaderReplySchema = z.object({ leader: z.string() });
+export type LeaderReply = z.output<typeof leaderReplySchema>;
 
 /** Response of `GET /core/1.0`. */
 export const serverSchema = goObject({
@@ -116,6 +124,12 @@ export const keyPairSchema = goObject({
   ca: certificatesSchema,
 });
 export type WireKeyPair = z.output<typeof keyPairSchema>;
+
+/** Response of `PUT /core/1.0/cluster/certificates/{name}`. */
+export const rotationReplySchema = z.object({
+  /** The reason for each member that did not get the new certificate, by name. Go members omit it. */
+  members: z.record(z.string(), z.string()).optional(),
+});
 
 /** The response to an authorized join request. */
 export const tokenResponseSchema = goObject({

@@ -1,6 +1,5 @@
 /** Issues login links, and exchanges their codes for sessions. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/authorization/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
@@ -10,14 +9,17 @@ import type { CredentialPeers } from './credential-peers.js';
 import { decideScopes } from './decide-grant.js';
 import { issuerOf, linkTo, newId, PREFIXES } from './formats.js';
 import { OneTimeSecrets } from './one-time-secrets.js';
-import { sessionClaimsSchema, timeText, type SessionClaims } from './session-claims.js';
-import { loginRequired, type Sessions, type SignedSession } from './sessions.js';
+import { timeText, type SessionClaims } from './session-claims.js';
+import {
+  loginRequired,
+  signedSessionSchema,
+  type Sessions,
+  type SignedSession,
+} from './sessions.js';
 
 const CODE_LIFETIME_MS = 10 * 60_000;
 /** A member issues no further link while it has this many valid sessions. */
 const MAX_SESSIONS = 1000;
-
-const signedSessionSchema = z.object({ token: z.string(), claims: sessionClaimsSchema });
 
 export interface LoginLinksDeps {
   readonly sessions: Sessions;

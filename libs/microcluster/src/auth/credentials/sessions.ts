@@ -1,5 +1,6 @@
 /** Signs and verifies sessions. Verification needs the trust store, but not the database. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { z } from 'zod';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/authorization/actor.js';
@@ -10,6 +11,7 @@ import type { CredentialStore, IssuedSession } from './credential-store.js';
 import {
   SESSION_FORMAT,
   SESSION_LIFETIME_MS,
+  sessionClaimsSchema,
   sessionFault,
   type SessionClaims,
   type SessionGrant,
@@ -29,10 +31,8 @@ export interface SessionsDeps {
 }
 
 /** A session and its bearer token. */
-export interface SignedSession {
-  readonly token: string;
-  readonly claims: SessionClaims;
-}
+export const signedSessionSchema = z.object({ token: z.string(), claims: sessionClaimsSchema });
+export type SignedSession = z.output<typeof signedSessionSchema>;
 
 export class Sessions {
   /** Tokens with a valid signature, oldest first. Everything else about them is checked on each use. */

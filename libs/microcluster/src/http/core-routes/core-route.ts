@@ -62,13 +62,13 @@ export interface CoreRequest extends RequestAuthorization {
 }
 
 /** The description of an endpoint in the OpenAPI document. */
-export interface CoreRouteDoc {
+export interface CoreRouteDoc<Reply extends z.ZodType = z.ZodType> {
   /** One sentence, without a final period. */
   readonly summary: string;
   /** The schema of the request body. Omit it if the endpoint takes no body. */
   readonly body?: z.ZodType;
   /** The schema of the response's metadata. Omit it if the endpoint returns nothing. */
-  readonly reply?: z.ZodType;
+  readonly reply?: Reply;
   /** A description of each query parameter. */
   readonly query?: Readonly<Record<string, string>>;
   /** The Content-Type of a response without the envelope. An empty string means that the response has no body. */
@@ -76,7 +76,7 @@ export interface CoreRouteDoc {
 }
 
 /** The options of an endpoint. Each defaults to its strictest value. */
-export interface CoreRouteOptions {
+export interface CoreRouteOptions<Reply extends z.ZodType = z.ZodType> {
   /** The listeners that serve it. The default depends on the path prefix (protocol.md, "Listeners"). */
   readonly listeners?: readonly string[];
   /**
@@ -105,7 +105,7 @@ export interface CoreRouteOptions {
   readonly stateBeforeTrust?: boolean;
   /** The maximum body size in bytes. A larger body gets a 413 response. Default 4 MiB, or 16 KiB if the scope is `public`. */
   readonly maxBodyBytes?: number;
-  readonly doc?: CoreRouteDoc;
+  readonly doc?: CoreRouteDoc<Reply>;
   /** Pass the body to the handler as a stream, without a size limit. Default `false`. */
   readonly streamsBody?: boolean;
   /**
@@ -149,14 +149,23 @@ interface DeclaredRoute {
   readonly options: CoreRouteOptions;
 }
 
+/** What a handler may return: the JSON form of its `doc.reply`, or a raw response. */
+type ResultOf<Reply extends z.ZodType> = DeepReadonly<z.input<Reply>> | RawReply;
+type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
+
 /**
  * Declares a provider's method as a Core API endpoint. These endpoints are served outside Nest's router, so no global
- * guard, pipe, interceptor, filter, middleware or prefix applies to them.
+ * guard, pipe, interceptor, filter, middleware or prefix applies to them. The compiler checks the method's return
+ * type against `doc.reply`.
  *
  * @internal
  */
-export function CoreRoute(method: EndpointMethod, path: string, options: CoreRouteOptions = {}) {
-  return <Handler extends (request: CoreRequest) => unknown>(
+export function CoreRoute<Reply extends z.ZodType>(
+  method: EndpointMethod,
+  path: string,
+  options: CoreRouteOptions<Reply> = {},
+) {
+  return <Handler extends (request: CoreRequest) => ResultOf<Reply> | Promise<ResultOf<Reply>>>(
     target: object,
     key: string,
     _descriptor: TypedPropertyDescriptor<Handler>,

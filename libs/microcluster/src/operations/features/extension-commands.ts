@@ -3,7 +3,11 @@ import { Injectable } from '@nestjs/common';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { RequestAuthorization } from '../../http/core-routes/core-route.js';
-import { commandGroupsSchema, type CommandGroup } from '../../protocol/commands.js';
+import {
+  commandGroupsSchema,
+  type CommandGroup,
+  type CommandResult,
+} from '../../protocol/commands.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { cliGroupOf, type CliCall } from './decorators.js';
 import type { ExtensionMethod } from './extension-methods.js';
@@ -69,7 +73,7 @@ export class ExtensionCommands {
     name: string,
     call: CliCall,
     caller: RequestAuthorization,
-  ): Promise<object> {
+  ): Promise<CommandResult> {
     const command = this.groups.get(group)?.commands.get(name);
     if (command === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Command "${group} ${name}"` });
