@@ -44,6 +44,7 @@ describe('console', () => {
 describe('api-tokens create', () => {
   const created = {
     metadata: {
+      id: '1',
       name: 'ci',
       scopes: ['backup'],
       created_at: TIME,
@@ -51,6 +52,7 @@ describe('api-tokens create', () => {
       expires_at: null,
       last_used_at: null,
       token: 'secret',
+      warning: null,
     },
   };
 

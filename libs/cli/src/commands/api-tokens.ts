@@ -1,23 +1,17 @@
 /** `microctl api-tokens`: creates, lists and revokes API tokens. */
+import {
+  API_TOKENS_PATH,
+  apiTokenSchema,
+  createdApiTokenSchema,
+} from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { parseScopes, recordPath, timeCell } from './access.js';
 import { parseLifetime } from './tokens.js';
 
-const PATH = '/core/1.0/api-tokens';
 const NANOSECONDS_PER_SECOND = 1_000_000_000n;
-
-const apiTokenSchema = z.object({
-  name: z.string(),
-  scopes: z.array(z.string()),
-  created_at: z.string(),
-  created_by: z.string(),
-  expires_at: z.string().nullable(),
-  last_used_at: z.string().nullable(),
-});
 
 /** The flags of `api-tokens create`. */
 export interface CreateApiTokenOptions {
@@ -37,10 +31,13 @@ export async function createApiToken(
     ...(expireAfter !== undefined && { expires_in_seconds: lifetimeSeconds(expireAfter) }),
   };
   const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('POST', PATH, { body }),
+    daemon.request('POST', API_TOKENS_PATH, { body }),
   );
-  const schema = apiTokenSchema.extend({ token: z.string(), warning: z.string().nullish() });
-  const { token, expires_at, warning } = parseResponse(schema, 'the new API token', response);
+  const { token, expires_at, warning } = parseResponse(
+    createdApiTokenSchema,
+    'the new API token',
+    response,
+  );
   const expiry = expires_at === null ? 'never expires' : `expires at ${timeCell(expires_at)}`;
   settings.terminal.out(`${visible(token)}\n`);
   if (warning) settings.terminal.err(`Warning: ${visible(warning)}\n`);
@@ -54,8 +51,10 @@ function lifetimeSeconds(text: string): number {
 
 export async function listApiTokens(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
-  const tokens = parseResponse(z.array(apiTokenSchema), 'the list of API tokens', response);
+  const response = await withCurrentDaemon(settings, (daemon) =>
+    daemon.request('GET', API_TOKENS_PATH),
+  );
+  const tokens = parseResponse(apiTokenSchema.array(), 'the list of API tokens', response);
   settings.terminal.out(
     await render(format, {
       header: ['NAME', 'SCOPES', 'CREATED AT', 'CREATED BY', 'EXPIRES AT', 'LAST USED AT'],
@@ -74,5 +73,7 @@ export async function listApiTokens(settings: Settings, format: string): Promise
 
 /** Prints nothing on success. */
 export async function revokeApiToken(settings: Settings, name: string): Promise<void> {
-  await withCurrentDaemon(settings, (daemon) => daemon.request('DELETE', recordPath(PATH, name)));
+  await withCurrentDaemon(settings, (daemon) =>
+    daemon.request('DELETE', recordPath(API_TOKENS_PATH, name)),
+  );
 }

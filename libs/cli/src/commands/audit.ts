@@ -1,4 +1,10 @@
 /** `microctl audit`: shows the audit log. */
+import {
+  AUDIT_PATH,
+  auditEntrySchema,
+  auditPageSchema,
+  MAX_AUDIT_PAGE,
+} from '@microcluster/nest/internal/protocol';
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
@@ -7,28 +13,12 @@ import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
 import { timeCell } from './access.js';
 
-/** The most entries that one response contains. */
-const PAGE_SIZE = 1_000;
 /** The width of the DETAIL column in tables, in characters. */
 const DETAIL_WIDTH = 40;
 
-const pageSchema = z.object({
-  entries: z.array(
-    z.looseObject({
-      id: z.string(),
-      time: z.string(),
-      member: z.string(),
-      actor: z.string(),
-      kind: z.string(),
-      source: z.string().nullable(),
-      action: z.string(),
-      target: z.string().nullable(),
-      outcome: z.string(),
-      detail: z.string().nullable(),
-    }),
-  ),
-  next: z.string().nullable(),
-  complete: z.boolean(),
+/** Accepts the fields and outcomes that a later release adds. */
+const pageSchema = auditPageSchema.extend({
+  entries: auditEntrySchema.extend({ outcome: z.string() }).loose().array(),
 });
 type Page = z.infer<typeof pageSchema>;
 
@@ -81,12 +71,12 @@ async function readEntries(
   let before: string | null = null;
   do {
     const query: Record<string, string> = {
-      limit: String(Math.min(PAGE_SIZE, limit - entries.length)),
+      limit: String(Math.min(MAX_AUDIT_PAGE, limit - entries.length)),
       ...(actor !== undefined && { actor }),
       ...(before !== null && { before }),
     };
     const response = await withCurrentDaemon(settings, (daemon) =>
-      daemon.request('GET', '/core/1.0/audit', { query }),
+      daemon.request('GET', AUDIT_PATH, { query }),
     );
     const page = parseResponse(pageSchema, 'the audit log', response);
     entries.push(...page.entries);

@@ -1,15 +1,15 @@
 /** `microctl backup` and `microctl restore`. */
 import { existsSync } from 'node:fs';
 import type { RestorePreview } from '@microcluster/nest/client';
+import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { escapeControls, visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
-import { z } from 'zod';
 import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 import { describeBackup, selectBackup, type SourceFlags } from './stored-backups.js';
 
-const selfSchema = z.object({ name: z.string(), address: z.string() });
+const selfSchema = rawFields(serverSchema, ['name', 'address']);
 
 /** Writes a backup and prints its path. Prompts before overwriting a file, in case the user meant `restore`. */
 export async function backUp(

@@ -1,13 +1,10 @@
 /** `microctl certificates`: rotates the certificate of the cluster, of an additional server, or of this member. */
 import { readFile } from 'node:fs/promises';
+import { rotationReplySchema } from '@microcluster/nest/internal/protocol';
 import { decodeKeyFile } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
-
-/** Maps each member that does not have the certificate yet to the reason. Go members omit the field. */
-const responseSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
 
 /** The files of a new key pair, all PEM. */
 export interface KeyPairFiles {
@@ -32,7 +29,7 @@ export async function setCertificate(
       daemon.request('PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, request),
     ),
   );
-  const { members = {} } = parseResponse(responseSchema, 'the new certificate', response);
+  const { members = {} } = parseResponse(rotationReplySchema, 'the new certificate', response);
   for (const [member, reason] of Object.entries(members)) {
     settings.terminal.err(`${member}: ${reason}\n`);
   }

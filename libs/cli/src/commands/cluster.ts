@@ -1,22 +1,23 @@
 /** `microctl cluster list`: lists the members. */
 import { X509Certificate } from 'node:crypto';
-import { z } from 'zod';
+import { clusterMemberSchema, rawFields } from '@microcluster/nest/internal/protocol';
+import type { z } from 'zod';
 import { localAppOf, parseResponse, withDaemon, type Connection } from '../connection.js';
 import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 /** The fields are in the API's order, which the YAML output keeps. */
-const member = z.looseObject({
-  name: z.string(),
-  address: z.string(),
-  certificate: z.string(),
-  role: z.string(),
-  schema_internal_version: z.number(),
-  schema_external_version: z.number(),
-  last_heartbeat: z.string(),
-  status: z.string(),
-});
+const member = rawFields(clusterMemberSchema, [
+  'name',
+  'address',
+  'certificate',
+  'role',
+  'schema_internal_version',
+  'schema_external_version',
+  'last_heartbeat',
+  'status',
+]);
 type Member = z.infer<typeof member>;
 
 /** Prints the members of the cluster. */
@@ -38,7 +39,7 @@ export async function printMembers(
         `Warning: this member cannot reach a leader, and may itself be cut off; the names and roles are ${seconds} s old\n`,
       ),
   });
-  const members = parseResponse(z.array(member).nullable(), 'the list of members', response) ?? [];
+  const members = parseResponse(member.array().nullable(), 'the list of members', response) ?? [];
   terminal.out(
     await render(format, {
       header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],

@@ -1,18 +1,11 @@
 /** `microctl console`: prints a single-use login link. */
 import { userInfo } from 'node:os';
+import { LOGIN_LINKS_PATH, loginLinkSchema } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
 import type { Settings } from '../settings.js';
 import type { Environment } from '../target.js';
 import { parseScopes, timeCell } from './access.js';
-
-const linkSchema = z.object({
-  url: z.string(),
-  expires_at: z.string(),
-  /** `null` for a server without TLS. */
-  fingerprint: z.string().nullish(),
-});
 
 /** The flags of the command. */
 export interface ConsoleOptions {
@@ -29,9 +22,13 @@ export async function printLoginLink(
   const name = options.name ?? loginName(environment);
   const scopes = parseScopes(options.scopes);
   const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('POST', '/core/control/login-links', { body: { name, scopes } }),
+    daemon.request('POST', LOGIN_LINKS_PATH, { body: { name, scopes } }),
   );
-  const { url, expires_at, fingerprint } = parseResponse(linkSchema, 'the login link', response);
+  const { url, expires_at, fingerprint } = parseResponse(
+    loginLinkSchema,
+    'the login link',
+    response,
+  );
   const { out, err } = settings.terminal;
   out(`${visible(url)}\n`);
   err(

@@ -1,17 +1,12 @@
 /** `microctl describe`: shows a member's identity and configuration. */
-import { z } from 'zod';
+import { daemonConfigSchema, rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { parseResponse, withDaemon, type Connection } from '../connection.js';
 import { render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 /** The fields are in output order. */
-const server = z.looseObject({
-  name: z.string(),
-  address: z.string(),
-  version: z.string(),
-  ready: z.boolean(),
-});
-const configuration = z.looseObject({});
+const server = rawFields(serverSchema, ['name', 'address', 'version', 'ready']);
+const configuration = rawFields(daemonConfigSchema, []);
 const CONFIGURATION = '/core/1.0/daemon/config';
 
 /**

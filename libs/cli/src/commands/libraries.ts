@@ -1,35 +1,16 @@
 /** Lists and runs the commands of the daemon's libraries, and prints their results. */
 import { isClientError } from '@microcluster/nest/client';
+import {
+  commandGroupsSchema,
+  commandResultSchema,
+  COMMANDS_PATH,
+  type CommandGroup,
+} from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { confirm } from '../confirm.js';
 import { parseResponse, withDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
-
-const COMMANDS_PATH = '/core/control/commands';
-
-const commandGroupsSchema = z.array(
-  z.object({
-    name: z.string(),
-    description: z.string(),
-    commands: z.array(
-      z.object({
-        usage: z.string(),
-        description: z.string(),
-        options: z.record(z.string(), z.string()).optional(),
-        columns: z.array(z.string()).optional(),
-        confirm: z.string().optional(),
-      }),
-    ),
-  }),
-);
-export type CommandGroup = z.output<typeof commandGroupsSchema>[number];
-
-const commandResultSchema = z.object({
-  message: z.string().optional(),
-  rows: z.array(z.record(z.string(), z.unknown())).optional(),
-});
 
 export interface LibraryCall {
   readonly group: string;

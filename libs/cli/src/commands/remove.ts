@@ -1,18 +1,13 @@
 /** `microctl cluster remove`: removes a member, or shows the effect of removing it. */
 import type { RemovalPlan } from '@microcluster/nest/client';
+import { removalReplySchema } from '@microcluster/nest/internal/protocol';
 import { shellWord } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { assertAddress } from '../address.js';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
-
-/** The skipped steps with their reasons. Go members omit the field. */
-const responseSchema = z.object({
-  skipped: z.array(z.object({ step: z.string(), reason: z.string() })).optional(),
-});
 
 /** The timeout for the local member's name, in milliseconds. The daemon responds without contacting its peers. */
 const STATUS_MS = 5_000;
@@ -58,7 +53,7 @@ export async function removeMember(
       daemon.request('DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
     ),
   );
-  const { skipped = [] } = parseResponse(responseSchema, 'the removal', response);
+  const { skipped = [] } = parseResponse(removalReplySchema, 'the removal', response);
   for (const { step, reason } of skipped) {
     terminal.err(`Warning: the step "${step}" was skipped: ${reason}\n`);
   }

@@ -1,20 +1,18 @@
 /** `microctl sql`: runs statements on the cluster's database, or prints it as SQL. */
+import {
+  rawFields,
+  sqlBatchSchema,
+  sqlDumpSchema,
+  type SqlResult,
+} from '@microcluster/nest/internal/protocol';
 import { quoted } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { parseResponse, withDaemon } from '../connection.js';
 import { unescaped } from '../output/escaping-terminal.js';
 import { sqlTable } from '../output/table.js';
 import type { Settings } from '../settings.js';
 import { readSqlInput } from './sql-input.js';
 
-const dump = z.object({ text: z.string() });
-const result = z.object({
-  type: z.string(),
-  columns: z.array(z.string()).nullable(),
-  rows: z.array(z.array(z.unknown())).nullable(),
-  rows_affected: z.number(),
-});
-const batch = z.object({ Results: z.array(result).nullable() });
+const dump = rawFields(sqlDumpSchema, ['text']);
 
 const PATH = '/core/internal/sql';
 /** These match a dump's unused join tokens and its member table. */
@@ -70,7 +68,7 @@ async function runInOneRequest(
       body: { query: statements },
       query: transaction ? { transaction: '1' } : {},
     });
-    const results = parseResponse(batch, 'the query', response).Results ?? [];
+    const results = parseResponse(sqlBatchSchema, 'the query', response).Results ?? [];
     results.forEach((one, index) => {
       const text = describeResult(one);
       out(results.length > 1 ? `=> Query ${index}:\n\n${text}\n` : text);
@@ -85,7 +83,7 @@ function dotCommand(text: string): string {
   throw new Error(`Unsupported dot command ${quoted(command)}; use .dump or .schema`);
 }
 
-function describeResult(one: z.infer<typeof result>): string {
+function describeResult(one: SqlResult): string {
   if (one.type !== 'select') return `Rows affected: ${one.rows_affected}\n`;
   return sqlTable(
     one.columns ?? [],

@@ -1,37 +1,17 @@
 /** `microctl status`: shows the members' releases, the pending migrations, and whether a rollback is possible. */
-import { z } from 'zod';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
+import type { Overview } from '@microcluster/nest/client';
+import { withCurrentDaemon } from '../connection.js';
 import { releaseLines } from '../output/release-lines.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 const PATH = '/core/1.0/overview';
-const overviewSchema = z.object({
-  initialized: z.boolean(),
-  members: z.array(
-    z.object({
-      name: z.string(),
-      role: z.string(),
-      status: z.string(),
-      version: z.string().nullable(),
-      schema_version: z.number().nullable(),
-    }),
-  ),
-  problems: z.array(z.object({ severity: z.string() })),
-  releases: z
-    .object({ details: z.array(z.object({ label: z.string(), text: z.string() })) })
-    .nullish(),
-});
 
 export async function showStatus(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
   const { terminal } = settings;
   const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
-  const { initialized, members, problems, releases } = parseResponse(
-    overviewSchema,
-    `GET ${PATH}`,
-    response,
-  );
+  const { initialized, members, problems, releases } = response as Overview;
   const listing = await render(format, {
     header: ['NAME', 'ROLE', 'STATUS', 'VERSION', 'MIGRATIONS'],
     rows: members.map((m) => [

@@ -1,14 +1,14 @@
 /** `microctl tokens`: creates, lists and revokes join tokens. */
-import { quoted } from '@microcluster/nest/operator-input';
+import { rawFields, tokenRecordSchema } from '@microcluster/nest/internal/protocol';
+import { parseDuration, quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseDuration } from '@microcluster/nest/operator-input';
 import { parseResponse, withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
 import { goTime } from '../output/go-time.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
-const tokenRecord = z.object({ name: z.string(), token: z.string(), expires_at: z.string() });
+const tokenRecord = rawFields(tokenRecordSchema, ['name', 'token', 'expires_at']);
 
 /** The flags of `tokens add`. */
 export interface AddTokenOptions {

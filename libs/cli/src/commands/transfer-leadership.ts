@@ -1,11 +1,9 @@
 /** `microctl cluster transfer-leadership`: makes another voter the leader. */
+import { leaderReplySchema } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
-
-const responseSchema = z.object({ leader: z.string() });
 
 /** Prints the name of the new leader. Without `member`, the daemon chooses one. */
 export async function transferLeadership(
@@ -16,6 +14,6 @@ export async function transferLeadership(
   const response = await withProgress(settings, 'Transferring leadership', () =>
     withCurrentDaemon(settings, (daemon) => daemon.request('POST', '/core/1.0/leader', { body })),
   );
-  const { leader } = parseResponse(responseSchema, 'the transfer', response);
+  const { leader } = parseResponse(leaderReplySchema, 'the transfer', response);
   settings.terminal.out(`${visible(leader)} is now the leader\n`);
 }

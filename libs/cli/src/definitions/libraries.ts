@@ -1,7 +1,7 @@
 /** The command groups that the daemon's libraries provide. They are fetched only if the built-in ones do not suffice. */
+import type { CommandGroup } from '@microcluster/nest/client';
 import { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
-import type { CommandGroup } from '../commands/libraries.js';
 import { describeError } from '../errors.js';
 import { TARGET_OPTIONS, type TargetFlags, type TargetResolver } from '../target.js';
 import type { Terminal } from '../terminal.js';

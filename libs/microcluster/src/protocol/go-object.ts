@@ -29,6 +29,23 @@ export function goObject<Shape extends z.ZodRawShape>(shape: Shape): GoObject<Sh
   return z.pipe(folded, z.object(shape));
 }
 
+/**
+ * Validates the named fields of `schema` without decoding them, for a caller that prints what it received. The fields
+ * are required, and come first in the result. Other fields are kept.
+ */
+export function rawFields<Shape extends z.ZodRawShape, Name extends keyof Shape & string>(
+  schema: GoObject<Shape>,
+  names: readonly Name[],
+): z.ZodType<{ [Key in Name]: Exclude<z.input<Shape[Key]>, undefined> }>;
+export function rawFields(schema: GoObject<z.ZodRawShape>, names: readonly string[]): z.ZodType {
+  const fields = names.map((name) => {
+    const field = schema.out.shape[name];
+    const required = field instanceof z.ZodDefault ? field.unwrap() : field;
+    return [name, required instanceof z.ZodCodec ? required.in : required];
+  });
+  return z.looseObject(Object.fromEntries(fields));
+}
+
 function foldKeys(
   input: Readonly<Record<string, unknown>>,
   names: ReadonlyMap<string, string>,

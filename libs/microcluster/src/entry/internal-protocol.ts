@@ -1,0 +1,9 @@
+/**
+ * `@microcluster/nest/internal/protocol`: the schemas of the Core API, for `@microcluster/cli`. It can change in any
+ * release. It loads Zod, which `@microcluster/nest/client` must not.
+ */
+export * from '../protocol/audit.js';
+export * from '../protocol/commands.js';
+export * from '../protocol/credentials.js';
+export { rawFields } from '../protocol/go-object.js';
+export * from '../protocol/schemas.js';
