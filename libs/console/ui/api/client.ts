@@ -12,6 +12,9 @@ const TIMED_OUT = 'The member did not respond in time';
 /** Whether the serving member's last test query failed. The shell keeps it current. */
 export const isDatabaseDown = createSignal(false);
 
+/** A type of the protocol as it arrives in JSON, with times as strings. */
+export type Json<T> = T extends Date ? string : { readonly [Key in keyof T]: Json<T[Key]> };
+
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
 export interface RequestOptions {

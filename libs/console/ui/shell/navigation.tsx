@@ -1,4 +1,5 @@
 /** The pages that the current user can open. */
+import type { CommandGroup } from '@microcluster/nest/client';
 import {
   Activity,
   Database,
@@ -17,7 +18,7 @@ import { AccessPage } from '../pages/access/access-page.js';
 import { ApplicationPage } from '../pages/application/application-page.js';
 import { canOpenData, DataPage } from '../pages/data/data-page.js';
 import { EventsPage } from '../pages/events/events-page.js';
-import { JobsPage, serviceGroupsOf, type CommandGroup } from '../pages/jobs/jobs-page.js';
+import { JobsPage, serviceGroupsOf } from '../pages/jobs/jobs-page.js';
 import { MembersPage } from '../pages/members/members-page.js';
 import { OverviewPage } from '../pages/overview/overview-page.js';
 

@@ -2,6 +2,7 @@ import type { DaemonBackupSettings } from '@microcluster/nest/client';
 import { Download as DownloadIcon } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { isDatabaseDown, messageOf } from '../../api/client.js';
+import type { Json } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
@@ -17,8 +18,7 @@ import { formatBytes, microctl } from '../../format.js';
 import { download, downloadBackup, isActive, type Download } from './download-backup.js';
 import { RestorePanel } from './restore.js';
 
-/** A destination as it arrives in JSON. */
-type Destination = Omit<DaemonBackupSettings['status'][number], 'newest'> & { newest?: string };
+type Destination = Json<DaemonBackupSettings>['status'][number];
 
 const DESTINATION_COLUMNS: readonly Column<Destination>[] = [
   { title: 'Destination', render: ({ location }) => <code>{location}</code> },
@@ -117,7 +117,7 @@ function DownloadState({ state, file, sent, total, error }: Download): JSX.Eleme
 }
 
 function ScheduledBackups(): JSX.Element {
-  const settings = useResource<{ status: Destination[] }>('core/control/backups', {
+  const settings = useResource<Json<DaemonBackupSettings>>('core/control/backups', {
     everyMs: 30_000,
     onEvents: true,
   });

@@ -2,7 +2,7 @@
  * Has the browser save a backup. The file never passes through the page, so its size does not matter. The page cannot
  * observe such a download, and asks the member for its progress.
  */
-import type { BackupDownload } from '@microcluster/nest/client';
+import type { BackupDownload, DownloadTicket } from '@microcluster/nest/client';
 import { messageOf, request } from '../../api/client.js';
 import { delay } from '../../api/clock.js';
 import { sessionEnded, sessionState } from './session-state.js';
@@ -38,7 +38,7 @@ export async function downloadBackup(): Promise<void> {
   update({});
   try {
     const body = { path: `/${target}` };
-    const { ticket } = await request<{ ticket: string }>('POST', 'core/1.0/tickets', {
+    const { ticket } = await request<DownloadTicket>('POST', 'core/1.0/tickets', {
       body,
       signal,
     });

@@ -1,6 +1,9 @@
 /** Sends a backup to the member, which restores it. It uses XMLHttpRequest, because fetch reports no upload progress. */
+import type { RestoredBackup, RestorePreviewReply } from '@microcluster/nest/client';
 import { ApiError, authorizationHeaders, errorOfResponse, send } from '../../api/client.js';
 import { sessionEnded, sessionState } from './session-state.js';
+
+type Restored = Pick<RestoredBackup, 'tables' | 'rows'>;
 
 export type Restore =
   | {
@@ -9,7 +12,7 @@ export type Restore =
       readonly total: number;
       readonly cancel: () => void;
     }
-  | { readonly state: 'done'; readonly tables: number; readonly rows: number }
+  | ({ readonly state: 'done' } & Restored)
   | { readonly state: 'failed'; readonly error: ApiError }
   | { readonly state: 'canceled' };
 
@@ -24,7 +27,7 @@ export async function previewRestore(file: File, signal: AbortSignal): Promise<r
     body: file,
     signal,
   });
-  const { metadata } = (await response.json()) as { metadata: { dropped_tables: string[] } };
+  const { metadata } = (await response.json()) as { metadata: RestorePreviewReply };
   return metadata.dropped_tables;
 }
 
@@ -64,9 +67,7 @@ function resultOf(request: XMLHttpRequest, isCanceled: boolean): Restore {
   const { status, responseText } = request;
   if (status === 200) {
     try {
-      const { metadata } = JSON.parse(responseText) as {
-        metadata: { tables: number; rows: number };
-      };
+      const { metadata } = JSON.parse(responseText) as { metadata: Restored };
       return { state: 'done', tables: metadata.tables, rows: metadata.rows };
     } catch {
       // A proxy has responded, for example with its login page.

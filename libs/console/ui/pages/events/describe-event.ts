@@ -1,11 +1,11 @@
 /** Turns a cluster event into a sentence. Pure. */
 import type { ClusterEvent } from '@microcluster/nest/client';
+import type { Json } from '../../api/client.js';
 import type { Tone } from '../../components/badge.js';
 import { count } from '../../format.js';
 
 /** An event as JSON has it, with times as text. */
-export type EventJson = Serialized<ClusterEvent>;
-type Serialized<T> = { readonly [Key in keyof T]: T[Key] extends Date ? string : T[Key] };
+export type EventJson = Json<ClusterEvent>;
 
 export function describeEvent(event: EventJson): readonly [Tone, string] {
   const { member, type } = event;

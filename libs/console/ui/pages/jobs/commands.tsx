@@ -1,4 +1,5 @@
 /** Runs the commands of `@microcluster/services` exactly as `microctl` does. */
+import type { CommandResult } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
 import { useLoader, type Resource } from '../../api/resource.js';
@@ -11,11 +12,7 @@ const READ_TIMEOUT_MS = 10_000;
 /** The group, the command and its arguments. */
 export type Words = readonly [group: string, command: string, ...args: string[]];
 type Options = Readonly<Record<string, string>>;
-
-interface Result<Row> {
-  readonly message?: string;
-  readonly rows?: readonly Row[];
-}
+type Result<Row> = Omit<CommandResult, 'rows'> & { readonly rows?: readonly Row[] };
 
 /** Runs a command that changes nothing. */
 export function read<Row>(
@@ -64,7 +61,7 @@ export function CommandButton(props: {
   const [group, command, ...args] = words;
   const title = `${verb} ${props.subject}`;
   const run = async (): Promise<string> =>
-    (await request<Result<never>>('POST', pathOf(group, command), { body: { args } })).message ??
+    (await request<CommandResult>('POST', pathOf(group, command), { body: { args } })).message ??
     'Done';
   const dialog = (
     <ActionDialog

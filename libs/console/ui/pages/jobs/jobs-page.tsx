@@ -1,4 +1,5 @@
 /** The schedules, queues and locks of `@microcluster/services`. */
+import type { CommandGroup } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { Page } from '../../components/panel.js';
 import { Tabs } from '../../components/tabs.js';
@@ -13,12 +14,6 @@ const TABS = [
   { group: 'queue', segment: 'queues', title: 'Queues', Content: Queues },
   { group: 'locks', segment: 'locks', title: 'Locks', Content: Locks },
 ];
-
-/** An item of `GET core/control/commands`. */
-export interface CommandGroup {
-  readonly name: string;
-  readonly commands: readonly { readonly scope?: string }[];
-}
 
 /** The services that the application uses. Its own command group may have the same name, but not their scope. */
 export function serviceGroupsOf(groups: readonly CommandGroup[]): string[] {

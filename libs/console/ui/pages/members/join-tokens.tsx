@@ -1,7 +1,8 @@
 /** The join tokens that have not been used yet. */
+import type { TokenRecord } from '@microcluster/nest/client';
 import { Ticket } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { path, request } from '../../api/client.js';
+import { path, request, type Json } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Panel } from '../../components/panel.js';
@@ -11,17 +12,13 @@ import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { JoinDialog } from './add-member.js';
 
-interface JoinToken {
-  readonly name: string;
-  readonly token: string;
-  /** A time in the year 1 if the token never expires. */
-  readonly expires_at: string;
-}
+type JoinToken = Json<TokenRecord>;
 
 const COLUMNS: readonly Column<JoinToken>[] = [
   { title: 'Name', render: ({ name }) => <strong>{name}</strong> },
   {
     title: 'Expires',
+    // A token that never expires has a time in the year 1.
     render: ({ expires_at: time }) => (Date.parse(time) < 0 ? 'Never' : <Time value={time} />),
   },
   {

@@ -1,4 +1,4 @@
-import type { Overview, OverviewMember } from '@microcluster/nest/client';
+import type { LeaderReply, Overview, OverviewMember } from '@microcluster/nest/client';
 import { Crown, Server, Trash2 } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { request } from '../../api/client.js';
@@ -132,7 +132,7 @@ function TransferDialog({ name }: { readonly name: string }): JSX.Element {
       command={microctl('cluster', 'transfer-leadership', name)}
       run={async () => {
         const body = { member: name };
-        const { leader } = await request<{ leader: string }>('POST', 'core/1.0/leader', { body });
+        const { leader } = await request<LeaderReply>('POST', 'core/1.0/leader', { body });
         return `${leader} is now the leader.`;
       }}
     >

@@ -1,6 +1,6 @@
 /** Removes a member after a dry run. */
 import { useSignal } from '@preact/signals';
-import type { MemberRemovalPlan } from '@microcluster/nest/client';
+import type { MemberRemovalPlan, RemovalReply, SkippedStep } from '@microcluster/nest/client';
 import type { JSX, VNode } from 'preact';
 import { path, request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
@@ -17,11 +17,6 @@ import { AdmitDialog, useRemovedMembers } from './removed-members.js';
 
 /** The member's own timeout of a removal, which includes hooks. */
 const REMOVAL_TIMEOUT_MS = 5 * 60_000;
-
-interface Skipped {
-  readonly step: string;
-  readonly reason: string;
-}
 
 export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Element {
   const plan = useResource<MemberRemovalPlan>(path`core/1.0/cluster/${name}/removal-plan`);
@@ -87,7 +82,7 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
 }
 
 async function remove(name: string, force: boolean): Promise<string | VNode> {
-  const { skipped = [] } = await request<{ skipped?: Skipped[] }>(
+  const { skipped = [] } = await request<RemovalReply>(
     'DELETE',
     path`core/1.0/cluster/${name}?force=${force ? 1 : 0}`,
     { timeoutMs: REMOVAL_TIMEOUT_MS },
@@ -102,7 +97,7 @@ async function remove(name: string, force: boolean): Promise<string | VNode> {
 /** A forced removal is usually the first half of a replacement, so this offers the second. */
 function RemovedDialog(props: {
   readonly name: string;
-  readonly skipped: readonly Skipped[];
+  readonly skipped: readonly SkippedStep[];
 }): JSX.Element {
   const { name, skipped } = props;
   const needsAdmission = useRemovedMembers()?.includes(name);

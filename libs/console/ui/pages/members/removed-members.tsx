@@ -1,4 +1,5 @@
 /** The removed members that formation keeps out until an operator admits them. */
+import type { AdmissionsReply } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -22,7 +23,7 @@ const COLUMNS: readonly Column<string>[] = [
 
 /** Empty in a cluster without founders, and `undefined` until it has loaded. */
 export function useRemovedMembers(): readonly string[] | undefined {
-  return useResource<{ removed: string[] }>('core/control/formation/admissions', {
+  return useResource<AdmissionsReply>('core/control/formation/admissions', {
     everyMs: 15_000,
     onEvents: true,
   }).data?.removed;
