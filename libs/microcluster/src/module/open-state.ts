@@ -1,8 +1,8 @@
 /** Opens the state directory and loads this member's identity from it. */
 import { hostname } from 'node:os';
-import type { LoggerService } from '@nestjs/common';
 import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
 import { requireMemberKeyPair } from '../cluster/start/holds-member.js';
+import type { EventLogger } from '../errors/log-events.js';
 import { groupId } from '../http/listeners/unix-socket.js';
 import { recoverAtStart } from '../operations/recovery/at-start.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
@@ -33,7 +33,7 @@ export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory>
 /** Loads the key pairs. If the member has no key pair yet, generates one for the host name. */
 export async function loadIdentity(
   state: StateDirectory,
-  logger: LoggerService,
+  logger: EventLogger,
 ): Promise<MemberIdentity> {
   await requireMemberKeyPair(state);
   await warnAboutReadableKeys(state.path, logger);

@@ -3,6 +3,7 @@ import { Logger, type LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
+import type { EventLogger } from '../errors/log-events.js';
 import { eventLogger } from '../logging/event-logger.js';
 import { Address, DEFAULT_PORT, isSocketPath } from '../protocol/address.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
@@ -70,7 +71,7 @@ interface ConvertedArgs extends MemberAddresses {
   readonly typeorm: TypeormArgs;
   /** Hook functions by name. */
   readonly hooks: object;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   readonly entities: NonNullable<StaticDaemonArgs['entities']>;
   /** From the option `migrations` or its alias `extensionsSchema`. */
   readonly migrations: NonNullable<StaticDaemonArgs['migrations']>;

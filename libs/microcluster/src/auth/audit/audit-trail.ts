@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
-import type { BeforeApplicationShutdown, LoggerService } from '@nestjs/common';
+import type { BeforeApplicationShutdown } from '@nestjs/common';
 import type { AuditQuery } from '../../database/tables/audit-table.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { AuditLog, AuditRecord } from '../../http/authorization/audit-log.js';
 import type { AuditEntry, AuditPage } from '../../protocol/audit.js';
 import { AttemptLimit, MAX_ATTEMPTS } from './attempt-limit.js';
@@ -23,7 +24,7 @@ export interface AuditTrailDeps {
   readonly store: (entries: readonly AuditEntry[]) => Promise<void>;
   /** Rejects without a quorum, after a short time. */
   readonly list: (query: AuditQuery) => Promise<AuditEntry[]>;
-  readonly logger: Pick<LoggerService, 'log' | 'warn'>;
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   readonly retryMs?: number;
 }
 

@@ -1,6 +1,6 @@
 /** This member's recent audit entries, in memory and in `audit.json`. */
-import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
+import type { EventLogger } from '../../errors/log-events.js';
 import { auditEntrySchema, type AuditEntry } from '../../protocol/audit.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../state/serial-queue.js';
@@ -31,7 +31,7 @@ export class LocalEntries {
 
   constructor(
     private readonly directory: string,
-    private readonly logger: Pick<LoggerService, 'warn' | 'error'>,
+    private readonly logger: Pick<EventLogger, 'warn' | 'error'>,
   ) {}
 
   async load(): Promise<void> {

@@ -1,6 +1,5 @@
 /** What a member knows about credentials without the database. It is held in memory and copied to one state file. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import {
@@ -9,6 +8,7 @@ import {
   type ApiTokenRecord,
   type Revocation,
 } from '../../database/tables/credentials-tables.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
@@ -42,7 +42,7 @@ export interface CredentialStoreDeps {
   readonly life: Pick<DaemonState, 'name' | 'onTransition'>;
   /** Whether this member has a management server. Without one, it writes no file. */
   readonly isEnabled: boolean;
-  readonly logger: Pick<LoggerService, 'warn'>;
+  readonly logger: Pick<EventLogger, 'warn'>;
 }
 
 /** A change takes effect at once, and its promise resolves when it is on disk. A failed write is only logged. */

@@ -1,5 +1,6 @@
 /** Keeps the bus's connections in step with the trust store. It opens none until this member first sends a message. */
-import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
+import type { OnApplicationShutdown } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -13,7 +14,7 @@ export interface BusTransportDeps {
   readonly trust: Pick<TrustStore, 'onChange'>;
   readonly peers: Pick<Peers, 'others' | 'connect'>;
   readonly life: Pick<DaemonState, 'onTransition'>;
-  readonly logger: Pick<LoggerService, 'warn'>;
+  readonly logger: Pick<EventLogger, 'warn'>;
 }
 
 export class BusTransport implements OnApplicationShutdown {

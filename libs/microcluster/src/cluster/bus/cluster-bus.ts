@@ -1,6 +1,6 @@
 /** Messages between the members of a cluster. They never pass through the database. */
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { BusTransport } from './bus-transport.js';
 import { decodeData, encodeData } from './frames.js';
 
@@ -40,7 +40,7 @@ export interface EmitOptions {
 export interface ClusterBusDeps {
   readonly transport: Pick<BusTransport, 'send' | 'deliverTo' | 'links'>;
   readonly identity: { readonly name: string };
-  readonly logger: Pick<LoggerService, 'error'>;
+  readonly logger: Pick<EventLogger, 'error'>;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Logs every dropped message, in summaries, so that a member that is down does not flood the log. */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 
 const INTERVAL_MS = 60_000;
 const MAX_TOPICS = 5;
@@ -20,7 +20,7 @@ interface Summary {
 export class DropLog {
   private readonly summaries = new Map<string, Summary>();
 
-  constructor(private readonly logger: Pick<LoggerService, 'warn'>) {}
+  constructor(private readonly logger: Pick<EventLogger, 'warn'>) {}
 
   /** The first drops for a member and reason are logged right after this turn, and later ones once per interval. */
   add(member: string, reason: DropReason, topic: string): void {

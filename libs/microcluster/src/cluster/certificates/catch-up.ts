@@ -1,8 +1,8 @@
 /** Delivers certificates to members that were offline during a rotation. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { LoggerService } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import { fetchCertificateOf } from '../../client/fetch-certificate.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
@@ -24,7 +24,7 @@ export interface CatchUpDeps extends KeyRecipientsDeps {
   readonly peers: Peers;
   readonly local: LocalCertificates;
   readonly pendingUpdates: PendingCertificateUpdates;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Which certificate a member presents. */

@@ -1,7 +1,7 @@
 /** Rotates a certificate on all members in two phases, so that no request fails during the rotation. */
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { keyPairSchema, type WireKeyPair } from '../../protocol/schemas.js';
@@ -27,7 +27,7 @@ export interface CertificateRotationDeps extends KeyRecipientsDeps {
   readonly peers: Peers;
   readonly pendingUpdates: PendingCertificateUpdates;
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   /** Whether the database is open. If it is not, the rotation applies only to this member. */
   readonly isOpen: () => boolean;
 }

@@ -1,7 +1,7 @@
 /** Checks validity periods: warns before a certificate expires, and suggests a remedy for one that is not valid. */
 import { X509Certificate } from 'node:crypto';
-import type { LoggerService } from '@nestjs/common';
 import { hintFor } from '../../errors/hints.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { expiryOf } from '../../state/certificates/inspect.js';
 
 /** Warnings begin this many days before expiry. */
@@ -77,7 +77,7 @@ export function dateFaults(certificates: readonly CertificateFile[], now: Date):
 export function logExpiry(
   certificates: readonly CertificateFile[],
   now: Date,
-  logger: LoggerService,
+  logger: EventLogger,
 ): void {
   const faults = dateFaults(certificates, now);
   for (const { name, kind, problem, todo } of faults) {

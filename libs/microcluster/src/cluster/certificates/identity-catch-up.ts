@@ -3,9 +3,9 @@
  * leader.
  */
 import { performance } from 'node:perf_hooks';
-import type { LoggerService } from '@nestjs/common';
 import { isClientError } from '../../errors/client-error.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
@@ -29,7 +29,7 @@ export interface IdentityCatchUpDeps {
     'name' | 'server' | 'knownClusterCertificates' | 'hasCluster'
   >;
   readonly peers: Pick<Peers, 'callEach' | 'others'>;
-  readonly logger: Pick<LoggerService, 'log'>;
+  readonly logger: Pick<EventLogger, 'log'>;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly now?: () => number;
 }

@@ -1,7 +1,7 @@
 /** Rotates the certificate that identifies this member to its peers, without a moment in which they distrust it. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -32,7 +32,7 @@ export interface IdentityRotationDeps {
   readonly peers: Peers;
   readonly records: ClusterRecords;
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   /** Makes the database process dial with the identity's current certificate. */
   readonly refreshTrust: () => Promise<void>;
 }

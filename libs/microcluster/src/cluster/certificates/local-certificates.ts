@@ -1,6 +1,7 @@
 /** Validates, announces, stores and activates this member's certificates. */
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
+import type { OnApplicationShutdown } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
@@ -40,7 +41,7 @@ export interface LocalCertificatesDeps {
   readonly management: Pick<ManagementServer, 'refreshCertificate'>;
   readonly listeners: Pick<ListenerSet, 'has' | 'setKeyPair'>;
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   /** Whether this daemon belongs to a cluster. */
   readonly isMember: () => boolean;
   /** Applies the identity's current certificates to the database process and to open connections. */

@@ -1,5 +1,5 @@
 /** Decides which of two key pairs identifies this member after a rotation. The member table is authoritative. */
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { fingerprintOf, isSameCertificate } from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -12,7 +12,7 @@ export interface SettleIdentityDeps {
   readonly state: Pick<StateDirectory, 'path'>;
   readonly identity: MemberIdentity;
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /**

@@ -4,11 +4,8 @@
  */
 import { RoundLoop } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type {
-  BeforeApplicationShutdown,
-  LoggerService,
-  OnApplicationBootstrap,
-} from '@nestjs/common';
+import type { BeforeApplicationShutdown, OnApplicationBootstrap } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -32,7 +29,7 @@ export interface CertificateUpkeepDeps {
   readonly catchUp: Pick<CertificateCatchUp, 'round'>;
   readonly identityCatchUp: Pick<IdentityCatchUp, 'round'>;
   readonly servers: Pick<ServerListeners, 'followRenewals'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Runs from application bootstrap until shutdown. */

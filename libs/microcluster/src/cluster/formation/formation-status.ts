@@ -1,5 +1,5 @@
 /** The state of formation, for the probes, the service manager, the doctor and the log. */
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 
 /** The injection token of the daemon's `Formation`, which is `null` without formation settings. */
 export const FORMATION = Symbol('@microcluster/nest: formation');
@@ -21,7 +21,7 @@ export class FormationStatus {
   private problems: readonly FormationFinding[] = [];
   private readonly listeners = new Set<() => void>();
 
-  constructor(private readonly logger: Pick<LoggerService, 'log' | 'warn'>) {}
+  constructor(private readonly logger: Pick<EventLogger, 'log' | 'warn'>) {}
 
   /** Why formation is not complete, in one line. `undefined` once it is. */
   get waiting(): string | undefined {

@@ -5,6 +5,7 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { TokensTable } from '../../database/tables/tokens-table.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
@@ -63,7 +64,7 @@ export interface HeartbeatDeps {
   /** Called on followers after each accepted heartbeat. */
   readonly onReceived?: () => void;
   /** Receives the events that an operator should act on. */
-  readonly logger: { warn(event: object): void };
+  readonly logger: Pick<EventLogger, 'warn'>;
   /** The timeout for each member's response, in milliseconds. Default: the interval, but at least 2,000. */
   readonly sendTimeoutMs?: number;
 }

@@ -1,6 +1,6 @@
 /** The work that follows each of the engine's periodic role checks. */
-import type { LoggerService } from '@nestjs/common';
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
@@ -17,7 +17,7 @@ export interface RoundsDeps {
   readonly observer: { poll(): void };
   /** Removes members that never finished joining. */
   readonly reaper: { check(round: EngineRound, signal: AbortSignal): Promise<void> };
-  readonly logger: Pick<LoggerService, 'warn'>;
+  readonly logger: Pick<EventLogger, 'warn'>;
 }
 
 /** The leader sends heartbeats, and followers check that they arrive. */

@@ -1,6 +1,6 @@
 /** Runs the `databaseOpen` and `databaseClose` hooks once each time the database opens and closes. */
-import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { runHookWithTimeout } from './hook-timeout.js';
 import type { HookRunner } from './hook-runner.js';
@@ -8,7 +8,7 @@ import type { HookRunner } from './hook-runner.js';
 /** The dependencies of {@link DatabaseHooks}. */
 export interface DatabaseHooksDeps {
   readonly hooks: Pick<HookRunner, 'run'>;
-  readonly logger: Pick<LoggerService, 'error'>;
+  readonly logger: Pick<EventLogger, 'error'>;
   /** How long `databaseClose` may take, in milliseconds. */
   readonly timeoutMs: number;
 }

@@ -9,9 +9,9 @@ import {
   setTimeout,
 } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import type { LoggerService } from '@nestjs/common';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 import { failedWith } from '../../errors/failed-with.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { QueryBacklog } from './query-backlog.js';
 import { LifecycleHookCall } from './lifecycle-hook-call.js';
 
@@ -64,8 +64,8 @@ export class LifecycleHookGate {
 
   /** @param now a monotonic clock, in milliseconds */
   constructor(
-    private readonly logger: Pick<LoggerService, 'warn'> &
-      Partial<Pick<LoggerService, 'log' | 'verbose'>>,
+    private readonly logger: Pick<EventLogger, 'warn'> &
+      Partial<Pick<EventLogger, 'log' | 'verbose'>>,
     private readonly now: () => number = () => performance.now(),
   ) {
     this.backlog = new QueryBacklog(logger);

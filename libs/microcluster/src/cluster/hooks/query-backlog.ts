@@ -1,6 +1,6 @@
 /** Holds the queries of background work until the application may use the database. */
 import { setImmediate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 
 /**
  * How many ticks of one timer can wait. A consumer stays below this, because it waits with at most one query for each
@@ -33,7 +33,7 @@ export class QueryBacklog {
   private turn = 0;
   private isTurnOpen = false;
 
-  constructor(private readonly logger: Pick<LoggerService, 'warn'>) {}
+  constructor(private readonly logger: Pick<EventLogger, 'warn'>) {}
 
   get size(): number {
     return this.waiting.size;

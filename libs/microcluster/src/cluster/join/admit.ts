@@ -4,12 +4,12 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { statusOf } from '../../errors/error-mapping.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -41,7 +41,7 @@ export interface AdmitDeps {
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly failpoints: Failpoints;
-  readonly logger: Pick<LoggerService, 'warn'>;
+  readonly logger: Pick<EventLogger, 'warn'>;
 }
 
 export interface AdmissionDeps extends AdmitDeps {

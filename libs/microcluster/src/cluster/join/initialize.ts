@@ -1,6 +1,6 @@
 /** The first steps, last steps and rollback that bootstrap and join share (protocol.md, "Bootstrap and join"). */
-import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
@@ -24,7 +24,7 @@ export interface InitializationDeps extends ForgetDeps {
   readonly runtime: MemberRuntime;
   readonly schema: SchemaGate;
   readonly hooks: HookRunner;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** The new member's name, address and application-defined configuration. */

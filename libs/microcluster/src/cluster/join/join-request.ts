@@ -5,12 +5,12 @@
 import { performance } from 'node:perf_hooks';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/schema/check-versions.js';
 import { toError } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { explain, identifyReason } from '../../errors/hints.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { PROBLEMS } from '../../errors/problems.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -38,7 +38,7 @@ export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
   readonly schema: Release;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Once the cluster may have admitted this member, a failed join must be withdrawn, even after a crash. */

@@ -3,7 +3,7 @@
  * keys.
  */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import {
   backUpOperatorFiles,
   restoreOperatorKeys,
@@ -39,7 +39,7 @@ export async function settleKeys({
   logger,
 }: {
   readonly state: Pick<StateDirectory, 'path'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }): Promise<void> {
   try {
     const keptIn = await finishOperatorKeyBackup(state.path, currentDate());

@@ -1,7 +1,7 @@
 /** Withdraws a join, so that the cluster keeps no record of the joiner (protocol.md, "Bootstrap and join"). */
-import type { LoggerService } from '@nestjs/common';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -9,7 +9,7 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 export interface WithdrawalDeps {
   readonly identity: Pick<MemberIdentity, 'clientIdentity'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** A member that can receive the withdrawal. */

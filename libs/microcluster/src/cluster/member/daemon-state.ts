@@ -1,7 +1,7 @@
 /**
  * The daemon's current lifecycle state. It is a separate provider, so that the daemon's own dependencies can read it.
  */
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
   databaseStatus,
@@ -16,7 +16,7 @@ export class DaemonState {
   private current: LifeCycleState = { name: 'starting' };
   private readonly listeners = new Set<(state: LifeCycleState) => void>();
 
-  constructor(private readonly logger: Pick<LoggerService, 'log'>) {}
+  constructor(private readonly logger: Pick<EventLogger, 'log'>) {}
 
   get name(): LifeCycleState['name'] {
     return this.current.name;

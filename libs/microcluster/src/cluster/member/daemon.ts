@@ -1,8 +1,8 @@
 /** The daemon owns this member's lifecycle, from process start to exit. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
@@ -43,7 +43,7 @@ export interface DaemonDeps {
     'failed' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;

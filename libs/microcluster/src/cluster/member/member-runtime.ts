@@ -3,13 +3,13 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { reuseWhile } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { LoggerService } from '@nestjs/common';
 import type { DqliteDataSource, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import type { EngineRound, OpenEngine, OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
 import { openEngine } from '../../database/engine/open-engine.js';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isOwnHost } from '../../http/access/decide-trust.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
@@ -35,7 +35,7 @@ export interface RuntimeDeps {
   readonly dataSource: DqliteDataSource;
   readonly application: Pick<ApplicationDataSource, 'shutDown'>;
   readonly features: Features;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Opens and closes, in the right order, everything that exists only while this machine is a member. */

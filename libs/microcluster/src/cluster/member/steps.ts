@@ -1,6 +1,6 @@
 /** Runs an operation as a list of steps. Each step is logged, ends at a failpoint, and can be undone. */
 import { performance } from 'node:perf_hooks';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { Failpoint, Failpoints } from './failpoints.js';
 
 /** One step of an operation. */
@@ -14,7 +14,7 @@ export interface Step {
 
 export interface StepRunDeps {
   readonly failpoints: Pick<Failpoints, 'reach'>;
-  readonly logger: Pick<LoggerService, 'debug' | 'error'>;
+  readonly logger: Pick<EventLogger, 'debug' | 'error'>;
 }
 
 /** One run of an operation. */

@@ -1,6 +1,6 @@
 /** Moves other members while this member is the leader (protocol.md, "Moves"). */
-import type { LoggerService } from '@nestjs/common';
 import { trustedOf, type MemberRow } from '../../database/tables/members-table.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { MoveReply } from '../../protocol/member-move.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -18,7 +18,7 @@ export interface CoordinatorDeps extends CheckDeps {
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly queue: MembershipQueue;
   readonly failpoints: Pick<Failpoints, 'reach'>;
-  readonly logger: Pick<LoggerService, 'log'>;
+  readonly logger: Pick<EventLogger, 'log'>;
 }
 
 export class MoveCoordinator {

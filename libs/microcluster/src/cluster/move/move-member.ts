@@ -2,9 +2,9 @@
 import type { NodeInfo } from '@microcluster/dqlite';
 import { generateNodeId } from '@microcluster/dqlite/internal';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { StoppedNode } from '../../database/engine/stopped-node.js';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import {
@@ -49,7 +49,7 @@ export interface MoveDeps {
   readonly peers: Peers;
   readonly life: Pick<DaemonState, 'accepts' | 'transition'>;
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** One start's move. The member's listeners are closed before and after each method. */

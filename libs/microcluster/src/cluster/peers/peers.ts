@@ -1,11 +1,12 @@
 /** Clients for the other members of the cluster, and for its leader. */
 import type { Socket } from 'node:net';
-import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
+import type { OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
 import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { explain } from '../../errors/hints.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { PROBLEMS } from '../../errors/problems.js';
 import { localAddress, type MemberAddresses } from '../../settings/member-addresses.js';
 import { routeTo } from '../../settings/network-routes.js';
@@ -34,7 +35,7 @@ export class Peers implements OnApplicationShutdown {
     private readonly identity: MemberIdentity,
     private readonly trust: OutboundTrust['trust'],
     private readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'> & Partial<MemberAddresses>,
-    private readonly logger: LoggerService,
+    private readonly logger: EventLogger,
   ) {}
 
   /** Creates a client for the member at `address`. The caller must close it. */
@@ -119,7 +120,7 @@ export class Peers implements OnApplicationShutdown {
 
   /** Notifies `members`, by default all other members. Each failure is logged, and none fails the call. */
   async notify(
-    what: string,
+    what: 'new-member-hook' | 'truststore-add' | 'truststore-remove' | 'upgrade-notice',
     message: (client: MicroclusterClient, member: TrustedMember) => Promise<unknown>,
     members: readonly TrustedMember[] = this.others(),
   ): Promise<void> {

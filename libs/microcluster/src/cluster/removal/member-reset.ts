@@ -1,7 +1,7 @@
 /** Resets this daemon after the cluster has removed it (protocol.md, "Reset"). */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { Daemon } from '../member/daemon.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
@@ -11,7 +11,7 @@ export interface ResetDeps extends ForgetDeps {
   readonly daemon: Pick<Daemon, 'accepts' | 'databaseStatus' | 'reset'>;
   readonly runtime: Pick<MemberRuntime, 'close' | 'onRemoved'>;
   readonly responses: PendingResponses;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Resets this member without a restart. It can then bootstrap or join again. */

@@ -1,8 +1,8 @@
 /** While this member is the leader, removes the leftovers of failed joins and interrupted removals. */
 import { performance } from 'node:perf_hooks';
-import type { LoggerService } from '@nestjs/common';
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
@@ -31,7 +31,7 @@ export interface ReaperDeps extends Pick<
   readonly failpoints: RemovalDeps['failpoints'];
   readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'stateDir'>;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   readonly queue: MembershipQueue;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly now?: () => number;

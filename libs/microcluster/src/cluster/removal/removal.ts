@@ -1,5 +1,5 @@
 /** Removes members. The leader does the work, and any other member forwards the request (protocol.md, "Removal"). */
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
@@ -45,7 +45,7 @@ export interface RemovalServiceDeps extends Pick<
   readonly effects: RemovalDeps['effects'];
   readonly failpoints: Failpoints;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   readonly daemon: Pick<Daemon, 'signal' | 'databaseStatus'>;
   readonly trust: Pick<TrustStore, 'list'>;
   readonly schema: Pick<SchemaGate, 'blockers'>;

@@ -2,12 +2,12 @@
 import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import type { OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { failedWith } from '../../errors/failed-with.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey } from '../../protocol/pem.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -50,7 +50,7 @@ export interface RestartDeps {
   readonly life: Pick<DaemonState, 'accepts' | 'transition'>;
   readonly management: { readonly isEnabled: boolean };
   readonly failpoints: Failpoints;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** At startup, rolls back a bootstrap or join that a crash interrupted (protocol.md, "State directory"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import {
   interruptedInitialization,
@@ -16,7 +16,7 @@ const WITHDRAWAL_TIMEOUT_MS = 15_000;
 
 interface UndoDeps extends ForgetDeps {
   readonly args: ParsedDaemonArgs;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** The operation was never acknowledged, so it can be rolled back and retried. Does nothing if none was interrupted. */

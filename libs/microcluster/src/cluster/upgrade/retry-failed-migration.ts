@@ -1,7 +1,7 @@
 /** Handles a release whose migration fails on the cluster's data. */
-import type { LoggerService } from '@nestjs/common';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { isMigrationFault } from '../../database/migration-dry-run/migration-fault.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { RECHECK_MS } from './await-upgrade.js';
 import type { FailedMigrations } from './failed-migrations.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
@@ -18,7 +18,7 @@ export interface MigrationRetryDeps {
   readonly release: SchemaVersions;
   readonly failed: Pick<FailedMigrations, 'includes' | 'remember' | 'forget'>;
   readonly notices: UpgradeNotices;
-  readonly logger: Pick<LoggerService, 'error'>;
+  readonly logger: Pick<EventLogger, 'error'>;
 }
 
 /**

@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import { UpdateTurnTable } from '../../database/tables/update-turn-table.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile } from '../../state/state-file.js';
@@ -33,7 +34,7 @@ export interface UpdateTurnsDeps {
     signal: AbortSignal,
   ) => Promise<T>;
   readonly stateOf: (member: MemberRow, signal: AbortSignal) => Promise<PeerState>;
-  readonly logger: { warn(event: object): void };
+  readonly logger: Pick<EventLogger, 'warn'>;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly monotonicMs?: () => number;
 }

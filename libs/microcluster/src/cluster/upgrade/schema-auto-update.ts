@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep as delay } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { UpdateTurns } from './schema-auto-update-turns.js';
 
 /** The longest delay before an update, in milliseconds. */
@@ -19,7 +20,7 @@ export function randomDelay(intervalMs: number): number {
 export interface SchemaAutoUpdateOptions {
   /** The program's path, from the environment variable `SCHEMA_UPDATE`. If `undefined`, only a warning is logged. */
   readonly program: string | undefined;
-  readonly logger: { log(event: object): void; warn(event: object): void };
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   /** Milliseconds to wait before each attempt, so that members do not update all at once. */
   readonly delayMs: () => number;
   readonly turns: Pick<UpdateTurns, 'recordStart' | 'acquire' | 'release'>;

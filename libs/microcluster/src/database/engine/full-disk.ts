@@ -4,16 +4,16 @@
  * After a failed write, a libdqlite follower continues with the next entry that fits. Its log then has a gap, and after
  * a restart it mistakes later entries for the missing ones. A stopped node merely lags behind.
  */
-import type { LoggerService } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteApp, DqliteProcess } from '@microcluster/dqlite';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { SpaceGuard } from './space-guard.js';
 
 export interface FullDiskDeps {
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
   readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
-  readonly logger: Pick<LoggerService, 'log' | 'warn' | 'error'>;
+  readonly logger: Pick<EventLogger, 'log' | 'warn' | 'error'>;
   /** Timeout of a leadership transfer. */
   readonly handoverMs: number;
 }

@@ -1,7 +1,7 @@
 /** Rejects new rows before the database outgrows this member's memory, which would get the database process killed. */
-import type { LoggerService } from '@nestjs/common';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { lacksMemory, MEMORY_FACTOR, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
@@ -17,7 +17,7 @@ export interface MemoryGuardDeps {
   /** The id of the database process, if one is running. */
   readonly processId: () => number | undefined;
   readonly sql: Pick<SqlExecutor, 'run'>;
-  readonly logger: Pick<LoggerService, 'log' | 'error'>;
+  readonly logger: Pick<EventLogger, 'log' | 'error'>;
   /** Tables that features have exempted from the limit. */
   readonly exemptTables?: readonly string[] | undefined;
   readonly intervalMs?: number;

@@ -1,7 +1,7 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { statfs } from 'node:fs/promises';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';
 
@@ -14,7 +14,7 @@ export interface SpaceGuardDeps {
   readonly directory: string;
   /** Bytes to keep free. 0 disables the guard. */
   readonly minimumFreeBytes: number;
-  readonly logger: Pick<LoggerService, 'log' | 'error'>;
+  readonly logger: Pick<EventLogger, 'log' | 'error'>;
   readonly intervalMs?: number;
   readonly read?: (directory: string) => Promise<DiskSpace>;
 }

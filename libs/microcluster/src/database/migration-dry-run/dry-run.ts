@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import { readContents } from '../schema/read-contents.js';
 import type { AppliedMigrations } from '../schema/migrations.js';
@@ -20,7 +20,7 @@ export interface DryRunDeps {
   readonly timeoutMs: number;
   /** Bytes of disk space that must stay free. */
   readonly minimumFreeBytes: number;
-  readonly logger: Pick<LoggerService, 'log' | 'warn'>;
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   /** Applies the missing migrations to the copy, and closes its engine. */
   readonly apply: (copy: SqlEngine, signal: AbortSignal) => Promise<AppliedMigrations>;
 }

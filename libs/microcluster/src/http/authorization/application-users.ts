@@ -3,8 +3,9 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { clearTimeout, performance, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import { HttpException, type LoggerService } from '@nestjs/common';
+import { HttpException } from '@nestjs/common';
 import { z } from 'zod';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from './actor.js';
 import { isCrossOrigin } from './browser-checks.js';
@@ -21,7 +22,7 @@ export interface ApplicationUsersDeps {
   readonly authenticators: () => readonly Authenticator[];
   /** See {@link isCrossOrigin}. */
   readonly publicUrl: string | undefined;
-  readonly logger: Pick<LoggerService, 'error'>;
+  readonly logger: Pick<EventLogger, 'error'>;
   /** The deadline of all authenticators together, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
   /** How often a request in progress is authenticated again, in milliseconds. Default 30,000. */

@@ -1,8 +1,8 @@
 /** The authorization step of the Core API's router: finds the actor of a request, and checks its scopes. */
 import type { IncomingMessage } from 'node:http';
 import { performance } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { messageOf } from '../../errors/error-mapping.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { AUTHENTICATED, PUBLIC, type ScopeCatalog } from '../../protocol/scopes.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
@@ -29,7 +29,7 @@ export interface AuthorizerDeps {
   readonly credentials: Credentials;
   readonly users: Pick<ApplicationUsers, 'authenticate'>;
   readonly audit: AuditLog;
-  readonly logger: Pick<LoggerService, 'warn' | 'error'>;
+  readonly logger: Pick<EventLogger, 'warn' | 'error'>;
 }
 
 export class Authorizer {

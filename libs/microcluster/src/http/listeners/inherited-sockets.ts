@@ -1,10 +1,10 @@
 /** Socket activation: listening sockets that a service manager has opened for this process. See sd_listen_fds(3). */
-import type { LoggerService } from '@nestjs/common';
 import {
   duplicateDescriptor,
   inspectListener,
   setCloseOnExec,
 } from '@microcluster/dqlite/internal';
+import type { EventLogger } from '../../errors/log-events.js';
 
 /** The first inherited file descriptor. */
 const FIRST_DESCRIPTOR = 3;
@@ -26,7 +26,7 @@ export interface InheritedSocket {
 export class InheritedSockets {
   constructor(
     private readonly sockets: readonly InheritedSocket[],
-    private readonly logger: Pick<LoggerService, 'warn'>,
+    private readonly logger: Pick<EventLogger, 'warn'>,
   ) {}
 
   /** Whether the address of any inherited socket matches. */
@@ -58,7 +58,7 @@ export class InheritedSockets {
  * not claim the sockets too.
  */
 export function inheritSockets(
-  logger: Pick<LoggerService, 'log' | 'warn'>,
+  logger: Pick<EventLogger, 'log' | 'warn'>,
   environment: NodeJS.ProcessEnv = process.env,
   pid: number = process.pid,
 ): InheritedSockets {

@@ -3,8 +3,8 @@ import { isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { ownIps } from '../../protocol/member-address.js';
@@ -26,7 +26,7 @@ export interface ManagementServerDeps {
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
   readonly listeners: Pick<ListenerSet, 'openManagement' | 'addressOf' | 'setKeyPair' | 'has'>;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** The listener for people and scripts. It serves only the routes that declare a scope. */

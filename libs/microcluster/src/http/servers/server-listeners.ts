@@ -1,5 +1,5 @@
 /** Manages the network listeners other than the Core API's: pre-init, formation and the additional servers. */
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { isSocketPath } from '../../protocol/address.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
 import { coreListenAddress } from '../../settings/member-addresses.js';
@@ -29,7 +29,7 @@ export interface ServerListenersDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly listeners: ListenerSet;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
 }
 
 /** Opens and closes these listeners as the daemon's state and their configuration change. */

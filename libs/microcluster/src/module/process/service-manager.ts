@@ -1,7 +1,7 @@
 /** Notifies the service manager of the state of this process, using the sd_notify(3) protocol. */
-import type { LoggerService } from '@nestjs/common';
 import { sendUnixDatagram } from '@microcluster/dqlite/internal';
 import { setInterval, sleep as wait } from '@microcluster/dqlite/internal/timers';
+import type { EventLogger } from '../../errors/log-events.js';
 import { eventLogger } from '../../logging/event-logger.js';
 
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
@@ -32,7 +32,7 @@ export class ServiceManager {
   constructor(
     private readonly socket: string,
     private readonly watchdogMs: number | undefined,
-    private readonly logger: Pick<LoggerService, 'warn'>,
+    private readonly logger: Pick<EventLogger, 'warn'>,
   ) {}
 
   /**
@@ -42,7 +42,7 @@ export class ServiceManager {
    * @returns `undefined` if the environment names no service manager
    */
   static fromEnvironment(
-    logger: Pick<LoggerService, 'warn'>,
+    logger: Pick<EventLogger, 'warn'>,
     environment: NodeJS.ProcessEnv = process.env,
     pid: number = process.pid,
   ): ServiceManager | undefined {

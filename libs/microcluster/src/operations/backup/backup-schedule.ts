@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { ParsedBackups } from '../../settings/backup-settings.js';
 import type { FeatureEvent } from '../events/cluster-events.js';
@@ -32,7 +32,7 @@ export interface ScheduleDeps {
   readonly isOpen: () => boolean;
   readonly take: (signal: AbortSignal) => Promise<Readable>;
   readonly publish: (event: FeatureEvent) => void;
-  readonly logger: LoggerService;
+  readonly logger: EventLogger;
   readonly now?: () => Date;
 }
 

@@ -4,6 +4,7 @@ import type { LoggerService } from '@nestjs/common';
 import { filter, Observable, Subject } from 'rxjs';
 import { z } from 'zod';
 import type { ClusterBus } from '../../cluster/bus/cluster-bus.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import {
   featureEventSchema,
   type ClusterEvent,
@@ -49,12 +50,14 @@ export class ClusterEvents {
    * down. As usual in RxJS, an error thrown by a subscriber becomes an uncaught exception.
    */
   readonly stream: Observable<ClusterEvent> = this.subject.asObservable();
+  private readonly logger: Pick<EventLogger, 'error'>;
 
   constructor(
     log: EventLog,
-    private readonly logger: Pick<LoggerService, 'error'>,
+    logger: Pick<LoggerService, 'error'>,
     private readonly bus?: Pick<ClusterBus, 'emit' | 'on'>,
   ) {
+    this.logger = logger;
     bus?.on(TOPIC, (event, { from }) => {
       log.append({
         ...publishedSchema.parse(event),

@@ -1,7 +1,7 @@
 /** Detects that this machine has lost the IP at which the other members reach it. */
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { LoggerService } from '@nestjs/common';
+import type { EventLogger } from '../../errors/log-events.js';
 import { Address } from '../../protocol/address.js';
 import { ownIps } from '../../protocol/member-address.js';
 
@@ -42,7 +42,7 @@ export interface AddressMonitorDeps {
   readonly identity: { readonly address: string };
   /** The address that the Core API is bound to, or `undefined` while it is closed. */
   readonly boundAddress: () => string | undefined;
-  readonly logger: Pick<LoggerService, 'log' | 'warn'>;
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
 }
 
 /** A socket stays bound when its IP is removed, and receives connections again when the IP returns. */

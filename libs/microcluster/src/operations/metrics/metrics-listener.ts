@@ -1,8 +1,9 @@
 /** A plain HTTP listener that serves only the metrics and the probes, without authentication. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
-import type { LoggerService, OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
+import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { serveInOrder } from '../../http/listeners/pipelining.js';
@@ -34,7 +35,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     private readonly metrics: Metrics,
     private readonly probes: ReadonlyMap<string, Probe>,
     private readonly inherited: Pick<InheritedSockets, 'descriptorFor'>,
-    private readonly logger: LoggerService,
+    private readonly logger: EventLogger,
   ) {}
 
   /** The bound address; `undefined` while the listener is closed. */

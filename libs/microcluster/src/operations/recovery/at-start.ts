@@ -1,5 +1,6 @@
 /** The first step of the daemon's startup: completes an interrupted recovery, and loads a pending recovery archive. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
 import {
@@ -38,11 +39,13 @@ export async function completeInterrupted(stateDir: string): Promise<RecoveryPla
  * @throws MicroclusterError if a pending archive cannot be loaded; the member's state is unchanged in that case
  */
 export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promise<void> {
+  // The public type accepts any message. This one checks the event names.
+  const logger: Pick<EventLogger, 'warn'> = log;
   const completed = await completeInterrupted(stateDir);
-  if (completed !== undefined) log.warn({ event: 'recovery-completed', kind: completed.kind });
+  if (completed !== undefined) logger.warn({ event: 'recovery-completed', kind: completed.kind });
   const waiting = await setAsideKnownArchive(stateDir);
   if (waiting === 'own')
-    log.warn({ event: 'recovery-archive-kept', file: APPLIED_RECOVERY_ARCHIVE });
+    logger.warn({ event: 'recovery-archive-kept', file: APPLIED_RECOVERY_ARCHIVE });
   if (waiting !== 'foreign') return;
   if ((await readLocalNodeId(stateDir)) === undefined) {
     const reason =
@@ -52,5 +55,5 @@ export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promis
   }
   const { plan } = await prepareLoad(stateDir, currentDate());
   await runSteps(loadSteps(stateDir, plan));
-  log.warn({ event: 'recovery-loaded', members: plan.members.map(({ name }) => name) });
+  logger.warn({ event: 'recovery-loaded', members: plan.members.map(({ name }) => name) });
 }

@@ -6,9 +6,9 @@ import { createPrivateKey } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { hintFor } from '../../errors/hints.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import {
@@ -36,7 +36,7 @@ const recordsSchema = z.array(
   }),
 );
 type ExposureRecords = z.output<typeof recordsSchema>;
-type Log = Pick<LoggerService, 'warn'>;
+type Log = Pick<EventLogger, 'warn'>;
 
 const exposedKeysFile = new StateFile({
   entry: STATE_LAYOUT.exposedKeys,

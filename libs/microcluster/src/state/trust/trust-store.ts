@@ -1,5 +1,6 @@
 /** The trusted members: an in-memory index over one file per member (protocol.md, "Trust store"). */
 import path from 'node:path';
+import type { EventLogger, WarningEvent } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { fingerprintOf } from '../certificates/inspect.js';
@@ -20,9 +21,7 @@ import { TrustedConnections } from './trusted-connections.js';
 import { trustEntry, type TrustEntry, type TrustedMember } from './trusted-member.js';
 
 /** Receives warnings for the operator. A Nest logger satisfies this interface. */
-export interface TrustLogger {
-  warn(message: unknown): void;
-}
+export type TrustLogger = Pick<EventLogger, 'warn'>;
 
 export interface TrustStoreOptions {
   /** Default: no logging. */
@@ -308,7 +307,7 @@ export class TrustStore {
     );
   }
 
-  #warn(event: string, fields: Readonly<Record<string, unknown>>): void {
+  #warn(event: WarningEvent, fields: Readonly<Record<string, unknown>>): void {
     this.#logger.warn({ event, ...fields });
   }
 
