@@ -1,27 +1,27 @@
 /**
- * Generates the pages of `docs/reference` and a report of each package's exports from the sources: `npm run docs`. With
+ * Generates the reference pages and a report of each package's exports from the sources: `npm run docs`. With
  * `--check`, it only lists the files that are out of date.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { format } from 'oxfmt';
 import { apiReports } from './reference/api.mjs';
+import { commandsPage } from './reference/commands.mjs';
 import { daemonArgsPage } from './reference/daemon-args.mjs';
 import { errorsPage } from './reference/errors.mjs';
 import { hooksPage } from './reference/hooks.mjs';
 import { scopesPage } from './reference/scopes.mjs';
-import { troubleshootingPage } from './reference/troubleshooting.mjs';
 
 export const root = dirname(import.meta.dirname);
 
 /** The expected content of each generated file, by path. */
 export async function referencePages() {
   const pages = {
+    'docs/microctl.md': await commandsPage(root),
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
     'docs/reference/errors.md': await errorsPage(root),
     'docs/reference/hooks.md': await hooksPage(root),
     'docs/reference/scopes.md': await scopesPage(root),
-    'docs/troubleshooting.md': await troubleshootingPage(root),
   };
   const style = JSON.parse(await readFile(join(root, '.oxfmtrc.json'), 'utf8'));
   const formatted = Object.entries(pages).map(async ([path, text]) => {

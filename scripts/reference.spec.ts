@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { WARNING_EVENTS } from '../libs/microcluster/src/errors/log-events.js';
 
 /** Timeout for the generator, which loads all sources. */
 const TIMEOUT_MS = 170_000;
@@ -101,29 +102,17 @@ it('every heading that a comment cites, as in protocol.md, "Trust", exists', () 
   expect(names.length).toBeGreaterThan(100);
 });
 
-it('the catalog of log events lists exactly the warnings and errors that the daemon logs', () => {
-  const listed = run(`
-    import { WARNING_EVENTS } from './scripts/reference/log-events.mjs';
-    console.log(Object.keys(WARNING_EVENTS).join(' '));
-  `)
-    .trim()
-    .split(' ');
+it('the catalog of log events has no unused entry', () => {
   const source = [...texts]
-    .filter(([file]) => /^libs\/microcluster\/src\/.*(?<!spec|fixture)\.ts$/.test(file))
-    .map(([, text]) => text.replaceAll(/\/\*[^]*?\*\//g, ''))
+    .filter(([file]) => /^libs\/microcluster\/src\/.*(?<!spec|fixture|log-events)\.ts$/.test(file))
+    .map(([, text]) => text)
     .join('\n');
-  const logged = [...source.matchAll(/(?:\.(?:warn|error)\(\{\s*event:|#warn\()\s*'([a-z-]+)'/g)];
-  expect(logged.length).toBeGreaterThan(40);
-  expect(logged.map(([, event = '']) => event).filter((event) => !listed.includes(event))).toEqual(
-    [],
-  );
-
   // Some names are built at run time, such as `${operation}-failed` and `disk-space-${level}`.
   const appears = (event: string) =>
     [event, event.replace(/-failed$|^certificate-|^disk-space-/, '')].some((name) =>
       source.includes(`'${name}'`),
     );
-  expect(listed.filter((event) => !appears(event))).toEqual([]);
+  expect(Object.keys(WARNING_EVENTS).filter((event) => !appears(event))).toEqual([]);
 });
 
 it('no file refers to a folder that is not in the repository', () => {

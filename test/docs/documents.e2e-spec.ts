@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { freeAddresses } from '../support/addresses.js';
-import { REPOSITORY, runProgram } from '../support/programs.js';
+import { REPOSITORY } from '../support/programs.js';
 import { blocksBelow, blocksOf, codeBlocks, commandsOf } from './document.js';
 import { MINIMAL_SOURCES } from './minimal-project.js';
 import { Sandbox } from './sandbox.js';
@@ -220,20 +220,4 @@ it('every test in the table of guarantees exists', async () => {
   const paths = [...text.matchAll(/`((?:test|libs)\/[^`\s]+)`/g)].map((match) => match[1] ?? '');
   expect(paths.length).toBeGreaterThan(50);
   expect(paths.filter((path) => !existsSync(join(REPOSITORY, path)))).toEqual([]);
-});
-
-it('the CLI reference matches the real help output', async () => {
-  const blocks = await blocksOf('docs/microctl.md', 'console');
-  expect(blocks.length).toBeGreaterThan(10);
-  for (const block of blocks) {
-    const [, command = '', expected] = /^\$ (.*)\n([\s\S]*)$/.exec(block) ?? [];
-    const [program, ...args] = command.split(' ');
-    if (program !== 'microctl' && program !== 'microd') throw new Error(`unknown: ${command}`);
-    const { code, out } = await runProgram(program, args);
-    expect({ command, code, out: out.trimEnd() }).toEqual({
-      command,
-      code: 0,
-      out: expected?.trimEnd(),
-    });
-  }
 });

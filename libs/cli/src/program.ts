@@ -88,6 +88,15 @@ export async function run(
   }
 }
 
+/** The built-in commands, from which `npm run docs` generates `docs/microctl.md`. */
+export function builtInCommands(terminal: Terminal): Command {
+  const program = createProgram({}, NAME, terminal, []);
+  const { perform } = new CommandRun(new TargetResolver({}), terminal, AbortSignal.abort());
+  const withProgramName = programNameRewriter(NAME, {});
+  defineCommands(program, { name: NAME, perform, environment: {}, withProgramName }, terminal, []);
+  return program;
+}
+
 function createProgram(
   { version, description = 'Manage a cluster member' }: CommandLineOptions,
   name: string,

@@ -54,7 +54,7 @@ function entry(
 
 /**
  * Append-only: the codes are public and stable. `retry` and `outcome` are defaults that an individual error can
- * override. Entries with a doc comment are listed in `docs/troubleshooting.md`.
+ * override. `docs/reference/errors.md` adds an entry's doc comment to its message.
  */
 export const DQLITE_ERRORS = {
   // The cluster and its leader
@@ -112,6 +112,7 @@ export const DQLITE_ERRORS = {
     'not-executed',
     'roll back and retry the transaction, or start it with BEGIN IMMEDIATE',
   ),
+  /** A statement violated a constraint, such as `UNIQUE`. */
   CONSTRAINT: entry('{reason}', 'none', 'rejected'),
   SQL: entry('The database at {address} reported: {reason}', 'none', 'rejected'),
   TRANSACTION_ENDED: entry(
@@ -132,7 +133,7 @@ export const DQLITE_ERRORS = {
     'The statement has {count} parameters, but the server at {address} accepts at most {limit}',
     'none',
     'not-executed',
-    'split the statement, or install libdqlite 1.12 or later on the cluster',
+    'split the statement, or install the pinned engine on every member (see docs/reference/engine.md)',
   ),
   COLUMN_HEADER_TOO_LARGE: entry(
     'The column names of the result take more than 4,080 bytes, which dqlite cannot send',
@@ -146,29 +147,25 @@ export const DQLITE_ERRORS = {
     'none',
     'not-executed',
   ),
-  /**
-   * Streams or transactions of the application hold all connections of the pool.
-   *
-   * @message Waiting for a free connection to the database did not finish ...
-   * @remedy Close them sooner, or raise [`poolSize`](explanation/consistency.md#deadlines-and-connections).
-   */
+  /** If it was `Waiting for a free connection`, close streams and transactions sooner, or raise `poolSize`. */
   TIMEOUT: entry('{what} did not finish within {ms} ms', 'none', 'not-executed'),
   ABORTED: entry('{what} was cancelled', 'none', 'not-executed'),
   CLOSED: entry('{what} is closed', 'none', 'not-executed'),
   NOT_OPEN: entry('{what} is not open yet', 'none', 'not-executed', 'open it first'),
+  /** The caller used the API incorrectly. */
   MISUSE: entry('{what}: {reason}', 'none', 'not-executed'),
   // The native node
   LIBRARY_MISSING: entry(
     'libdqlite was not found (tried {tried})',
     'none',
     'not-executed',
-    "install the engine package that 'npm run pack' writes, or set MICROCLUSTER_LIBDQLITE to the path of a library",
+    "install the pinned engine, whose package 'npm run pack' writes (see docs/reference/engine.md), or set MICROCLUSTER_LIBDQLITE to the path of a library",
   ),
   LIBRARY_SYMBOL_MISSING: entry(
     'The library {library} has no function {symbol}',
     'none',
     'not-executed',
-    'install libdqlite 1.11 or later',
+    'install the pinned engine (see docs/reference/engine.md), and unset MICROCLUSTER_LIBDQLITE',
   ),
   NODE_STATE: entry('Cannot {action}: the node is {state}', 'none', 'not-executed'),
   DIRECTORY_LOCKED: entry(
@@ -184,6 +181,7 @@ export const DQLITE_ERRORS = {
     'none',
     'not-executed',
   ),
+  /** A file in the node's directory cannot be used. */
   STATE_FILES: entry('{file}: {reason}', 'none', 'not-executed'),
   // The application layer
   NODE_REMOVED: entry(
@@ -199,36 +197,20 @@ export const DQLITE_ERRORS = {
     'not-executed',
     "install it (on Debian: 'apt install libsqlite3-0')",
   ),
-  /**
-   * The leader failed during a read that may have caused the failure.
-   *
-   * @message The leader at ... failed while it ran this read
-   * @remedy Check that the query terminates and that its result fits in memory, then retry it.
-   */
   READ_NOT_RETRIED: entry(
     'The leader at {address} failed while it ran this read. The read may have caused the failure, so it was not retried',
     'none',
     'not-executed',
     'check that it is not endless or too large before you run it again',
   ),
-  /**
-   * A read transaction or stream stayed open while a large amount of data was written.
-   *
-   * @remedy End read transactions promptly, and read large tables in pages
-   * ([limits](explanation/consistency.md#long-reads)).
-   */
+  /** It stayed open while a large amount of data was written. */
   SNAPSHOT_TOO_OLD: entry(
     'A read transaction or stream was ended because {reason}',
     'none',
     'not-executed',
     'end read transactions promptly, and read large tables in pages',
   ),
-  /**
-   * A read transaction or stream at the `local` level stayed open during very large writes, or while its member
-   * installed a snapshot.
-   *
-   * @remedy Retry it, or use the level `leader` for a long read ([limits](explanation/consistency.md#local-reads)).
-   */
+  /** It stayed open during very large writes, or while its member installed a snapshot. */
   LOCAL_READ_ABORTED: entry(
     'A local read was aborted because replication has replaced the data that it was reading',
     'transaction',
@@ -249,12 +231,7 @@ export const DQLITE_ERRORS = {
     "run 'npm install sqlite3' (compiling it requires a C++ compiler, make and python3)",
   ),
   // Shared commits
-  /**
-   * A callback threw an error after it had read the writes of an earlier transaction, and the leader or the connection
-   * failed before that transaction was confirmed. The callback's error may depend on data that was never committed.
-   *
-   * @remedy Retry the transaction. See [provisional reads](explanation/shared-commits.md#provisional-reads).
-   */
+  /** The callback's error may depend on [data that was never committed](../explanation/shared-commits.md). */
   READS_UNCONFIRMED: entry(
     'The transaction was rolled back, and the leader at {address} did not confirm the data that it had read',
     'transaction',

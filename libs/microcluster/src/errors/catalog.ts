@@ -23,24 +23,19 @@ function entry(status: number, text: string, hint?: string): CatalogEntry {
 
 /**
  * Append-only: the codes are public and stable. Messages that appear in `docs/internals/protocol.md` are part of the
- * wire protocol and must not be reworded. Entries with a doc comment are listed in `docs/troubleshooting.md`.
+ * wire protocol and must not be reworded. `docs/reference/errors.md` adds an entry's doc comment to its message,
+ * which `@message` shortens.
  */
 export const MICROCLUSTER_ERRORS = {
   // Routing and access
   NOT_FOUND: entry(404, 'not found'),
   METHOD_NOT_FOUND: entry(404, "Method '{method}' not found"),
   NOT_IMPLEMENTED: entry(501, 'not implemented'),
-  /**
-   * The client presented no certificate that the cluster trusts.
-   *
-   * @remedy Use the control socket on the machine itself, or send the request from a member.
-   */
+  /** The client presented no trusted certificate. Use the control socket, or send the request from a member. */
   NOT_AUTHORIZED: entry(403, 'not authorized'),
   AUTHENTICATION_FAILED: entry(403, 'Failed to authenticate request: {reason}'),
   /**
-   * A request to the management server has no credential, or one that is invalid, expired or revoked.
-   *
-   * @remedy Log in again with `microctl console`, or create an API token.
+   * The management credential is missing, invalid, expired or revoked. Run `microctl console`, or create an API token.
    */
   UNAUTHENTICATED: entry(401, '{reason}'),
   SCOPE_MISSING: entry(
@@ -69,6 +64,7 @@ export const MICROCLUSTER_ERRORS = {
     'a valid credential is still accepted',
   ),
   SHUTTING_DOWN: entry(503, 'Daemon is shutting down'),
+  /** The member's database is not open. */
   DATABASE_NOT_OPEN: entry(503, '{reason}'),
   // Reading a request
   MALFORMED_URL: entry(400, 'The path of the request is not a valid percent-encoded path'),
@@ -160,6 +156,7 @@ export const MICROCLUSTER_ERRORS = {
     'The route {method} {path} of {route} conflicts with reserved namespace "/core"',
   ),
   // Additional servers
+  /** The settings of an additional server are invalid. */
   SERVER_SETTINGS: entry(400, '{reason}'),
   SERVER_ROUTE_CONFLICT: entry(
     500,
@@ -206,28 +203,14 @@ export const MICROCLUSTER_ERRORS = {
     'The state in {directory} belongs to the engine "{recorded}" but "{wanted}" was requested',
     'start with the recorded engine',
   ),
-  /**
-   * The member was removed while its daemon was stopped. Its state was moved aside.
-   *
-   * @remedy Join it again with a new token.
-   */
+  /** Its state was moved aside. */
   MEMBER_REMOVED: entry(
     500,
     'The cluster removed the member "{name}" while it was offline',
     'it can join again with a new token',
   ),
-  /**
-   * The member started with a new address, and the cluster rejected the change. The member's data is unchanged.
-   *
-   * @remedy Follow the advice in the message, or start the member with its old address. See
-   * [Change a member's address](how-to/addresses.md#change-a-members-address).
-   */
+  /** The member's data is unchanged, and you can start it with its old address. */
   MOVE_REJECTED: entry(409, 'Cannot move the member "{name}" from {from} to {to}: {reason}'),
-  /**
-   * The machine has lost the IP that the member had, and no address is configured.
-   *
-   * @remedy [Set the member's address](how-to/addresses.md#change-a-members-address).
-   */
   ADDRESS_GONE: entry(
     500,
     'This machine no longer has the address {address} of its member',
@@ -243,19 +226,11 @@ export const MICROCLUSTER_ERRORS = {
     'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',
   ),
   /**
-   * A file in the state directory is damaged or was edited by hand. If `daemon.yaml` or `server.crt` no longer
-   * matches the member's identity in the cluster, nothing else has changed.
-   *
-   * @remedy Restore the previous file ([Damaged files](#damaged-files-and-full-disks)). To rotate a certificate, use
-   * `microctl certificates renew`.
+   * The file is [damaged](../troubleshooting.md#damaged-files-and-full-disks) or was edited by hand. Restore the
+   * previous file. To rotate `server.crt`, use `microctl certificates renew`.
    */
   STATE_FILE_UNREADABLE: entry(500, '{file} cannot be read: {reason}'),
-  /**
-   * The member rejects writes before the disk is completely full.
-   *
-   * @message The file system of ... has only ... MiB left
-   * @remedy Free some space, or enlarge the file system. Writes resume automatically.
-   */
+  /** Writes resume automatically when you [free some space](../troubleshooting.md#full-disks). */
   DISK_FULL: entry(
     507,
     'The file system of {directory} has only {free} MiB left, of which {minimum} MiB are kept free, so writes are rejected',
@@ -276,21 +251,19 @@ export const MICROCLUSTER_ERRORS = {
   ),
   // Recovery
   /**
-   * This member has newer data than the recovery archive.
+   * This member has newer data than the archive. [Recover from it, or discard that data](../how-to/recover.md).
    *
    * @message Refusing to load ...: the log of ... ends at ..., but the archive ends at ...
-   * @remedy [Recover from the newer member](how-to/recover.md#recover-from-the-newer-member), or
-   * [discard its newer data](how-to/recover.md#discard-the-newer-data).
    */
   RECOVERY_ARCHIVE_STALE: entry(
     409,
     'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, but the archive ends at {archivePosition}. Nothing was changed. Recover from "{name}", unless "microctl cluster list --local" shows a higher position on another member: stop all daemons, delete this archive, run "microctl --state-dir {stateDir} cluster edit" with the same changes, and copy the new archive to the other members. To discard the newer data instead, run "microctl --state-dir {stateDir} cluster load --discard-newer-data".',
   ),
   /**
-   * This member and the recovery archive each have data that the other lacks.
+   * The member and the archive each have data that the other lacks. [Back up both, and choose
+   * one](../how-to/recover.md).
    *
    * @message Refusing to load ...: ... they have diverged since an earlier recovery
-   * @remedy [Back up both sides, and choose one](how-to/recover.md#the-stale-member-has-already-been-started).
    */
   RECOVERY_ARCHIVE_DIVERGED: entry(
     409,
@@ -303,11 +276,16 @@ export const MICROCLUSTER_ERRORS = {
     'the problem is resolved or has changed; diagnose the cluster again',
   ),
   // Generic codes
+  /** The request is invalid. */
   BAD_REQUEST: entry(400, '{reason}'),
+  /** The request is not allowed. */
   FORBIDDEN: entry(403, '{reason}'),
   RECORD_NOT_FOUND: entry(404, '{what} not found'),
+  /** The request conflicts with the current state. */
   CONFLICT: entry(409, '{reason}'),
+  /** The request cannot be served at the moment. */
   UNAVAILABLE: entry(503, '{reason}'),
+  /** Any other failure. */
   FAILED: entry(500, '{reason}'),
 } as const satisfies Record<string, CatalogEntry>;
 

@@ -2,8 +2,8 @@
  * The catalog of specific problems, each with a hint. Errors, the CLI, log lines and the doctor take their advice from
  * here (see `hints.ts`).
  *
- * `npm run docs` adds every entry that has a doc comment to `docs/troubleshooting.md`. `@message` is what the operator
- * sees, and `@remedy` is Markdown that replaces the hint on that page.
+ * `docs/reference/errors.md` lists the reasons, and the other entries that have a doc comment. The comment's Markdown
+ * replaces the description and the hint on that page, and `@message` is what the operator sees.
  */
 import type { MicroclusterErrorCode } from './catalog.js';
 
@@ -41,12 +41,10 @@ export interface Reason extends Problem {
 /** Append-only: the names are public. */
 export const REASONS = {
   /**
-   * Most voters are offline or partitioned from this member, or an election is in progress.
+   * Most voters are offline or partitioned from this member, or an election is in progress. Retry. After 30 s, [check
+   * from another machine](../how-to/recover.md#check-from-another-machine) whether this member is cut off.
    *
-   * @message No leader was found among ...
    * @message This member cannot reach a leader
-   * @remedy Retry. If the error lasts longer than 30 s, [check from another machine](how-to/recover.md#check-from-another-machine)
-   * whether this member is cut off.
    */
   NO_LEADER: {
     refines: 'UNAVAILABLE',
@@ -59,12 +57,10 @@ export const REASONS = {
     hint: 'check the network, start any that are stopped, and try again',
   },
   /**
-   * This member runs the new release. Either other members do not have it yet, or one of its migrations has failed.
+   * This member runs the new release. [Upgrade](../how-to/upgrade.md) the other members, unless the message says
+   * `cannot be applied`: then a migration has failed, so roll this member back.
    *
-   * @message Database is waiting for an upgrade: ... not yet received the update
-   * @message Database is waiting for an upgrade: update ... cannot be applied
-   * @remedy [Upgrade](how-to/upgrade.md) the other members. If the message says `cannot be applied`, do not upgrade
-   * them: [roll this member back](how-to/upgrade.md#roll-back-a-failed-upgrade).
+   * @message Database is waiting for an upgrade: ...
    */
   UPGRADE_IN_PROGRESS: {
     refines: 'FAILED',
@@ -72,10 +68,9 @@ export const REASONS = {
     hint: 'finish the upgrade first',
   },
   /**
-   * The cluster runs a newer release than this member.
+   * The member's schema version or API extensions differ from the cluster's. Install the same release on both.
    *
    * @message This node's version is behind, please upgrade
-   * @remedy Install that release on this member.
    */
   RELEASE_DIFFERS: {
     refines: 'FAILED',
@@ -83,12 +78,11 @@ export const REASONS = {
     hint: 'install the same release on both',
   },
   /**
-   * This daemon already belongs to a cluster, possibly a single-member cluster that was bootstrapped by mistake.
-   * Removing the only member fails with `Cannot leave a cluster with 1 members`.
+   * The daemon already belongs to a cluster, or is bootstrapping or joining one. If you bootstrapped it by mistake,
+   * removal fails with `Cannot leave a cluster with 1 members`. To discard its data, stop the daemon and empty its
+   * state directory, including hidden files.
    *
    * @message Unable to initialize cluster: Database is online
-   * @remedy Only if you can discard its data: stop the daemon, empty its state directory (including hidden files), start
-   * it, and [join the cluster](how-to/members.md#add-a-member).
    */
   ALREADY_INITIALISED: {
     refines: 'FAILED',
@@ -113,23 +107,17 @@ export const REASONS = {
     hint: 'check the clocks of both machines',
   },
   /**
-   * A commit or a request was sent, but its response did not arrive.
+   * A request was sent, but its response did not arrive. Unless the write is idempotent, check whether it took effect
+   * before you retry it.
    *
-   * @message ... may or may not have been committed ...
-   * @message ... may or may not have taken effect ...
-   * @remedy Unless the write is idempotent, check whether it took effect before you retry it
-   * ([Consistency](explanation/consistency.md)).
+   * @message ... may or may not have taken effect
    */
   OUTCOME_UNKNOWN: {
     refines: 'FAILED',
     description: 'The request may or may not have taken effect',
     hint: 'check before you retry it',
   },
-  /**
-   * @message Database is not yet initialized
-   * @remedy Run `microctl init`. If the daemon was a member, its log says whether the cluster removed it. Otherwise it
-   * was started with another state directory: see the first line of the log.
-   */
+  /** @message Database is not yet initialized */
   NOT_IN_CLUSTER: {
     refines: 'DATABASE_NOT_OPEN',
     description: 'The daemon does not belong to a cluster',
@@ -191,12 +179,11 @@ export const REASONS = {
     fixedMessage: /Daemon is running \(socket path exists|; please shut down all cluster members$/,
   },
   /**
-   * The daemon has formation settings. It is not in a cluster yet, or its new cluster lacks voters.
+   * The daemon is waiting for other machines to [form a cluster](../how-to/members.md). The message names each one, and
+   * the reason.
    *
    * @message Waiting to form or join a cluster: ...
    * @message The new cluster has 1 of 3 members: ...
-   * @remedy The message names each machine that the daemon waits for, and why. See
-   * [Find out why a machine waits](how-to/form-a-cluster.md#find-out-why-a-machine-waits).
    */
   CLUSTER_FORMING: {
     refines: 'UNAVAILABLE',
@@ -205,11 +192,10 @@ export const REASONS = {
     isLocal: true,
   },
   /**
-   * Go members, and releases without support for host names, can parse only literal IP addresses.
+   * Go members, and releases without support for host names, accept only IP addresses. Give every member an `ip:port`
+   * address, or first replace those members.
    *
-   * @message ... cannot use host names; a cluster with Go members needs literal addresses ...
-   * @remedy Give every member an `ip:port` address, or first replace those members
-   * ([Addresses](how-to/addresses.md#clusters-with-go-members)).
+   * @message ... cannot use host names
    */
   LITERAL_ADDRESS_REQUIRED: {
     refines: 'BAD_REQUEST',
@@ -305,10 +291,9 @@ export const PROBLEMS = {
 
   // Connecting to a management server
   /**
-   * The management server's certificate is self-signed by default, so no CA vouches for it.
+   * The management server's certificate is self-signed by default. Pass `--fingerprint` or `--ca-file`.
    *
    * @message Cannot connect to ...: its certificate is self-signed, or its CA is not trusted
-   * @remedy [Pass the certificate's fingerprint, or its CA](microctl.md#verify-the-server).
    */
   MANAGEMENT_CERTIFICATE_UNKNOWN: {
     description: 'its certificate is self-signed, or its CA is not trusted',
@@ -350,11 +335,9 @@ export const PROBLEMS = {
     hint: 'check the address, and that the daemon is running',
   },
   /**
-   * The address now leads to another member, for example because two machines have swapped their IPs.
+   * Two machines may have swapped their IPs. Update the DNS record or the port forwarding, and the members reconnect.
    *
    * @message Cannot connect to ...: another member or server responds there
-   * @remedy Update the DNS record, or the port forwarding. Members reconnect by themselves
-   * ([Addresses](how-to/addresses.md)).
    */
   WRONG_RECIPIENT: {
     system: ['connect-member', 'ERR_SSL_TLSV1_UNRECOGNIZED_NAME'],
@@ -444,10 +427,10 @@ export const PROBLEMS = {
 
   // Connecting to the control socket
   /**
-   * The daemon is not running, uses another state directory, or runs under another account.
+   * The daemon is not running, or uses another state directory or account. Use the daemon's account, or one in the
+   * socket's group.
    *
    * @message Cannot connect to the control socket ...
-   * @remedy Check the service and its log. Use the daemon's account, or an account in the socket's group.
    */
   SOCKET_MISSING: {
     system: ['connect-socket', 'ENOENT'],

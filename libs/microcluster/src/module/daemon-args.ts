@@ -4,7 +4,7 @@ import type { DynamicSettings, StaticDaemonArgs } from '../settings/daemon-setti
 
 /** The options that a `forRootAsync` factory can return. */
 export interface DynamicDaemonArgs extends DynamicSettings {
-  /** [Cluster hooks](hooks.md) as functions, by name. You can also use decorated provider methods. Default: none. */
+  /** [Cluster hooks](hooks.md) as functions, by name. Default: none. */
   readonly hooks?: LifecycleHooks;
 }
 

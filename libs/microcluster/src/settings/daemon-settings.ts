@@ -23,8 +23,8 @@ export interface ServerListenConfig {
 /** The settings of a server that a `forRootAsync` factory can provide. */
 export interface ServerSettings {
   /**
-   * The default address of the server's listener. `PUT /core/1.0/daemon/servers` overrides it. Without an address, the
-   * listener stays closed until that request sets one. Cannot be combined with `coreApi`.
+   * The listener's default address, which `PUT /core/1.0/daemon/servers` overrides. Without an address, the listener
+   * stays closed. Cannot be combined with `coreApi`.
    */
   readonly serverConfig?: ServerListenConfig;
   /**
@@ -46,7 +46,7 @@ export interface ServerArgs extends ServerSettings {
   readonly coreApi?: boolean;
   /** Also serves the resources before this member is bootstrapped or joined. Default `false`. */
   readonly preInit?: boolean;
-  /** Also serves the resources on the control socket. Requires `coreApi`. Default `false`: network clients only. */
+  /** Also serves the resources on the control socket. Requires `coreApi`. Default `false`. */
   readonly serveUnix?: boolean;
   /**
    * Serves the application to any client, as plain Nest on Fastify does. This includes every controller that no
@@ -55,32 +55,31 @@ export interface ServerArgs extends ServerSettings {
    */
   readonly public?: boolean;
   /**
-   * Set it to `false` to serve plain HTTP behind a proxy that terminates TLS. Only a public server can do so. Default
-   * `true`, except on a unix socket.
+   * With `false`, a public server serves plain HTTP, for a proxy that terminates TLS. Default `true`, except on a unix
+   * socket.
    */
   readonly tls?: boolean;
   /**
-   * The controllers that this server serves. Declare them in your modules as usual. You do not need to list controllers
-   * that are decorated with `@Server(name)`. A server without controllers is rejected unless it is public. Default:
-   * none.
+   * The server's controllers, besides those with `@Server(name)`. Declare them in your modules too. Only a public
+   * server may have none. Default: none.
    */
   readonly resources?: readonly Type[];
 }
 
 /** Timeouts, in milliseconds. A longer timeout tolerates slower machines, and a shorter one fails sooner. */
 export interface DaemonTimeouts {
-  /** The timeout of a request from one member to another, 100 to 3,600,000. Default 30,000. */
+  /** The timeout of a request between members, 100 to 3,600,000. Default 30,000. */
   readonly request?: number;
   /**
-   * The timeout of a statement that sets no deadline, including time spent queued or waiting for an election, 100 to
-   * 3,600,000. Default 20,000. That allows three elections at the default `networkLatencyMs`. It is shorter than
-   * `request`, so that a client whose request was forwarded receives the actual error.
+   * The timeout of a statement that sets no deadline, including waits in a queue or for an election, 100 to 3,600,000.
+   * Default 20,000, which allows three elections at the default `networkLatencyMs`. It is shorter than `request`, so
+   * that a forwarded request returns the actual error.
    */
   readonly statement?: number;
   /**
-   * How long the database process may be unresponsive before it is restarted, 1,000 to 3,600,000. Default 60,000. With
-   * a libdqlite other than the pinned engine, this also limits how long a statement can run. With the pinned engine, it
-   * also limits how long a leader may leave a committed entry unapplied.
+   * How long the database process may be unresponsive before it is restarted, 1,000 to 3,600,000. Default 60,000. It
+   * also limits how long the pinned engine's leader may leave a committed entry unapplied, and how long other libraries
+   * may run a statement.
    */
   readonly stall?: number;
   /**
@@ -97,8 +96,8 @@ export interface DaemonTimeouts {
 /** Where to serve metrics in addition to the control socket (`docs/how-to/monitor.md`). */
 export interface MetricsArgs {
   /**
-   * Serves `/metrics` and the probes at this `ip:port` over plain HTTP, without authentication. If you omit the IP
-   * address, as in `:9464`, it listens on `127.0.0.1`. Default: none.
+   * Serves `/metrics` and the probes at this `ip:port` over plain HTTP, without authentication. `:port` listens on
+   * `127.0.0.1`. Default: none.
    */
   readonly address?: string;
   /** Serves `/core/1.0/metrics` to trusted clients on the Core API listener. Default `false`. */
@@ -110,7 +109,7 @@ export interface ManagementArgs {
   /**
    * `ip:port`, or `:port` for all interfaces, with TLS. `http://127.0.0.1:port` serves plain HTTP, on loopback only.
    * Port 0 selects a free port, and `off` disables the server. Default: the environment variable
-   * `MICROCLUSTER_MANAGEMENT_ADDRESS`, or else the address that a library such as the console supplies, or else none.
+   * `MICROCLUSTER_MANAGEMENT_ADDRESS`, or else a library's default, such as the console's.
    */
   readonly address?: string;
   /**
@@ -119,9 +118,8 @@ export interface ManagementArgs {
    */
   readonly url?: string;
   /**
-   * Further DNS names and IP addresses by which clients reach this member. The server accepts them in the `Host` header
-   * and adds them to its certificate. Default: the comma-separated environment variable
-   * `MICROCLUSTER_MANAGEMENT_HOST_NAMES`, or else none.
+   * Further DNS names and IP addresses for the `Host` header and the server's certificate. Default: the environment
+   * variable `MICROCLUSTER_MANAGEMENT_HOST_NAMES`, separated by commas.
    */
   readonly hostNames?: readonly string[];
 }
@@ -129,8 +127,8 @@ export interface ManagementArgs {
 /** Scheduled backups, to a directory, to S3, or to both. */
 export interface BackupSettings {
   /**
-   * The local directory for this member's backups, which is created if needed. Prefer a different disk from the state
-   * directory's. Default: `MICROCLUSTER_BACKUP_DIRECTORY`.
+   * The local directory for this member's backups, which is created if needed. Prefer a separate disk. Default:
+   * `MICROCLUSTER_BACKUP_DIRECTORY`.
    */
   readonly directory?: string;
   /** [The bucket](#backupss3) for the cluster's backups. It requires `recipients`. Default: none. */
@@ -146,7 +144,7 @@ export interface BackupSettings {
    */
   readonly intervalMs?: number;
   /**
-   * How many backups to keep in each destination, a whole number from 1 to 10,000. Older backups are deleted. Default:
+   * How many recent backups to keep in each destination, a whole number from 1 to 10,000. Default:
    * `MICROCLUSTER_BACKUP_KEEP`, or else 7.
    */
   readonly keep?: number;
@@ -167,18 +165,18 @@ export interface FormationSettings {
   readonly name?: string;
   /**
    * The 1 to 15 machines that form the cluster, as addresses by name or as the text
-   * `n1=10.0.0.1:8443,n2=10.0.0.2:8443`. Give every machine the same list. A machine that is not on the list joins the
-   * founders. Default: the environment variable `MICROCLUSTER_FOUNDERS`, or else none, which disables formation.
+   * `n1=10.0.0.1:8443,n2=10.0.0.2:8443`. Give every machine the same list. An unlisted machine joins the founders.
+   * Default: the environment variable `MICROCLUSTER_FOUNDERS`, or else no formation.
    */
   readonly founders?: string | Readonly<Record<string, string>>;
   /**
-   * The file with the cluster's secret, which `microctl secret generate` creates. Required with `founders`. Default:
-   * the environment variable `MICROCLUSTER_SECRET_FILE`.
+   * The secret file from `microctl secret generate`. Required with `founders`. Default: the environment variable
+   * `MICROCLUSTER_SECRET_FILE`.
    */
   readonly secretFile?: string;
   /**
-   * Only joins an existing cluster, and never helps to form a new one. Default: the environment variable
-   * `MICROCLUSTER_JOIN_ONLY`, or else `false`.
+   * Joins an existing cluster, but never forms one. Default: the environment variable `MICROCLUSTER_JOIN_ONLY`, or else
+   * `false`.
    */
   readonly joinOnly?: boolean;
 }
@@ -193,13 +191,13 @@ export interface TypeormArgs {
   /** Adds the decorated entities of every `TypeOrmModule.forFeature()` to `entities`. Default `false`. */
   readonly autoLoadEntities?: boolean;
   /**
-   * Where to store the results of queries that use the `cache` option. `true` selects the table `query-result-cache`,
-   * which you must create in a migration. Every member writes to that table through the leader. Default: no cache.
+   * Where to store cached query results. `true` selects the table `query-result-cache`, which you must create in a
+   * migration. Every member writes to that table through the leader. Default: none.
    */
   readonly cache?: TypeormOption<'cache'>;
   /**
-   * The consistency level of the application's reads. With `'local'`, a member reads its own copy of the database.
-   * `@Consistency()` and `withOptions()` override it. Default `'leader'`.
+   * The consistency level of the application's reads. `'local'` reads this member's copy. `@Consistency()` and
+   * `withOptions()` override it. Default `'leader'`.
    */
   readonly consistency?: 'leader' | 'linearizable' | 'local';
   /**
@@ -223,13 +221,11 @@ export interface TypeormArgs {
    * nothing.
    */
   readonly logging?: TypeormOption<'logging'>;
-  /** The name of a TypeORM logger, or your own logger object. Default: the console. */
+  /** A TypeORM logger, or its name. Default: the console. */
   readonly logger?: TypeormOption<'logger'>;
   /** Logs statements that take longer than this as slow, in milliseconds from 0. Default 0, which disables it. */
   readonly maxQueryExecutionTime?: number;
-  /**
-   * The naming strategy for tables and columns. Default: TypeORM's, which derives names from classes and properties.
-   */
+  /** The naming strategy for tables and columns. Default: TypeORM's. */
   readonly namingStrategy?: TypeormOption<'namingStrategy'>;
   /** Loads relations with a `'join'`, or with a separate `'query'` each. Default `'join'`. */
   readonly relationLoadStrategy?: TypeormOption<'relationLoadStrategy'>;
@@ -251,26 +247,26 @@ export interface TypeormArgs {
 /** The settings that a `forRootAsync` factory can provide. */
 export interface DynamicSettings {
   /**
-   * The directory that holds this member's state, which is created if needed. Keep the path short, because the path of
-   * the control socket inside it is limited to 107 bytes. Default: the environment variable `STATE_DIR`.
+   * This member's state directory, which is created if needed. The path of the control socket inside it is limited to
+   * 107 bytes. Default: the environment variable `STATE_DIR`.
    */
   readonly stateDir?: string;
-  /** The application's version, which `GET /core/1.0` reports. It can be any non-empty string. */
+  /** The application's version, as any non-empty string. `GET /core/1.0` reports it. */
   readonly version: string;
   /**
    * The group that owns the control socket. Its users have full control of the daemon. Default: the environment
-   * variable `SOCKET_GROUP`, or else the group of the process.
+   * variable `SOCKET_GROUP`, or else the process's group.
    */
   readonly socketGroup?: string;
   /**
-   * The address at which the other members reach this one: `ip:port` or `host:port`. The port defaults to 8443. Default:
-   * the environment variable `MICROCLUSTER_ADDRESS`, or else the address that the member was initialized with.
+   * The `ip:port` or `host:port` at which the other members reach this one. The port defaults to 8443. Default: the
+   * environment variable `MICROCLUSTER_ADDRESS`, or else the member's recorded address.
    */
   readonly address?: string;
   /**
-   * The IP and port on which this member listens for the other members, if they differ from its address, as behind NAT.
-   * The port defaults to the port of the member's address. Default: the environment variable
-   * `MICROCLUSTER_LISTEN_ADDRESS`, or else the member's address if it is an IP, or all interfaces if it is a host name.
+   * The IP and port to listen on, if they differ from `address`, as behind NAT. The port defaults to that of `address`.
+   * Default: the environment variable `MICROCLUSTER_LISTEN_ADDRESS`, or else `address`, or all interfaces if that is a
+   * host name.
    */
   readonly listenAddress?: string;
   /** A literal `ip:port` to listen on until the member is bootstrapped or joined. Default: none. */
@@ -281,8 +277,8 @@ export interface DynamicSettings {
    */
   readonly allowPreInitCertificateChanges?: boolean;
   /**
-   * The time between two rounds of heartbeats and role checks, in milliseconds, 100 to 3,600,000. Default 10,000. A
-   * shorter interval detects failures sooner but causes more traffic. A longer one delays trust store and role changes.
+   * The interval of heartbeats and role checks, in milliseconds, 100 to 3,600,000. Default 10,000. A shorter interval
+   * detects failures and applies trust and role changes sooner, but causes more traffic.
    */
   readonly heartbeatIntervalMs?: number;
   /**
@@ -291,15 +287,14 @@ export interface DynamicSettings {
    */
   readonly engine?: EngineName;
   /**
-   * The expected one-way latency between members, in milliseconds, 1 to 60,000. Default 200. If the leader is silent
-   * for 8 times this value, the followers start an election once most of them confirm the silence. After 15 to 30 times
-   * this value, they start one unconditionally. A lower value replaces a partitioned leader sooner, and a higher value
-   * tolerates longer stalls. A leader whose process has exited is always replaced immediately.
+   * The expected one-way latency between members, in milliseconds, 1 to 60,000. Default 200. Followers replace a silent
+   * leader after 8 times this value if most of them confirm the silence, and otherwise after 15 to 30 times. A higher
+   * value tolerates longer stalls. A leader whose process has exited is replaced immediately.
    */
   readonly networkLatencyMs?: number;
   /**
-   * This member's failure domain, a whole number from 0. Members in the same domain are assumed to fail together, so
-   * roles are spread across domains. Default 0.
+   * This member's failure domain, a whole number from 0. Roles are spread across domains, whose members may fail
+   * together. Default 0.
    */
   readonly failureDomain?: number;
   /**
@@ -308,28 +303,26 @@ export interface DynamicSettings {
    */
   readonly drainConnectionsTimeout?: number;
   /**
-   * The timeout of the dry run that tests a new release's migrations on a copy of the data, before this member makes
-   * the others wait for the upgrade. In milliseconds, 0 to 3,600,000. If the dry run times out, the upgrade continues
-   * without it. 0 disables the dry run. Default 600,000.
+   * The timeout of the migrations' dry run before an upgrade, in milliseconds, 0 to 3,600,000. After a timeout, the
+   * upgrade continues. 0 disables the dry run. Default 600,000.
    */
   readonly updateTrialTimeout?: number;
   /**
-   * How many connections without a member certificate each network listener keeps open, including connections in their
-   * TLS handshake. A whole number from 16 to 1,000,000. At the limit, a new connection closes the one that has gone
-   * longest without a new request. A lower limit uses less memory during a flood, and a higher one serves more
-   * concurrent clients. Default 1,024, which can take about 50 MB.
+   * How many connections without a member certificate each network listener keeps open, including TLS handshakes, a
+   * whole number from 16 to 1,000,000. At the limit, a new connection closes the one that has gone longest without a
+   * new request. Default 1,024, which can take about 50 MB during a flood.
    */
   readonly maxUntrustedConnections?: number;
-  /** [Timeouts](#timeouts) of the daemon. Each has its own default. */
+  /** Overrides the default [timeouts](#timeouts). */
   readonly timeouts?: DaemonTimeouts;
-  /** Where to serve [metrics](#metrics) in addition to the control socket. Default: only the control socket. */
+  /** Where to serve [metrics](#metrics). Default: only the control socket. */
   readonly metrics?: MetricsArgs;
   /** Opens the [management server](#management). Default: none, unless the environment or a library names an address. */
   readonly management?: ManagementArgs;
   /**
-   * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes are rejected until
-   * space is freed. 0 disables the check. With a low value, a full disk can prevent the member from starting. Default
-   * 67,108,864 (64 MiB). At most a tenth of the file system is reserved.
+   * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes are rejected. 0
+   * disables the check. With a low value, a full disk can prevent the member from starting. Default 67,108,864 (64
+   * MiB). At most a tenth of the file system is reserved.
    */
   readonly minimumFreeBytes?: number;
   /**
@@ -345,17 +338,11 @@ export interface DynamicSettings {
    * founders.
    */
   readonly formation?: FormationSettings;
-  /**
-   * Only in a `forRootAsync` factory: additional settings for the servers that are declared statically, by name.
-   * Default: none.
-   */
+  /** Only in a `forRootAsync` factory: further settings of the declared servers, by name. Default: none. */
   readonly servers?: Readonly<Record<string, ServerSettings>>;
-  /** [Options for TypeORM's data source](#typeorm). Each has its own default. */
+  /** Overrides the defaults of [TypeORM's data source](#typeorm). */
   readonly typeorm?: TypeormArgs;
-  /**
-   * The logger for the daemon's events. Each event is an object with an `event` field. Default: the application's
-   * logger.
-   */
+  /** Receives the daemon's log events, as objects with an `event` field. Default: the application's logger. */
   readonly logger?: LoggerService;
 }
 
@@ -364,11 +351,11 @@ export interface StaticDaemonArgs {
   /** The TypeORM entities of the replicated database. Default: none. */
   readonly entities?: readonly (Type | EntitySchema)[];
   /**
-   * The application's migrations, in order: TypeORM migration classes or functions. Only append to this list; never
-   * reorder or remove an entry. Mark one with `expand()` or `contract()` to upgrade without an outage. Default: none.
+   * The application's migrations, in order: TypeORM migration classes or functions. Only append to this list. Mark one
+   * with `expand()` or `contract()` to upgrade without an outage. Default: none.
    */
   readonly migrations?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
-  /** Another name for `migrations`, taken from Go Microcluster. Set only one of the two. Default: none. */
+  /** Go Microcluster's name for `migrations`. Set only one of the two. Default: none. */
   readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
    * The names of the application's API features, in order. Use lowercase letters, digits and `_`. All members must have

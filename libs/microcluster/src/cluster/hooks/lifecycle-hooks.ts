@@ -7,7 +7,7 @@ import type { ClusterState } from './cluster-state.js';
 export interface HookContext {
   /** Aborts when the operation that runs the hook is aborted, the hook times out, or the daemon stops. */
   readonly signal: AbortSignal;
-  /** The current state of this member and its cluster. */
+  /** The state of this member and its cluster. */
   readonly state: ClusterState;
 }
 
@@ -22,7 +22,7 @@ export interface RoleChange {
 
 /** The arguments of each hook, by name. */
 export interface HookArguments {
-  /** On a member that is about to be bootstrapped or joined, before its certificates and database are set up. */
+  /** Before a bootstrap or join sets up this member's certificates and database. */
   preInit: [
     context: HookContext,
     init: { readonly bootstrap: boolean; readonly config: InitConfig },

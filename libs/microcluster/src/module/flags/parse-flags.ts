@@ -55,7 +55,8 @@ export function parseInvocation(
   }
 }
 
-function commandOf(program: DaemonProgram, invocation: Invocation): Command {
+/** Declares the flags. `npm run docs` lists them in `docs/microctl.md`. */
+export function commandOf(program: DaemonProgram, invocation: Invocation): Command {
   const { name = path.basename(invocation.argv[0] ?? 'daemon'), version } = program;
   const command = new Command(name)
     .description(program.description ?? 'Runs a member of a cluster')
