@@ -1,4 +1,4 @@
-/* The protocol of local reads (docs/explanation/local-reads.md). All functions run on the loop thread. */
+/* The protocol of local reads (docs/internals/local-reads.md). All functions run on the loop thread. */
 #include "../src/conn.h"
 #include "../src/leader.h"
 #include "../src/raft/configuration.h"

@@ -1,5 +1,5 @@
 /*
- * Snapshots of a database that hold none of the WAL's locks (docs/explanation/local-reads.md). Included by vfs.c.
+ * Snapshots of a database that hold none of the WAL's locks (docs/internals/local-reads.md). Included by vfs.c.
  *
  * The caller of a function that takes a snapshot must hold `readers.mtx` of its database.
  */

@@ -1,6 +1,6 @@
 /*
  * Replicates several transactions with one Raft entry, and holds back their responses until then
- * (docs/explanation/shared-commits.md). Included by leader.c after write-queue.inc.h. All functions run on the loop thread.
+ * (docs/internals/shared-commits.md). Included by leader.c after write-queue.inc.h. All functions run on the loop thread.
  *
  * A request whose response is held back is in state EXEC_DONE, and in one of two lists of its database: `in_flight`
  * waits for the entry that Raft is replicating, and `staged` for the next one. The first request of a list has always

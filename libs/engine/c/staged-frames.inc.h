@@ -1,5 +1,5 @@
 /*
- * WAL frames that SQLite has committed and Raft has not (docs/explanation/shared-commits.md). Included by vfs.c.
+ * WAL frames that SQLite has committed and Raft has not (docs/internals/shared-commits.md). Included by vfs.c.
  *
  * Staged frames follow the published ones in `wal.frames`. Readers do not see them, because the shared WAL index does
  * not list them. The WAL's write lock stays taken while there are any, and one connection at a time may borrow it.

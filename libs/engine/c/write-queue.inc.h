@@ -1,5 +1,5 @@
 /*
- * The rules of the queue in which writers wait for the write lock (docs/explanation/shared-commits.md). Included by
+ * The rules of the queue in which writers wait for the write lock (docs/internals/shared-commits.md). Included by
  * leader.c, which has the queue itself. All functions run on the loop thread.
  */
 

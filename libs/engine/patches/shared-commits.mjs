@@ -3,7 +3,7 @@ export default {
   title: 'Add the write queue and shared commits',
   reason:
     'Writers polled for the write lock, and each transaction needed its own round of Raft ' +
-    '(docs/explanation/shared-commits.md). The patch also replicates a statement that fails but commits, ' +
+    '(docs/internals/shared-commits.md). The patch also replicates a statement that fails but commits, ' +
     'such as INSERT OR FAIL, which kept the write lock. The parts depend on each other. Only the leader ' +
     'needs them, and they change no stored format.',
   test: 'libs/dqlite/test/faults/shared-commits.integration.spec.ts',
