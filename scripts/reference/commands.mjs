@@ -22,7 +22,7 @@ ${flagList(flagsOf(microctl))}
 
 - **Exit status.** A failure, a usage error or a declined confirmation exits with 1. \`doctor\` exits with 2 for a \`critical\` or \`warning\` finding. Ctrl-C exits with 130. After Ctrl-C or a timeout, the daemon may still complete the operation, so check before you retry.
 - **Timeouts.** \`-t, --timeout\` takes seconds or a duration such as \`1m30s\` (units \`ns\` to \`d\`), and \`0\` disables it. It limits the whole command, except prompts. The default, ${USUAL_TIMEOUT} unless stated below, limits each request.
-- **Confirmation.** Destructive commands prompt on a terminal. Without one, most require \`--yes\`, but library commands proceed.
+- **Confirmation.** Destructive commands prompt on a terminal. Without one, most require \`--yes\`, but \`cluster remove\` and library commands proceed, and \`backup\` overwrites an existing backup.
 - **Formats.** \`json\` and \`yaml\` print the API's objects. \`compact\` omits the borders. \`csv\` has no header, and prefixes spreadsheet formulas with \`'\`.
 
 ## Commands
@@ -35,7 +35,8 @@ Libraries add commands such as [\`jobs\`](services/schedule.md#operate), [\`queu
 
 - Other users can read arguments, so prefer \`--token -\` or \`--token-file\`.
 - With \`tokens add --any-name\`, anyone who holds the token can join under any unused name.
-- \`cluster remove --address\` accepts any name.
+- A crash can leave a member that exists only in the Raft configuration. To remove it, pass any name and its \`--address\` to \`cluster remove\`.
+- \`sql .dump\` and \`sql .schema\` print the database as SQL, and \`sql -\` reads standard input.
 - Run \`formation reset\` only if the former cluster is gone.
 - In \`backups list\`, \`OWNER\` is the cluster's ID in S3, and the member's in a directory.
 - If \`cluster load\` is interrupted, run it again. \`--timeout\` aborts \`cluster edit\` only before the first change.
