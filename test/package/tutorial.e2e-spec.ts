@@ -1,5 +1,5 @@
 /** Follows the tutorial in a generated project, with the page's own commands. Each test continues the previous one. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { blocksBelow, commandsOf } from '../docs/document.js';
 import { freeAddresses } from '../support/addresses.js';
 import { Dev, groups, READY } from './dev-run.js';
@@ -36,6 +36,10 @@ beforeAll(async () => {
   await run(bundle);
 }, TIMEOUT_MS);
 
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') console.log(dev.output);
+});
+
 afterAll(async () => {
   await groups.destroy();
   await project[Symbol.asyncDispose]();
@@ -55,10 +59,10 @@ it(
   async () => {
     const [entity, generate, read] = await commandsBelow('Change an entity');
     await run(entity);
-    await dev.until(/migration:generate/);
+    await dev.until(/A migration has to/);
 
     await run(generate);
-    await dev.until(/The cluster is ready[^]*Watching for changes/);
+    await dev.until(READY);
 
     expect(await run(read)).toBe('[{"id":1,"text":"hello","pinned":false}]');
     expect(await run('cat src/migrations/*')).toContain('expand(');
@@ -72,14 +76,18 @@ it(
     await run(...(await commandsBelow('Run a job once per cluster')));
     await dev.until(READY);
     await dev.until(/Unpinned notes: 1/);
-    const [status, kill, write] = await commandsBelow('Kill a member');
-    const [, leader] = /leader\W+(n\d)/i.exec(await run(status));
+    const [findLeader, kill, write] = await commandsBelow('Kill a member');
+    const address = (await run(findLeader)).trim().replace('leader is ', '');
+    const [, leader] = new RegExp(`(n\\d) .*member address ${address},`).exec(dev.output);
 
     await run(kill.replace('PID', String(dev.member(leader).pid)));
     const written = await run(leader === 'n2' ? write.replace('3001', '3000') : write);
 
     expect(written).toContain('"id":2');
     await dev.until(/Unpinned notes: 2/);
+    await run('touch src/main.ts');
+    await dev.until(READY);
+    expect(await dev.notesOn(leader)).toHaveLength(2);
     await dev.signal('SIGINT');
   },
 );
@@ -96,6 +104,6 @@ it(
     expect(output).toContain(
       '[{"id":1,"text":"in production","pinned":false}][{"id":1,"text":"in production"}]',
     );
-    console.log(output);
+    expect(output).toContain('Releases: n1, n2 and n3 (0.2.0, 2 migrations)');
   },
 );

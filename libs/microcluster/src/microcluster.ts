@@ -30,7 +30,7 @@ const INITIALIZE_TIMEOUT_MS = 300_000;
  * Controls the daemon of one state directory. An instance holds no resources: each call opens and closes its own
  * connection to the control socket. Importing it loads neither Nest nor an HTTP client.
  *
- * Every call accepts `timeoutMs` (0 disables the timeout) and `signal`. A failed call rejects with a
+ * Most calls accept `timeoutMs` (0 disables the timeout) and `signal`. A failed call rejects with a
  * `MicroclusterClientError` that has the daemon's status and message, or the reason why the daemon was unreachable.
  *
  * @example

@@ -3,7 +3,7 @@
  * "Listeners").
  */
 
-/** The control socket. Requests from `app.inject()` count as arriving on it. */
+/** The control socket. Requests from `app.inject()` count as arriving on it, if it serves their path. */
 export const UNIX_LISTENER = 'unix';
 /** The listener at the member's address. */
 export const CORE_LISTENER = 'core';
