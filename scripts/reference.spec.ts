@@ -102,6 +102,15 @@ it('every heading that a comment cites, as in protocol.md, "Trust", exists', () 
   expect(names.length).toBeGreaterThan(100);
 });
 
+it('every page that a message or a comment names exists', () => {
+  const missing = [...texts].flatMap(([file, text]) =>
+    [...text.matchAll(/\bdocs\/[\w/-]+\.md/g)]
+      .filter(([page]) => !texts.has(page))
+      .map(([page]) => `${file}: ${page}`),
+  );
+  expect(missing).toEqual([]);
+});
+
 it('the catalog of log events has no unused entry', () => {
   const source = [...texts]
     .filter(([file]) => /^libs\/microcluster\/src\/.*(?<!spec|fixture|log-events)\.ts$/.test(file))

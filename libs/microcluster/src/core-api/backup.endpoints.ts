@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { Inject, Injectable } from '@nestjs/common';
-import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
@@ -26,6 +25,7 @@ import {
   backupSettingsSchema,
   RESTORE_PREVIEW_PATH,
   restorePreviewSchema,
+  restoreReplySchema,
   type BackupDownload,
 } from '../protocol/backup-status.js';
 import { encodeValue } from '../protocol/parse-body.js';
@@ -34,9 +34,6 @@ import { s3UrlOf } from '../settings/s3-settings.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { withScratchDirectory } from '../state/wipe.js';
-
-/** The result of a restore: the backup's header, and the number of tables and rows. */
-const RESTORED = z.looseObject({ tables: z.number(), rows: z.number() });
 
 @Injectable()
 export class BackupEndpoints {
@@ -110,7 +107,7 @@ export class BackupEndpoints {
     streamsBody: true,
     doc: {
       summary: "Replace the cluster's data with the backup in the request body",
-      reply: RESTORED,
+      reply: restoreReplySchema.loose(),
     },
   })
   async restore(request: CoreRequest) {

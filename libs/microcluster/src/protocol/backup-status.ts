@@ -57,3 +57,6 @@ export const restorePreviewSchema = z.object({
   dropped_tables: z.array(z.string()),
 });
 export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
+
+/** The result of a restore. The response also has the fields of the backup's header. */
+export const restoreReplySchema = z.object({ tables: z.number(), rows: z.number() });

@@ -148,8 +148,8 @@ async function sendBackup(
   options: RequestOptions,
 ): Promise<RestoredBackup> {
   const { headerSchema } = await import('./backup-format.js');
-  const { z } = await import('zod');
-  const outcome = z.object({ tables: z.number(), rows: z.number(), ...headerSchema.shape }).parse(
+  const { restoreReplySchema } = await import('../../protocol/backup-status.js');
+  const outcome = restoreReplySchema.extend(headerSchema.shape).parse(
     await client.request('POST', '/core/control/restore', {
       ...options,
       body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
