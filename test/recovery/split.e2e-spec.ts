@@ -34,8 +34,9 @@ describe.skipIf(!canCreateHosts)('a cluster that is partitioned', { timeout: 300
 
   async function partition(action: 'add' | 'delete'): Promise<void> {
     for (const near of [1, 4, 5].map((number) => hosts.host(number))) {
+      // One route covers n2 and n3. If n1 lost them one after the other, it could commit the demotion of the first.
+      await near.run('ip', 'route', action, 'blackhole', `${hosts.host(2).ip}/31`);
       for (const far of [hosts.host(2), hosts.host(3)]) {
-        await near.run('ip', 'route', action, 'blackhole', far.ip);
         await far.run('ip', 'route', action, 'prohibit', near.ip);
       }
     }
@@ -64,7 +65,8 @@ describe.skipIf(!canCreateHosts)('a cluster that is partitioned', { timeout: 300
   it('says on the minority only what it knows, and how to check', async () => {
     for (const member of [n1, n4]) {
       const findings = await diagnosis(member, `${member.name} cannot reach a quorum`);
-      expect(findings).toContain('On n2 or n3, run: microctl doctor');
+      // If the partition interrupts n1's probes, n1 appends the demotion of one voter, and its side lists only the other.
+      expect(findings).toMatch(/On (n2 or n3|n2|n3), run: microctl doctor/);
       expect(findings).toContain('blackhole route');
       expect(findings + (await overview(member))).not.toMatch(/has no quorum|--lost|--force/);
       await readiness(member, 503, 'may itself be cut off');
