@@ -13,7 +13,11 @@ const TIMED_OUT = 'The member did not respond in time';
 export const isDatabaseDown = createSignal(false);
 
 /** A type of the protocol as it arrives in JSON, with times as strings. */
-export type Json<T> = T extends Date ? string : { readonly [Key in keyof T]: Json<T[Key]> };
+export type Json<T> = unknown extends T
+  ? T
+  : T extends Date
+    ? string
+    : { readonly [Key in keyof T]: Json<T[Key]> };
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 

@@ -1,27 +1,22 @@
 /** Gets a login link for the web console of the development cluster. */
 import { Microcluster } from '@microcluster/nest/client';
-import { z } from 'zod';
 import type { MemberPlan } from './plan-members.js';
 
 const TIMEOUT_MS = 10_000;
-const linkSchema = z.object({ url: z.string() });
 
 /** @returns the link, or why there is none */
 export async function consoleLink(member: MemberPlan, stop: AbortSignal): Promise<string> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const signal = AbortSignal.any([stop, timeout]);
-  const client = new Microcluster(member.stateDir).localClient();
+  const daemon = new Microcluster(member.stateDir);
   try {
     const page = await fetch(member.managementAddress, { signal });
     await page.body?.cancel();
     if (page.status === 404)
       return 'import ConsoleModule.forRoot() from @microcluster/console to get one';
-    const body = { name: 'developer', scopes: ['admin'] };
-    const link = await client.request('POST', '/core/control/login-links', { body, signal });
-    return `${linkSchema.parse(link).url} (works once, within ten minutes)`;
+    const { url } = await daemon.newLoginLink('developer', ['admin'], { signal });
+    return `${url} (works once, within ten minutes)`;
   } catch (error) {
     return `not available: ${timeout.aborted ? 'the request timed out' : (error as Error).message}`;
-  } finally {
-    await client.close();
   }
 }

@@ -1,5 +1,7 @@
 /** The details of a job, kept current. */
+import type { JobDetails as StoredJob } from '@microcluster/services/queue';
 import type { JSX } from 'preact';
+import type { Json } from '../../api/client.js';
 import { useLoader } from '../../api/resource.js';
 import { can } from '../../api/session.js';
 import { Command } from '../../components/command.js';
@@ -15,16 +17,7 @@ import { JOB_STATES, MAX_JOBS, progressText, shortId, shownState, type Job } fro
 import { State } from './parts.js';
 
 /** Only `microctl queue show` has the additional fields. */
-interface DetailedJob extends Job {
-  readonly uniqueKey?: string | null;
-  readonly concurrencyKey?: string;
-  readonly createdAt?: string;
-  readonly finishedAt?: string | null;
-  readonly data?: unknown;
-  readonly result?: unknown;
-  readonly resultError?: { readonly message: string };
-  readonly stack?: string;
-}
+type DetailedJob = Job & Partial<Json<StoredJob>>;
 
 export function JobDialog({
   queue,

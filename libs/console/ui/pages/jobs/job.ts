@@ -1,23 +1,27 @@
 /** A job of the queue, as the list and the details show it. */
+import type { JobInfo } from '@microcluster/services/queue';
+import type { Json } from '../../api/client.js';
 
 export const JOB_STATES = ['delayed', 'waiting', 'active', 'completed', 'failed'] as const;
-export type JobState = (typeof JOB_STATES)[number];
 
 /** The length of a list of jobs. */
 export const MAX_JOBS = 100;
 
 /** A row of `microctl queue list NAME`. */
-export interface Job {
-  readonly id: string;
-  readonly state: JobState;
-  readonly attempts: number;
-  readonly priority: number;
-  readonly member: string | null;
-  readonly runAt: string;
-  readonly error: string | null;
-  readonly progress?: unknown;
-  readonly canceled?: boolean;
-}
+export type Job = Json<
+  Pick<
+    JobInfo,
+    | 'id'
+    | 'state'
+    | 'attempts'
+    | 'priority'
+    | 'member'
+    | 'runAt'
+    | 'error'
+    | 'progress'
+    | 'canceled'
+  >
+>;
 
 /** IDs start with a timestamp, so their ends tell them apart. */
 export function shortId({ id }: Job): string {

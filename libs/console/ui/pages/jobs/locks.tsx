@@ -1,6 +1,8 @@
 /** The locks that are held. */
+import type { LockInfo } from '@microcluster/services/locks';
 import { LockOpen } from 'lucide-preact';
 import type { JSX } from 'preact';
+import type { Json } from '../../api/client.js';
 import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
@@ -9,13 +11,7 @@ import { CommandButton, useRows } from './commands.js';
 import { actionsColumn, NamedRows } from './parts.js';
 
 /** A row of `microctl locks list`. */
-interface Lock {
-  readonly name: string;
-  readonly member: string;
-  readonly fencingToken: number;
-  readonly acquiredAt: string;
-  readonly ttlMs: number;
-}
+type Lock = Json<LockInfo>;
 
 export function Locks(): JSX.Element {
   const locks = useRows<Lock>(['locks', 'list']);

@@ -1,4 +1,5 @@
 /** The jobs of one queue. */
+import type { JobState, QueueSummary } from '@microcluster/services/queue';
 import { useSignal } from '@preact/signals';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
@@ -11,23 +12,8 @@ import { Time } from '../../components/time.js';
 import { count, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
 import { JobDialog } from './job-dialog.js';
-import {
-  JOB_STATES,
-  MAX_JOBS,
-  progressText,
-  shortId,
-  shownState,
-  type Job,
-  type JobState,
-} from './job.js';
+import { JOB_STATES, MAX_JOBS, progressText, shortId, shownState, type Job } from './job.js';
 import { actionsColumn, State } from './parts.js';
-
-/** A row of `microctl queue list`. */
-export interface Queue extends Readonly<Record<JobState, number>> {
-  readonly name: string;
-  readonly paused: boolean;
-  readonly longestWaitMs: number;
-}
 
 const FILTERS = {
   all: 'All',
@@ -38,7 +24,7 @@ const FILTERS = {
   failed: 'Failed',
 };
 
-const columnsOf = (queue: Queue): Column<Job>[] => [
+const columnsOf = (queue: QueueSummary): Column<Job>[] => [
   {
     title: 'Job',
     render: (job) => (
@@ -65,7 +51,7 @@ function excerpt(text: string | null): JSX.Element | null {
   return text ? <span class="job-excerpt">{text}</span> : null;
 }
 
-export function QueueJobs({ queue }: { readonly queue: Queue }): JSX.Element {
+export function QueueJobs({ queue }: { readonly queue: QueueSummary }): JSX.Element {
   const filter = useSignal<keyof typeof FILTERS>('all');
   const state = filter.value === 'all' ? undefined : filter.value;
   const jobs = useRows<Job>(['queue', 'list', queue.name], {
@@ -146,7 +132,7 @@ function JobActions({ job }: { readonly job: Job }): JSX.Element {
 }
 
 function BulkActions(props: {
-  readonly queue: Queue;
+  readonly queue: QueueSummary;
   readonly state: JobState | undefined;
 }): JSX.Element {
   const { queue, state } = props;

@@ -1,4 +1,5 @@
 /** The queues, with the number of their jobs in each state. */
+import type { QueueSummary } from '@microcluster/services/queue';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { Badge } from '../../components/badge.js';
@@ -8,9 +9,9 @@ import { capitalize, formatDuration, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
 import { JOB_STATES } from './job.js';
 import { actionsColumn, NamedRows, NameLink, selectedOf, State } from './parts.js';
-import { QueueJobs, type Queue } from './queue-jobs.js';
+import { QueueJobs } from './queue-jobs.js';
 
-const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
+const COUNT_COLUMNS = JOB_STATES.map((state): Column<QueueSummary> => ({
   title: capitalize(state),
   kind: 'number',
   render: (queue) =>
@@ -22,9 +23,9 @@ const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
 }));
 
 export function Queues(props: { readonly name: string | undefined }): JSX.Element {
-  const queues = useRows<Queue>(['queue', 'list']);
+  const queues = useRows<QueueSummary>(['queue', 'list']);
   const selected = selectedOf(queues.data, props.name);
-  const columns: Column<Queue>[] = [
+  const columns: Column<QueueSummary>[] = [
     {
       title: 'Name',
       render: ({ name, longestWaitMs }) => (
@@ -36,7 +37,7 @@ export function Queues(props: { readonly name: string | undefined }): JSX.Elemen
     },
     { title: 'State', render: ({ paused }) => <State value={paused ? 'paused' : 'active'} /> },
     ...COUNT_COLUMNS,
-    ...actionsColumn<Queue>(({ name, paused }) =>
+    ...actionsColumn<QueueSummary>(({ name, paused }) =>
       paused ? (
         <CommandButton verb="Resume" subject={name} words={['queue', 'resume', name]}>
           The members start waiting jobs again.

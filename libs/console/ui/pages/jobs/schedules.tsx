@@ -1,6 +1,8 @@
 /** The scheduled jobs, and the runs of the selected one. */
+import type { RunInfo, ScheduledJobInfo } from '@microcluster/services/schedule';
 import { CalendarClock } from 'lucide-preact';
 import type { JSX } from 'preact';
+import type { Json } from '../../api/client.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Missing, Table, type Column } from '../../components/table.js';
@@ -14,26 +16,13 @@ const MAX_RUNS = 20;
 const TOLERATED_SKEW_MS = 60_000;
 
 /** A row of `microctl jobs list`. */
-interface Schedule {
-  readonly name: string;
-  readonly schedule: string;
-  readonly state: 'active' | 'paused' | 'disabled' | 'unknown';
-  readonly next: string | null;
+interface Schedule extends Json<Omit<ScheduledJobInfo, 'last'>> {
   readonly last: string | null;
   readonly outcome: string | null;
-  readonly aheadMs?: number;
 }
 
 /** A row of `microctl jobs history`. */
-interface Run {
-  readonly scheduledFor: string;
-  readonly outcome: string;
-  readonly manual: boolean;
-  readonly member: string;
-  readonly startedAt: string | null;
-  readonly finishedAt: string | null;
-  readonly detail: string | null;
-}
+type Run = Json<RunInfo>;
 
 const RUN_COLUMNS: readonly Column<Run>[] = [
   {
