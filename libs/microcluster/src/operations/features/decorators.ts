@@ -42,7 +42,10 @@ export interface ManagementRouteOptions {
    * request is recorded by its method and path, unless the method is GET.
    */
   readonly audit?: string | false;
-  /** Forwards a request with `?target=NAME` to that member, after the scope has been checked. Default `false`. */
+  /**
+   * Forwards a request with `?target=NAME` to that member, after the scope has been checked. Other members may then
+   * call the route too. Default `false`.
+   */
   readonly proxyTarget?: boolean;
 }
 
@@ -95,7 +98,10 @@ export interface CliCommandOptions {
   readonly description: string;
   /** Option descriptions, keyed by their flags: `{ '--limit <count>': 'how many' }`. */
   readonly options?: Readonly<Record<string, string>>;
-  /** The properties to print as a table, if the method returns an array. The command then has `--format`. */
+  /**
+   * The properties to print as a table, if the method returns an array. `[]` prints those of the first row. The command
+   * then has `--format`.
+   */
   readonly columns?: readonly string[];
   /** A question to ask on a terminal first. The command then has `--yes`. */
   readonly confirm?: string;
