@@ -99,8 +99,8 @@ export interface CliCommandOptions {
   /** Option descriptions, keyed by their flags: `{ '--limit <count>': 'how many' }`. */
   readonly options?: Readonly<Record<string, string>>;
   /**
-   * The properties to print as a table, if the method returns an array. `[]` prints those of the first row. The command
-   * then has `--format`.
+   * The properties to print as a table, if the method returns an array. The command then has `--format`. An empty list
+   * selects all properties of the first row.
    */
   readonly columns?: readonly string[];
   /** A question to ask on a terminal first. The command then has `--yes`. */
