@@ -38,6 +38,7 @@ const NAMES = [
   'interrupt-abandoned',
   'finish-abandoned-query',
   'unread-result',
+  'recompiled-columns',
   'allowed-pragmas',
   'wal-pages-pragma',
   'checkpoint-connection',

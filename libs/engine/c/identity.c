@@ -3,7 +3,7 @@
 /* Increment it when a patch changes. */
 MICROCLUSTER_EXPORT int microcluster_engine_revision(void)
 {
-	return 8;
+	return 9;
 }
 
 /* The recipe adds this file if the source is a later release than the pinned one. */

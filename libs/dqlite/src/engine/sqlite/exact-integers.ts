@@ -41,7 +41,9 @@ export function returningExactIntegers(
  * NULL.
  */
 export function withExactIntegers(sql: string, columns: readonly string[]): string {
-  const all = [...columns.map(quote), ...digitsOf(columns)].join(', ');
+  // A subquery spells a column as the statement does, whereas a result spells it as the table does.
+  const named = columns.map((column) => `${quote(column)} AS ${quote(column)}`);
+  const all = [...named, ...digitsOf(columns)].join(', ');
   return `SELECT ${all} FROM (${sql.replace(/(?<![\s;])[\s;]+$/, '')}\n)`;
 }
 
