@@ -32,7 +32,9 @@ void microcluster_attach_client(struct conn *c);
 bool microcluster_has_disconnected(struct leader *leader);
 void microcluster_watch_statement(struct leader *leader);
 
-/* local-file.inc.h */
+/* local-file.inc.h. The client recognizes the error code. */
+#define MICROCLUSTER_IOERR_ABORTED (SQLITE_IOERR | (200 << 8))
+bool microcluster_has_local_read_failed(struct sqlite3 *conn);
 struct sqlite3 *microcluster_open_local_file(const char *vfs_name, const char *name);
 
 /* local-requests.c. The marker is "mc-local" in ASCII. */

@@ -3,13 +3,12 @@
  * as SQLite holds its lock. Included by vfs.c after local-snapshots.inc.h.
  */
 
-/* The client recognizes this code. */
-#define IOERR_SNAPSHOT_ABORTED (SQLITE_IOERR | (200 << 8))
-
 struct local_file {
 	/* libdqlite casts the file of any connection to this type. It never holds a lock or a transaction. */
 	struct vfsMainFile main;
 	struct local_snapshot snapshot;
+	/* Whether SQLite has tried to read an aborted snapshot. Never reset, because the client then disconnects. */
+	bool has_failed;
 };
 
 static int lock_local_file(sqlite3_file *file, int level)
@@ -74,7 +73,14 @@ static int read_local_file(sqlite3_file *file, void *out, int size, sqlite3_int6
 		read_snapshot(d, &f->snapshot, out, (size_t)size, (uint64_t)offset);
 	}
 	mtx_unlock(&d->readers.mtx);
-	return is_aborted ? IOERR_SNAPSHOT_ABORTED : SQLITE_OK;
+	f->has_failed |= is_aborted;
+	return is_aborted ? MICROCLUSTER_IOERR_ABORTED : SQLITE_OK;
+}
+
+/* SQLite does not always pass on the error of a read. An integrity check reports it as damage, and succeeds. */
+bool microcluster_has_local_read_failed(sqlite3 *conn)
+{
+	return ((struct local_file *)file_of(conn))->has_failed;
 }
 
 static int local_file_size(sqlite3_file *file, sqlite3_int64 *size)

@@ -100,6 +100,20 @@ export default {
       insert: '#include "../microcluster/local-open.inc.h"\n\n',
     },
     {
+      file: 'src/gateway.c',
+      find: '\treturn query__batch(exec->stmt, req->buffer);\n',
+      replace:
+        '\trv = query__batch(exec->stmt, req->buffer);\n' +
+        '\treturn g->is_local && microcluster_has_local_read_failed(exec->leader->conn) ? SQLITE_IOERR : rv;\n',
+    },
+    {
+      file: 'src/gateway.c',
+      after: '\tif (raft_rc == RAFT_ERROR) {\n',
+      insert:
+        '\t\tif (g->is_local && microcluster_has_local_read_failed(g->leader->conn)) {\n' +
+        '\t\t\treturn failure(req, MICROCLUSTER_IOERR_ABORTED, "the snapshot was aborted");\n\t\t}\n',
+    },
+    {
       file: 'src/conn.c',
       find: '\tc->response.extra = 0;\n',
       replace: '',

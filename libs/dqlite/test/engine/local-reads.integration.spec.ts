@@ -108,7 +108,12 @@ describe.runIf(isPinned)('a local copy', () => {
     expect((await reader.query(CONTENTS)).rows).toEqual(rows.slice(0, 1500));
   });
 
-  it('aborts a read whose snapshot would need more than 32 MiB', async () => {
+  it.each([
+    CONTENTS,
+    // SQLite reports a page that it cannot read as damage, in the rows of these statements.
+    'SELECT quick_check FROM pragma_quick_check',
+    'PRAGMA integrity_check',
+  ])('aborts a read whose snapshot would need more than 32 MiB: %s', async (sql) => {
     const { follower, writer } = await startPair();
     await writer.exec(insert(9000));
     const reader = await openCopy(follower, writer);
@@ -117,7 +122,18 @@ describe.runIf(isPinned)('a local copy', () => {
     await writer.exec('UPDATE t SET data = randomblob(3500)');
     await catchUp(reader, writer);
 
-    await expect(reader.query(CONTENTS)).rejects.toMatchObject(ABORTED);
+    await expect(reader.query(sql)).rejects.toMatchObject(ABORTED);
+  });
+
+  it('names the columns of a result by the schema of its snapshot', async () => {
+    const { follower, writer } = await startPair();
+    const reader = await openCopy(follower, writer);
+    await reader.query(CONTENTS);
+
+    await writer.exec('ALTER TABLE t ADD note');
+    await catchUp(reader, writer);
+
+    expect((await reader.query('SELECT "note" FROM t')).columns).toEqual(['note']);
   });
 
   it('aborts the reads for which one checkpoint would copy more than 128 MiB', async () => {

@@ -24,7 +24,7 @@ const CONSTRAINT = 19;
 const BUSY_SNAPSHOT = 517;
 const SPILL_FAILED = 522;
 const NO_DISK_SPACE = 778;
-/** From the pinned engine's local-file.inc.h. */
+/** From the pinned engine's additions.h. */
 const LOCAL_READ_ABORTED = 51_210;
 const NOT_LEADER = new Set([10250, 8202]);
 const LEADERSHIP_LOST = new Set([10506, 8458]);
