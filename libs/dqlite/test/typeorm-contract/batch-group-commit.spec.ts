@@ -163,6 +163,22 @@ describe('concurrent batches', () => {
     expect(await valueOf('SELECT balance FROM account')).toBe(8);
   });
 
+  it('fail on a deferred constraint that a later batch satisfies, and still resolve a lost response', async () => {
+    await source.query('CREATE TABLE late (id REFERENCES account DEFERRABLE INITIALLY DEFERRED)');
+    const run = (...all: string[]) => outcomeOf(source.batch(all.map((sql) => ({ sql }))));
+    const [child, parent] = [
+      'INSERT INTO late VALUES (7)',
+      'REPLACE INTO account VALUES (7, 0, NULL)',
+    ];
+    const lost = link.lose('response');
+
+    const outcomes = await Promise.all([buy('a'), run(child), run(parent), run(child, parent)]);
+
+    await lost;
+    expect(outcomes).toEqual(['ok', 'CONSTRAINT', 'ok', 'ok']);
+    expect([await orders(), await valueOf('SELECT count(*) FROM late')]).toEqual([1, 1]);
+  });
+
   it.each([
     ['request', 1],
     ['response', 1],

@@ -133,6 +133,21 @@ describe('concurrent writes', () => {
     expect(await count("v = 'v'")).toBe(5);
   });
 
+  it('fail on a deferred constraint that a later write satisfies', async () => {
+    await register();
+    const other = cluster.client();
+    await other.exec('CREATE TABLE p (id INTEGER PRIMARY KEY)');
+    await other.exec('CREATE TABLE c (p references p deferrable initially /* ! */ deferred)');
+    const [parent, child] = ['INSERT INTO p VALUES (?)', 'INSERT INTO c VALUES (?)'];
+    for (const sql of [parent, parent, child, child]) await client.exec(sql, [null]);
+
+    const results = await Promise.allSettled(
+      [41, 42, 43].flatMap((id) => [client.exec(child, [id]), client.exec(parent, [id])]),
+    );
+
+    expect(outcomesOf(results)).toEqual([1, 2, 3].flatMap(() => ['CONSTRAINT', 'ok']));
+  });
+
   it('accept every type of value, and reject invalid parameters', async () => {
     const values = [null, 42, 2n ** 62n, 1.5, 'grüß dich 👋', Buffer.from([0, 255]), 'a\0b'];
     const results = await Promise.allSettled(

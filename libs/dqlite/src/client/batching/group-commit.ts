@@ -16,6 +16,7 @@ import { finalError, isRetryable } from '../leader/retry.js';
 import type { Statement } from '../sql/statement.js';
 import { Batch, OPERATION, type PendingWrite, type Write, type WriteResult } from './batch.js';
 import { CommitMarkers } from './commit-markers.js';
+import { DeferredKeyFound, DeferredKeys, FIND_DEFERRED_KEY } from './deferred-keys.js';
 import { SlowStatements } from './slow-statements.js';
 
 /** A larger batch saves more Raft round trips, but every write in it waits for all the others. */
@@ -58,6 +59,7 @@ export class GroupCommit {
   readonly #host: GroupCommitHost;
   readonly #markers = new CommitMarkers();
   readonly #slow = new SlowStatements();
+  readonly #deferredKeys = new DeferredKeys();
   /** In the same order as their entries in the write lock's queue. */
   readonly #waiting = new Set<PendingWrite>();
   /** Set while the next batch waits for the writers of the previous one. */
@@ -113,7 +115,9 @@ export class GroupCommit {
       }
       const run = (encoded: PreparedWrite): void => {
         batch = new Batch(session.address);
-        void this.#runBatch(batch, pending, encoded, session, receiver);
+        const failed = (error: unknown): void =>
+          error instanceof DeferredKeyFound ? send(session, receiver) : receiver.failed(error);
+        this.#runBatch(batch, pending, encoded, session, { ...receiver, failed }).catch(failed);
       };
       if (ownWrite !== undefined) return run(ownWrite);
       return void session.encodeForBatch(write.steps, write.deadline).then(run, receiver.failed);
@@ -180,6 +184,7 @@ export class GroupCommit {
 
   /** Yields the queued writes that can be batched. Rejects those that cannot be encoded. */
   *#batchable(session: SqlSession): Generator<readonly [PendingWrite, PreparedWrite]> {
+    if (this.#deferredKeys.exist) return;
     let scanned = 0;
     for (const pending of this.#waiting) {
       scanned += 1;
@@ -269,7 +274,13 @@ export class GroupCommit {
     try {
       const build = (): BatchRequest => {
         fillBatch();
-        return { first, writes, deadline, onExecuted: () => batch.executed() };
+        const request = { first, writes, deadline, onExecuted: () => batch.executed() };
+        if (writes.length === 1) return request;
+        return {
+          ...request,
+          first: [...first, FIND_DEFERRED_KEY],
+          verify: (outcomes) => this.#deferredKeys.rejectIfFound(outcomes.at(-1)),
+        };
       };
       const { outcomes, commitError } = await session.runBatch(beginDeadline, build, ownWrite);
       for (const [at, { write }] of entries.entries()) {
@@ -285,6 +296,7 @@ export class GroupCommit {
       return { error, next: 'retry' };
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) return { error, next: 'unknown' };
+      if (error instanceof DeferredKeyFound) return { error, next: 'retry' };
       // A write that has aborted the transaction would abort it again.
       const mayRetry = isRetryable(error) && error.code !== 'TRANSACTION_ENDED';
       return { error, next: mayRetry ? 'retry' : 'unbatch' };

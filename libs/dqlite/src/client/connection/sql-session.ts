@@ -25,8 +25,10 @@ import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
 
 /** The writes of one batch. */
 export interface BatchRequest {
-  /** Writes that run first and must succeed, or the transaction is rolled back. */
+  /** Statements that run first and must succeed, or the transaction is rolled back. */
   readonly first: readonly PreparedWrite[];
+  /** Called with the outcomes of `first`. If it throws, the transaction is rolled back. */
+  readonly verify?: (first: readonly Outcome[]) => void;
   /** Encoded by {@link SqlSession.batchable} immediately before, because they refer to prepared statements by id. */
   readonly writes: readonly PreparedWrite[];
   /** Applies to all the writes and to COMMIT. */
@@ -253,13 +255,14 @@ export class SqlSession {
     }
   }
 
-  async #sendBatch({ first, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
+  async #sendBatch({ first, verify, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
     const all = [...first, ...writes];
     for (const { statement } of all.flat()) this.#transaction.sending(statement);
     const outcomes = await sendBatch(this.#channel, all, deadline);
     for (const { error } of outcomes.slice(0, first.length)) {
       if (error !== undefined) throw error;
     }
+    verify?.(outcomes.slice(0, first.length));
     return outcomes.slice(first.length);
   }
 
