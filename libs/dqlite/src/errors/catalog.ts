@@ -243,6 +243,13 @@ export const DQLITE_ERRORS = {
     'none',
     'rejected',
   ),
+  /** The write [is committed](../how-to/retry-safely.md#errors-after-the-commit), and `cause` is the step's error. */
+  FAILED_AFTER_COMMIT: entry(
+    '{what} was committed, but a later step failed ({reason})',
+    'none',
+    'unknown',
+    'do not retry it',
+  ),
 } as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of this package. */

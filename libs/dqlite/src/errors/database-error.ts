@@ -1,4 +1,5 @@
-import { type DqliteError, isDqliteError } from './dqlite-error.js';
+import { DqliteError, isDqliteError } from './dqlite-error.js';
+import { toError } from './to-error.js';
 
 /** Finds the database error in a chain of causes. TypeORM and applications wrap it in their own errors. */
 export function databaseErrorOf(error: unknown): DqliteError | undefined {
@@ -17,6 +18,20 @@ export function databaseErrorOf(error: unknown): DqliteError | undefined {
 export function errorAfterRollback(error: unknown, rollbackError: unknown): unknown {
   const isUnconfirmed = databaseErrorOf(rollbackError)?.code === 'READS_UNCONFIRMED';
   return isUnconfirmed && !isDatabaseError(error) ? rollbackError : error;
+}
+
+/**
+ * The error of a call that has failed after its commit. The original error would make a retry look safe.
+ *
+ * @param what such as `The batch`. It replaces the subject of an error that this function has returned before.
+ */
+export function errorAfterCommit(what: string, error: unknown): DqliteError {
+  const cause = isDqliteError(error, 'FAILED_AFTER_COMMIT') ? error.cause : error;
+  return new DqliteError(
+    'FAILED_AFTER_COMMIT',
+    { what, reason: toError(cause).message },
+    { cause },
+  );
 }
 
 /** TypeORM's `QueryFailedError` has the database's error in `driverError`. */

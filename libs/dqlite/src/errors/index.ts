@@ -8,4 +8,4 @@ export {
 } from './catalog.js';
 export { DqliteError, isDqliteError, type DqliteErrorDetails } from './dqlite-error.js';
 export { toError } from './to-error.js';
-export { databaseErrorOf, errorAfterRollback } from './database-error.js';
+export { databaseErrorOf, errorAfterCommit, errorAfterRollback } from './database-error.js';

@@ -12,7 +12,8 @@ import {
   type TreeRepository,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorAfterCommit } from '../errors/index.js';
+import { hasAutocommitted } from './compat/autocommit.js';
 import { whilePersisting } from './compat/hydrated-values.js';
 import { disableLocalReads } from './compat/schema-query-runner.js';
 import { asDqliteBuilder } from './compat/select-query-builder.js';
@@ -101,7 +102,14 @@ function persist<T>(
     sharingCommit(manager, (bound) => {
       disableLocalReads(bound.queryRunner);
       const actual = method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
-      return Reflect.apply(EntityManager.prototype[method], bound, actual);
+      const saving: Promise<T> = Reflect.apply(EntityManager.prototype[method], bound, actual);
+      // On the application's runner, the committed write could belong to a concurrent call.
+      const own = actual === args || queryRunner ? undefined : bound.queryRunner;
+      if (own === undefined) return saving;
+      // TypeORM's transaction would have been rolled back.
+      return saving.catch((error: unknown) => {
+        throw hasAutocommitted(own) ? errorAfterCommit('The write', error) : error;
+      });
     });
   return participating(queryRunner, () =>
     method === 'remove' ? run() : whilePersisting(dataSource, run),

@@ -1,28 +1,45 @@
 /** Parses the argument of `DqliteDataSource.batch()`. */
-import { atStatement } from '../client/connection/sequence.js';
-import { DqliteError } from '../errors/index.js';
-import { type Builder, isBuilder, runnerOf } from './compat/batched-builder.js';
+import { type Driver, InstanceChecker, QueryFailedError, TypeORMError } from 'typeorm';
+import { atStatement, classifyBatched } from '../client/connection/sequence.js';
+import { DqliteError, isDqliteError, toError } from '../errors/index.js';
+import {
+  type Builder,
+  checkBatchable,
+  copyOf,
+  isBuilder,
+  runnerOf,
+} from './compat/batched-builder.js';
 import { parameterizedSql } from './compat/display-sql.js';
 import type { BuiltQuery } from './read-back.js';
+import { ambientLevel } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 
 export interface BatchInput {
+  /** A copy, because the caller may change its builder or its parameters after the call. */
   readonly source: Builder | BuiltQuery;
+  readonly writes: boolean;
   readonly expectAffected: number | undefined;
 }
 
-/** @throws DqliteError `MISUSE` */
-export function parseBatch(statements: unknown, runner: TransactionalQueryRunner): BatchInput[] {
+/** @throws DqliteError `MISUSE` or `STATEMENT_REFUSED` */
+export function parseBatch(statements: unknown, driver: Driver): BatchInput[] {
   if (!Array.isArray(statements))
     throw new DqliteError('MISUSE', { what: 'batch()', reason: 'pass an array of statements' });
   return Array.from(statements, (statement: unknown, index) => {
-    const input = parseStatement(isBuilder(statement) ? { query: statement } : statement, index);
-    if (isBuilder(input.source)) checkOwner(input.source, runner, index);
-    return input;
+    const { source, expectAffected } = parseStatement(
+      isBuilder(statement) ? { query: statement } : statement,
+      index,
+    );
+    const parsed = isBuilder(source)
+      ? parseBuilder(source, driver, index)
+      : parseSql(source, index);
+    if (!parsed.writes && expectAffected !== undefined)
+      throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
+    return { ...parsed, expectAffected };
   });
 }
 
-function parseStatement(statement: unknown, index: number): BatchInput {
+function parseStatement(statement: unknown, index: number): Omit<BatchInput, 'writes'> {
   if (statement instanceof Promise)
     throw misuse(index, 'it is a promise; pass the query builder without executing it');
   const fields: Record<string, unknown> = typeof statement === 'object' ? { ...statement } : {};
@@ -30,7 +47,7 @@ function parseStatement(statement: unknown, index: number): BatchInput {
   if (!Array.isArray(parameters)) throw misuse(index, "'parameters' must be an array");
   let source: BatchInput['source'];
   if (isBuilder(query)) source = query;
-  else if (typeof sql === 'string') source = snapshot(sql, parameters);
+  else if (typeof sql === 'string') source = [sql, parameters];
   else throw misuse(index, 'pass a query builder, { query: builder } or { sql, parameters }');
   // A misspelled expectation must not let the batch commit.
   const known = ['expectAffected', ...(source === query ? ['query'] : ['sql', 'parameters'])];
@@ -43,14 +60,36 @@ function parseStatement(statement: unknown, index: number): BatchInput {
   return { source, expectAffected };
 }
 
-/** The caller may reuse its array. That of `getQueryAndParameters()` is kept, because it identifies the conversions. */
-function snapshot(sql: string, parameters: unknown[]): BuiltQuery {
-  const isPlain = parameterizedSql(sql, parameters).values === parameters;
-  return [sql, isPlain ? [...parameters] : parameters];
+function parseSql(
+  [sql, parameters]: BuiltQuery,
+  index: number,
+): Omit<BatchInput, 'expectAffected'> {
+  const sent = parameterizedSql(sql, parameters);
+  // The array of `getQueryAndParameters()` is kept, because it identifies the conversions.
+  const source: BuiltQuery = [sql, sent.values === parameters ? [...parameters] : parameters];
+  try {
+    return { source, writes: classifyBatched(sent.sql).writes };
+  } catch (error) {
+    throw withIndex(new QueryFailedError(sql, parameters, toError(error)), index);
+  }
 }
 
-function checkOwner(builder: Builder, runner: TransactionalQueryRunner, index: number): void {
-  if (builder.dataSource.driver !== runner.driver)
+function parseBuilder(
+  builder: Builder,
+  driver: Driver,
+  index: number,
+): Omit<BatchInput, 'expectAffected'> {
+  checkOwner(builder, driver, index);
+  try {
+    checkBatchable(builder, ambientLevel(driver) !== undefined);
+  } catch (error) {
+    throw withIndex(error, index);
+  }
+  return { source: copyOf(builder), writes: !InstanceChecker.isSelectQueryBuilder(builder) };
+}
+
+function checkOwner(builder: Builder, driver: Driver, index: number): void {
+  if (builder.dataSource.driver !== driver)
     throw misuse(
       index,
       'its query builder belongs to another data source; create it with this one',
@@ -62,14 +101,23 @@ function checkOwner(builder: Builder, runner: TransactionalQueryRunner, index: n
       'its query builder belongs to a released query runner; create a new builder',
     );
   const level = own instanceof TransactionalQueryRunner ? own.currentLevel() : undefined;
-  if (level === undefined || level.connection === runner.currentLevel()?.connection) return;
+  if (level === undefined || level.connection === ambientLevel(driver)?.connection) return;
   throw misuse(
     index,
     'its query builder belongs to a transaction that the batch cannot join; call batch() inside transaction()',
   );
 }
 
-export function misuse(index: number, reason: string): DqliteError {
+function misuse(index: number, reason: string): DqliteError {
   const what = `The statement at index ${index} of the batch`;
   return atStatement(new DqliteError('MISUSE', { what, reason }), index);
+}
+
+/** Names the statement in a database error. The errors of subscribers and transformers keep their messages. */
+export function withIndex<E>(error: E, index: number): E {
+  if (!(error instanceof TypeORMError) && !isDqliteError(error)) return error;
+  if (error instanceof QueryFailedError) atStatement(error.driverError, index);
+  const message = `${error.message} (statement at index ${index} of the batch)`;
+  const stack = error.stack?.replace(error.message, () => message);
+  return Object.assign(error, { message, stack, statementIndex: index });
 }

@@ -16,6 +16,7 @@ import { DqliteError } from '../errors/index.js';
 import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { runBatch } from './batch.js';
+import { parseBatch } from './batch-input.js';
 import type { BatchResults, BatchStatement } from './batch-types.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
@@ -136,12 +137,12 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * Runs the statements atomically, without a round trip between them, and returns the result of each. Inside
-   * `transaction()`, it is a nested transaction.
+   * Runs the statements as `transaction()` would, and returns the result of each. Unless they call a subscriber or a
+   * listener, there is no round trip between them. Inside `transaction()`, a batch is a nested transaction.
    *
    * @param options as for {@link withOptions}
    * @throws DqliteError `UNEXPECTED_ROW_COUNT` if a statement misses its `expectAffected`, or `QueryFailedError` if it
-   * fails. Both have its index in `statementIndex`.
+   * fails. Both have its index in `statementIndex`. Any error after the commit is `FAILED_AFTER_COMMIT`.
    */
   batch<const Statements extends readonly BatchStatement[]>(
     statements: Statements,
@@ -155,10 +156,13 @@ export class DqliteDataSource extends SqliteDataSource {
       const reason = "put 'expectAffected' on a statement, not in the options";
       throw new DqliteError('MISUSE', { what: 'batch()', reason });
     }
-    const runner = this.driver.createQueryRunner('master');
+    const inputs = parseBatch(statements, this.driver);
+    const runner = this.driver.createQueryRunner(
+      inputs.some((it) => it.writes) ? 'master' : 'slave',
+    );
     Object.assign(runner, { manager: this.createEntityManager(runner) });
     try {
-      return await withSqlOptions(options, () => runBatch(runner, statements));
+      return await withSqlOptions(options, () => runBatch(runner, inputs));
     } finally {
       await runner.release();
     }

@@ -2,13 +2,14 @@
 import { type ObjectLiteral, QueryResult } from 'typeorm';
 import { atStatement, type SqlBatchStatement } from '../client/connection/sequence.js';
 import { rejectParameterCasts } from '../client/sql/numbered-parameters.js';
-import type { Statement } from '../client/sql/statement.js';
+import { classify, type Statement } from '../client/sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow, SqlRunOptions } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
-import { misuse } from './batch-input.js';
+import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
+import { hasGeneralSubscriber } from './compat/listeners.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
@@ -20,7 +21,7 @@ import { portedFrom } from './ported/ported-from.js';
 import { outlivedTransaction } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
-import { parameterizedSql } from './compat/display-sql.js';
+import { convertRows, parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
 
 /** One statement of a batch. */
@@ -62,15 +63,22 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!Array.isArray(parameters)) throw namedPlaceholdersError();
     void this.driver.engine;
     const values: unknown[] = parameters;
-    const result: FollowedResult = await runWithEvents(this, sql, values, () =>
-      this.execute(sql, values, following),
-    );
-    convertRows([sql, values], result);
-    following?.forEach((query, at) => convertRows(query, result.following?.[at]));
-    return useStructuredResult ? result : result.raw;
+    let isExecuted = false;
+    try {
+      const result = await runWithEvents(this, sql, values, async () => {
+        const executed = await this.execute(sql, values, following);
+        isExecuted = true;
+        return executed;
+      });
+      convertRows([[sql, values], ...(following ?? [])], result);
+      return useStructuredResult ? result : result.raw;
+    } catch (error) {
+      const isCommitted = isExecuted && !this.isTransactionActive && classify(sql).writes;
+      throw isCommitted ? errorAfterWrite(error, hasGeneralSubscriber(this.dataSource)) : error;
+    }
   }
 
-  /** @internal Runs the statements of `batch()`, which logs them and wraps their errors. */
+  /** @internal Runs the statements of `batch()`, which logs them, converts their rows and wraps their errors. */
   async queryBatch(statements: readonly BatchedQuery[]): Promise<FollowedResult[]> {
     const bound = statements.map((statement, index) => this.bindBatched(statement, index));
     const batch = bound.flatMap((parts, index) =>
@@ -82,25 +90,20 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     );
     const { following: results = [] } = await this.run(NO_EFFECT, { batch });
     let next = 0;
-    return bound.map((parts, index) => {
-      const [first = new QueryResult(), ...following] = parts.map(({ parsed }, at) => {
-        const result = this.toQueryResult(parsed, results[next++] ?? rejectEngineWithoutBatches());
-        const query = statements[index]?.queries[at];
-        if (query) convertRows(query, result);
-        return result;
-      });
+    return bound.map((parts) => {
+      const [first = new QueryResult(), ...following] = parts.map(({ parsed }) =>
+        this.toQueryResult(parsed, results[next++] ?? rejectEngineWithoutBatches()),
+      );
       return following.length === 0 ? first : Object.assign(first, { following });
     });
   }
 
-  private bindBatched({ queries, expectAffected }: BatchedQuery, index: number): BoundStatement[] {
+  private bindBatched({ queries }: BatchedQuery, index: number): BoundStatement[] {
     try {
       const parts = queries.map(([sql, values]) => {
         if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
         return toEngineStatement(sql, values);
       });
-      if (parts[0]?.parsed.kind === 'read' && expectAffected !== undefined)
-        throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
       return parts.length === 0 ? [NO_EFFECT] : parts;
     } catch (error) {
       throw atStatement(error, index);
@@ -231,7 +234,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A write',
-        reason: 'the transaction is read-only',
+        reason: 'the transaction is read-only; use transaction()',
       });
     }
     if (!this.isTransactionActive && statement.kind === 'savepoint') {
@@ -316,12 +319,6 @@ function rejectEngineWithoutBatches(): never {
 function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatement {
   const query = parameterizedSql(sql, values);
   return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
-}
-
-/** With `portedFrom`, gives the rows of a query builder the values of that database's driver. */
-function convertRows(query: BuiltQuery, result: QueryResult | undefined): void {
-  const { convertRow } = parameterizedSql(...query);
-  if (convertRow !== undefined) result?.records.forEach(convertRow);
 }
 
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';

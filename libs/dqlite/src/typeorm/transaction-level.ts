@@ -70,6 +70,11 @@ export class TransactionLevel {
     return this.state === 'committed';
   }
 
+  /** Whether this is the outermost level, and has committed. */
+  get isDurable(): boolean {
+    return this.isCommitted && this.parent === undefined;
+  }
+
   get hasEnded(): boolean {
     return this.state === 'committed' || this.state === 'rolled-back';
   }

@@ -11,7 +11,7 @@ import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
-import { databaseErrorOf, isDqliteError } from '../errors/index.js';
+import { databaseErrorOf, errorAfterCommit, isDqliteError } from '../errors/index.js';
 import { CommitSharing } from './commit-sharing.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
@@ -223,15 +223,23 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   private async commit(level: TransactionLevel): Promise<void> {
     if (level.hasEnded) throw new TransactionNotStartedError();
     await this.broadcast('BeforeTransactionCommit', level);
-    if (level.parent) {
-      const sql = `RELEASE SAVEPOINT ${savepointOf(level)}`;
-      await this.endSavepoint(level, sql, () =>
-        level.commit(this.createDeadline, () => level.connection.run(sql, [], this.callOptions())),
-      );
-    } else {
-      await this.query('COMMIT');
+    try {
+      if (level.parent) {
+        const sql = `RELEASE SAVEPOINT ${savepointOf(level)}`;
+        await this.endSavepoint(level, sql, () =>
+          level.commit(this.createDeadline, () =>
+            level.connection.run(sql, [], this.callOptions()),
+          ),
+        );
+      } else {
+        await this.query('COMMIT');
+      }
+      await this.broadcast('AfterTransactionCommit', level.parent);
+    } catch (error) {
+      // A subscriber's own error is passed on, as in TypeORM. That of its query would get the transaction retried.
+      const isMisleading = level.isDurable && this.mode !== 'slave' && databaseErrorOf(error);
+      throw isMisleading ? errorAfterCommit('The transaction', error) : error;
     }
-    await this.broadcast('AfterTransactionCommit', level.parent);
   }
 
   /** Uses the public methods, as TypeORM does, because libraries wrap them. */

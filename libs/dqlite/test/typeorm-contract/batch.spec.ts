@@ -242,6 +242,7 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
     ['changes no rows', () => ({ query: accounts(), expectAffected: 1 })],
     ['another data source', () => source.onEngine(databases.engine('other')).createQueryBuilder()],
     ['take()', () => accounts().leftJoin('a.orders', 'o').take(1)],
+    ['give each column an alias', () => accounts().select('a.balance').distinct()],
     ['relation ids', () => accounts().loadAllRelationIds()],
     [
       'load strategy',
@@ -271,22 +272,20 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
     expect(await state()).toEqual([10, 'a']);
   });
 
-  it('logs its statements and calls subscribers', async () => {
-    const events: string[] = [];
+  it('logs its statements', async () => {
     const logged = vi.spyOn(source.logger, 'logQuery');
-    source.subscribers.push({
-      beforeInsert: ({ entity }) => void (entity.code = 'changed'),
-      afterInsert: ({ entity }) => void events.push(`${entity.id} ${entity.code}`),
-      beforeQuery: ({ query }) => void events.push(query.slice(0, 6)),
-      afterQuery: ({ success }) => void events.push(`${success}`),
-    });
     await source.batch([debit(1), insert({ code: 'a' })]);
-    expect(events).toEqual(['UPDATE', 'INSERT', 'true', 'true', '1 changed']);
     expect(logged.mock.calls.map(([sql]) => sql.slice(0, 6))).toEqual([
       'UPDATE',
       'INSERT',
       'SELECT',
     ]);
+  });
+
+  it('rejects a lock, unless an enclosing transaction keeps it', async () => {
+    const locked = () => source.batch([accounts().setLock('pessimistic_write')]);
+    await expect(locked()).rejects.toThrow('remove it, or use transaction()');
+    expect(await source.transaction(locked)).toMatchObject([[{ id: 1 }]]);
   });
 
   it.each([

@@ -67,7 +67,10 @@ export function batchOf(statements: readonly SqlBatchStatement[]): Sequence | un
     const { parameters, expectAffected } = entry;
     if (entry.isContinuation !== true) index += 1;
     try {
-      return { statement: classifyBatched(entry), parameters, index, expectAffected };
+      const statement = classifyBatched(entry.sql);
+      const [given, expected] = [parameters.length, statement.parameterCount];
+      if (given !== expected) throw new DqliteError('PARAMETER_COUNT', { given, expected });
+      return { statement, parameters, index, expectAffected };
     } catch (error) {
       throw atStatement(error, index);
     }
@@ -75,18 +78,16 @@ export function batchOf(statements: readonly SqlBatchStatement[]): Sequence | un
   return first && [first, ...others];
 }
 
-function classifyBatched({ sql, parameters: { length } }: SqlStatement): Statement {
+/** @throws DqliteError `STATEMENT_REFUSED` unless the statement reads or writes rows */
+export function classifyBatched(sql: string): Statement {
   const statement = classify(sql);
-  const { kind, parameterCount } = statement;
-  if (kind !== 'read' && kind !== 'write') {
-    const reason =
-      kind === 'ddl' || kind === 'pragma'
-        ? 'a batch only reads and writes rows; use a migration or transaction()'
-        : 'a batch is a transaction already; remove this statement';
-    throw new DqliteError('STATEMENT_REFUSED', { statement: statement.sql, reason });
-  }
-  if (length === parameterCount) return statement;
-  throw new DqliteError('PARAMETER_COUNT', { given: length, expected: parameterCount });
+  const { kind } = statement;
+  if (kind === 'read' || kind === 'write') return statement;
+  const reason =
+    kind === 'ddl' || kind === 'pragma'
+      ? 'a batch only reads and writes rows; use a migration or transaction()'
+      : 'a batch is a transaction already; remove this statement';
+  throw new DqliteError('STATEMENT_REFUSED', { statement: statement.sql, reason });
 }
 
 /** Records which statement of a batch has caused the error. Errors of the connection are shared, and stay unchanged. */
@@ -119,9 +120,18 @@ export class RowCounter {
     const actual = rowsAffected + (index === this.#index ? this.#actual : 0);
     this.#index = index;
     this.#actual = actual;
-    if (expected === undefined || expected === actual) return undefined;
-    return atStatement(new DqliteError('UNEXPECTED_ROW_COUNT', { index, expected, actual }), index);
+    return checkRowCount(index, expected, actual);
   }
+}
+
+/** @returns the error if the statement at `index` of a batch has missed its expectation */
+export function checkRowCount(
+  index: number,
+  expected: number | undefined,
+  actual: number,
+): DqliteError | undefined {
+  if (expected === undefined || expected === actual) return undefined;
+  return atStatement(new DqliteError('UNEXPECTED_ROW_COUNT', { index, expected, actual }), index);
 }
 
 /** Runs the steps one by one, and stops at the first error or missed expectation. */

@@ -6,6 +6,8 @@ import {
   type QueryRunner,
   type SelectQueryBuilder,
 } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { DqliteError } from '../../errors/index.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
 
@@ -27,45 +29,93 @@ export function runnerOf(builder: Builder): QueryRunner | undefined {
   return builder['queryRunner'];
 }
 
-/** Executes a copy of the builder, with `query` in place of the runner's method. Subscribers get the runner itself. */
+/** Copies a builder, which the application may change or execute again. */
+export function copyOf(builder: Builder): Builder {
+  const copy = builder.clone().useTransaction(false);
+  // clone() drops the values of setOption(), also in the builders that it contains.
+  const { options, insertFromSelect, commonTableExpressions } = builder.expressionMap;
+  Object.assign(copy.expressionMap, {
+    options: [...options],
+    insertFromSelect,
+    commonTableExpressions: [...commonTableExpressions],
+  });
+  return copy;
+}
+
+/** @throws DqliteError `STATEMENT_REFUSED` unless one query gives the builder's result */
+export function checkBatchable(builder: Builder, isInTransaction: boolean): void {
+  if (!InstanceChecker.isSelectQueryBuilder(builder)) return;
+  const { expressionMap: map } = builder;
+  if (map.lockMode === 'optimistic')
+    needsResult('an optimistic lock', 'expectAffected on the write');
+  if (map.lockMode !== undefined && !isInTransaction)
+    refuse(
+      'a lock',
+      'a batch cannot hold it for later statements; remove it, or use transaction()',
+    );
+  if ((map.skip || map.take) && map.joinAttributes.length > 0)
+    needsResult('skip() or take() and a join', 'offset() and limit()');
+  if (builder['relationMetadatas'].length > 0)
+    needsResult("the relation load strategy 'query'", 'joins');
+  const columns = map.selectDistinct ? entityColumns(map) : [];
+  if (columns[0] && map.mainAlias?.metadata.primaryColumns.some((key) => !columns.includes(key))) {
+    refuse(
+      'distinct() and no primary key',
+      "TypeORM adds the key to build entities; give each column an alias to get raw rows, as in select('shop.city', 'city')",
+    );
+  }
+}
+
+/**
+ * Executes a copy from {@link copyOf}, with `query` in place of the runner's method. Subscribers get the runner itself.
+ */
 export function executeThrough(
-  builder: Builder,
+  copy: Builder,
   runner: QueryRunner,
   query: InterceptedQuery,
 ): Promise<unknown> {
-  if (InstanceChecker.isSelectQueryBuilder(builder)) return select(builder, runner, query);
-  const copy = builder.clone().useTransaction(false);
+  if (InstanceChecker.isSelectQueryBuilder(copy)) return select(copy.cache(false), runner, query);
   return copy.setQueryRunner(interceptQuery(runner, false, query)).execute();
 }
 
 async function select(
-  builder: SelectQueryBuilder<ObjectLiteral>,
+  copy: SelectQueryBuilder<ObjectLiteral>,
   runner: QueryRunner,
   query: InterceptedQuery,
 ): Promise<unknown> {
-  const copy = builder.clone().useTransaction(false).cache(false);
   const { expressionMap: map } = copy;
-  if (map.lockMode === 'optimistic') refuse('an optimistic lock', 'expectAffected on the write');
-  if ((map.skip || map.take) && map.joinAttributes.length > 0)
-    refuse('skip() or take() and a join', 'offset() and limit()');
-  if (builder['relationMetadatas'].length > 0)
-    refuse("the relation load strategy 'query'", 'joins');
   // Entities would keep the runner of setQueryRunner() for their lazy relations.
   copy['obtainQueryRunner'] = (): QueryRunner =>
     interceptQuery(runner, false, (statement) => {
       // By now, TypeORM has added the attributes of @RelationId().
       if (map.relationIdAttributes.some(({ relation }) => !relation.isWithJoinColumn))
-        refuse('relation ids from another table', 'plain SQL');
+        needsResult('relation ids from another table', 'plain SQL');
       return query(statement);
     });
-  if (!map.mainAlias?.hasMetadata) return copy.getRawMany();
-  const { entities, raw } = await copy.getRawAndEntities();
-  return entities.length > 0 ? entities : raw;
+  return entityColumns(map).length > 0 ? copy.getMany() : copy.getRawMany();
 }
 
-function refuse(feature: string, alternative: string): never {
-  throw new DqliteError('STATEMENT_REFUSED', {
-    statement: `A query with ${feature}`,
-    reason: `a batch cannot wait for its result before it continues; use ${alternative}, or transaction()`,
-  });
+/** The selected columns from which TypeORM builds the main entity. It does not find a column under another alias. */
+function entityColumns({ mainAlias, selects }: QueryExpressionMap): readonly ColumnMetadata[] {
+  if (!mainAlias?.hasMetadata) return [];
+  const { name, metadata } = mainAlias;
+  if (selects.some(({ selection }) => selection === name)) return metadata.columns;
+  return metadata.columns.filter(({ propertyPath, databaseName }) =>
+    selects.some(
+      ({ selection, aliasName }) =>
+        selection === `${name}.${propertyPath}` &&
+        (aliasName === undefined || aliasName === `${name}_${databaseName}`),
+    ),
+  );
+}
+
+function needsResult(feature: string, alternative: string): never {
+  refuse(
+    feature,
+    `a batch cannot wait for its result before it continues; use ${alternative}, or transaction()`,
+  );
+}
+
+function refuse(feature: string, reason: string): never {
+  throw new DqliteError('STATEMENT_REFUSED', { statement: `A query with ${feature}`, reason });
 }

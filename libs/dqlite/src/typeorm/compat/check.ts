@@ -123,14 +123,22 @@ export const REQUIRED_METHODS: readonly (readonly [
   ],
   ['UpdateQueryBuilder', UpdateQueryBuilder.prototype, UPDATE_METHODS],
   ['SoftDeleteQueryBuilder', SoftDeleteQueryBuilder.prototype, UPDATE_METHODS],
-  ['DeleteQueryBuilder', DeleteQueryBuilder.prototype, WHERE_METHODS],
+  [
+    'DeleteQueryBuilder',
+    DeleteQueryBuilder.prototype,
+    [...WHERE_METHODS, 'execute', 'obtainQueryRunner'],
+  ],
   [
     'RawSqlResultsToEntityTransformer',
     RawSqlResultsToEntityTransformer.prototype,
     ['hashEntityIds'],
   ],
   ['RdbmsSchemaBuilder', RdbmsSchemaBuilder.prototype, ['createMetadataTableIfNecessary']],
-  ['Broadcaster', Broadcaster.prototype, ['broadcast', 'broadcastAfterQueryEvent']],
+  [
+    'Broadcaster',
+    Broadcaster.prototype,
+    ['broadcast', 'broadcastAfterQueryEvent', 'isAllowedSubscriber'],
+  ],
   ['BroadcasterResult', BroadcasterResult.prototype, ['wait']],
   ['ApplyValueTransformers', ApplyValueTransformers, ['transformFrom', 'transformTo']],
   ['OrmUtils', OrmUtils, ['mergeDeep']],
@@ -159,6 +167,7 @@ export async function checkBehavior(): Promise<void> {
     dataSource.entityMetadatas.forEach(checkMetadata);
     checkExpressionMap(dataSource);
     await checkUpdate(dataSource);
+    await checkSynchronousBuilds(dataSource);
     await checkSchemaStatements(dataSource.driver.createQueryRunner('master'));
   } catch (error) {
     if (isDqliteError(error, 'INCOMPATIBLE_DEPENDENCY')) throw error;
@@ -192,9 +201,15 @@ class SampleDataSource extends DataSource {
   }
 }
 
-/** `single-statement-save.ts` reads these fields. If one were missing, `save()` could wrongly skip its transaction. */
+/** If one of these fields were missing, `save()` or `batch()` could wrongly skip its transaction. */
 function checkMetadata(entity: EntityMetadata): void {
-  requireFields('EntityMetadata', entity, ['listeners', 'relations', 'treeType']);
+  requireFields('EntityMetadata', entity, [
+    'afterLoadListeners',
+    'beforeInsertListeners',
+    'listeners',
+    'relations',
+    'treeType',
+  ]);
   requireFields('RelationMetadata', entity.relations[0] ?? {}, [
     'isCascadeInsert',
     'isCascadeUpdate',
@@ -211,6 +226,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     .setLock('pessimistic_write')
     .insert()
     .into(SAMPLE)
+    .values({})
     .valuesFromSelect(new SelectQueryBuilder(dataSource).from(SAMPLE, SAMPLE))
     .orUpdate(['count'], ['id']);
   requireFields('QueryExpressionMap', expressionMap, [
@@ -227,14 +243,18 @@ function checkExpressionMap(dataSource: DataSource): void {
     'mainAlias',
     'onIgnore',
     'onUpdate',
+    'options',
     'parameters',
     'queryType',
     'relationIdAttributes',
     'returning',
+    'selectDistinct',
     'selectDistinctOn',
+    'selects',
     'skip',
     'take',
     'updateEntity',
+    'valuesSet',
     'whereEntities',
     'wheres',
   ]);
@@ -270,6 +290,26 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
     adjusted.includes('`count` = :orm_param_') && adjusted.includes(`\`updated\` = ${NOW}`),
     'the SQL of UpdateQueryBuilder',
   );
+}
+
+/** `generated-values.ts` notices only what a builder reads before its first `await`. */
+async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
+  let sent = 0;
+  const runner = Object.assign(dataSource.driver.createQueryRunner('master'), {
+    query(): Promise<QueryResult> {
+      sent += 1;
+      return Promise.resolve(new QueryResult());
+    },
+  });
+  const builder = (): SelectQueryBuilder<Sample> =>
+    new SelectQueryBuilder<Sample>(dataSource, runner).callListeners(false);
+  const executions = [
+    builder().insert().into(SAMPLE).values({ id: 1 }).updateEntity(false).execute(),
+    builder().update(SAMPLE).set({ count: 1 }).execute(),
+  ];
+  const isSynchronous = sent === executions.length;
+  await Promise.all(executions);
+  requireApi(isSynchronous, 'the synchronous start of QueryBuilder.execute()');
 }
 
 /** Each statement names the column `missing`, so `columnProbe()` must recognize it and return a probe for that column. */

@@ -1,12 +1,26 @@
 /** The DELETE builder of the data source. */
-import { DeleteQueryBuilder, type ObjectLiteral } from 'typeorm';
+import {
+  DeleteQueryBuilder,
+  type DeleteResult,
+  type ObjectLiteral,
+  type QueryRunner,
+} from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { reportingCommit, writingRunner } from './autocommit.js';
 import { storedCondition } from './find-conditions.js';
 
 /** Converts the operands of conditions to their stored form. */
 export class DqliteDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends DeleteQueryBuilder<Entity> {
+  override execute(): Promise<DeleteResult> {
+    return reportingCommit(this, super.execute());
+  }
+
+  protected override obtainQueryRunner(): QueryRunner {
+    return writingRunner(this, super.obtainQueryRunner());
+  }
+
   protected override getWherePredicateCondition(
     path: string,
     value: unknown,

@@ -5,6 +5,7 @@
 import type { ObjectLiteral } from 'typeorm';
 import { formatUtc } from '../parameters.js';
 import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
+import type { BuiltQuery, FollowedResult } from '../read-back.js';
 
 interface Query {
   readonly sql: string;
@@ -62,6 +63,18 @@ export function parameterizedSql(sql: string, values: readonly unknown[]): Query
     known.display.values.length === values.length &&
     known.display.values.every((value, index) => Object.is(value, values[index]));
   return isSame ? known.parameterized : { sql, values };
+}
+
+/**
+ * With `portedFrom`, gives the rows of a query builder the values of that database's driver.
+ *
+ * @param built the statement and those that followed it
+ */
+export function convertRows(built: readonly BuiltQuery[], result: FollowedResult): void {
+  for (const [at, query] of built.entries()) {
+    const { convertRow } = parameterizedSql(...query);
+    if (convertRow) (at === 0 ? result : result.following?.[at - 1])?.records.forEach(convertRow);
+  }
 }
 
 /** Replaces a result of {@link displaySql} with the parameterized form, which stays correct within other SQL. */

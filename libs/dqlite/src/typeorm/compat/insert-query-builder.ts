@@ -8,12 +8,8 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import {
-  hasReturningClause,
-  completingResult,
-  interceptQuery,
-  restoreRaw,
-} from './execute-hooks.js';
+import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
+import { reportingCommit, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
@@ -36,7 +32,7 @@ export class DqliteInsertQueryBuilder<
 
   override async execute(): Promise<InsertResult> {
     if (!this.completesEntities) this.updateEntity(false);
-    const result = await super.execute();
+    const result = await reportingCommit(this, super.execute());
     restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
     if (mainAlias?.hasMetadata) {
@@ -48,8 +44,9 @@ export class DqliteInsertQueryBuilder<
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
     const { mainAlias, updateEntity, insertFromSelect } = this.expressionMap;
-    if (!updateEntity || insertFromSelect || !mainAlias?.hasMetadata) return runner;
-    return interceptQuery(runner, runner !== this.queryRunner, async (insert) => {
+    if (!updateEntity || insertFromSelect || !mainAlias?.hasMetadata)
+      return writingRunner(this, runner);
+    return writingRunner(this, runner, async (insert) => {
       if (this.expressionMap.extraReturningColumns.length === 0)
         return runner.query(...insert, true);
       return this.complete(await insertAndRead(runner, this.describe(insert, mainAlias.metadata)));

@@ -12,12 +12,8 @@ import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import {
-  hasReturningClause,
-  completingResult,
-  interceptQuery,
-  restoreRaw,
-} from './execute-hooks.js';
+import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
+import { reportingCommit, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
@@ -34,12 +30,12 @@ export class DqliteUpdateQueryBuilder<
   Entity extends ObjectLiteral,
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await super.execute());
+    return finishResult(this, await reportingCommit(this, super.execute()));
   }
 
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
-    return interceptQuery(runner, runner !== this.queryRunner, (update) =>
+    return writingRunner(this, runner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
   }
@@ -78,12 +74,12 @@ export class DqliteSoftDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SoftDeleteQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await super.execute());
+    return finishResult(this, await reportingCommit(this, super.execute()));
   }
 
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
-    return interceptQuery(runner, runner !== this.queryRunner, (update) =>
+    return writingRunner(this, runner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
   }
@@ -170,7 +166,7 @@ async function updateAndRead<Entity extends ObjectLiteral>(
 }
 
 /** The columns that TypeORM reloads, and those with `onUpdate`. */
-function reloadedColumns(map: QueryExpressionMap): ColumnMetadata[] {
+export function reloadedColumns(map: QueryExpressionMap): ColumnMetadata[] {
   const { mainAlias, extraReturningColumns, updateEntity, whereEntities } = map;
   if (!updateEntity || whereEntities.length === 0 || !mainAlias?.hasMetadata) {
     return extraReturningColumns;
