@@ -3,6 +3,7 @@
  * `transaction-scope.ts`).
  */
 import {
+  type DeepPartial,
   EntityManager,
   type EntityTarget,
   type ObjectLiteral,
@@ -19,6 +20,7 @@ import { disableLocalReads } from './compat/schema-query-runner.js';
 import { asDqliteBuilder } from './compat/select-query-builder.js';
 import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
 import { AmbientTreeRepository } from './compat/unawaited-operations.js';
+import { consistencyOf, currentOptions, withSqlOptions } from './query-options.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
@@ -45,6 +47,17 @@ export class AmbientTransactionManager extends EntityManager {
   ): TreeRepository<Entity> {
     // TypeORM creates and caches the repository, and has no option for its class.
     return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
+  }
+
+  /** Reads from the leader, because `save()` would write the values of a stale copy back. */
+  override preload<Entity extends ObjectLiteral>(
+    target: EntityTarget<Entity>,
+    changes: DeepPartial<Entity>,
+  ): Promise<Entity | undefined> {
+    // TypeORM runs these queries on new query runners, whichever manager is called.
+    const { consistency } = { ...consistencyOf(this.dataSource.options), ...currentOptions() };
+    const preload = (): Promise<Entity | undefined> => super.preload(target, changes);
+    return consistency === 'local' ? withSqlOptions({ consistency: 'leader' }, preload) : preload();
   }
 
   // Callers see the overloads of `EntityManager`. `Promise<never>` satisfies all of them without repeating them.

@@ -10,6 +10,7 @@ const Item = new EntitySchema({
     id: { type: Number, primary: true, generated: true },
     name: { type: String },
     deleted: { type: Date, deleteDate: true },
+    version: { type: Number, version: true },
   },
 });
 
@@ -45,6 +46,8 @@ async function onRunner(db, work) {
 const find = (db) => db.manager.find(Item);
 const stream = (db) => db.createQueryBuilder(Item, 'item').stream();
 
+const OPTIMISTIC = { where: { id: 1 }, lock: { mode: 'optimistic', version: 1 } };
+
 const READS = {
   'find()': find,
   'query()': (db) => db.query('SELECT * FROM item'),
@@ -62,6 +65,20 @@ const WRITES = {
   'remove()': (db) => db.manager.remove(Item, { id: 1 }),
   'softRemove()': (db) => db.manager.softRemove(Item, { id: 1 }),
   'insert() of several rows': (db) => db.manager.insert(Item, [{ name: 'b' }, { name: 'c' }]),
+  'preload()': (db) => db.getRepository(Item).preload({ id: 1, name: 'b' }),
+  'preload() on a query runner': (db) =>
+    onRunner(db, ({ manager }) => manager.preload(Item, { id: 1 })),
+  'an optimistic lock': (db) => db.manager.findOneOrFail(Item, OPTIMISTIC),
+  'an optimistic lock on a query runner': (db) =>
+    onRunner(db, (runner) =>
+      db.createQueryBuilder(Item, 'item', runner).setLock('optimistic', 1).getOne(),
+    ),
+  'the subscriber of a write': async (db) => {
+    db.subscribers.push({ beforeInsert: find, beforeUpdate: find, beforeRemove: find });
+    await db.manager.insert(Item, { name: 'b' });
+    await db.manager.update(Item, 1, { name: 'c' });
+    await db.manager.delete(Item, 1);
+  },
   'a transaction': (db) => db.transaction('READ UNCOMMITTED', (manager) => manager.find(Item)),
   'a joined transaction': (db) => db.transaction(() => find(db)),
   'BEGIN DEFERRED': (db) =>

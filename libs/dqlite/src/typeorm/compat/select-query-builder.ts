@@ -5,6 +5,7 @@ import {
   type InsertQueryBuilder,
   InstanceChecker,
   type ObjectLiteral,
+  type QueryRunner,
   type RelationQueryBuilder,
   SelectQueryBuilder,
   type UpdateQueryBuilder,
@@ -20,6 +21,7 @@ import { sentSql } from './display-sql.js';
 import { storedCondition } from './find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
 import { createInsertBuilder } from './ported-insert-builders.js';
+import { disableLocalReads } from './schema-query-runner.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -75,6 +77,13 @@ export class DqliteSelectQueryBuilder<
   /** The caller gets no values, so the SQL must not have the parameters that `portedFrom` adds. */
   override getSql(): string {
     return super.getQueryAndParameters()[0];
+  }
+
+  /** An optimistic lock must compare its version with the current row, which a local copy may lack. */
+  protected override obtainQueryRunner(): QueryRunner {
+    const runner = super.obtainQueryRunner();
+    if (this.expressionMap.lockMode === 'optimistic') disableLocalReads(runner);
+    return runner;
   }
 
   /**
