@@ -1,5 +1,5 @@
 /** A minimal client for the few requests that supervision sends to an engine (dqlite-protocol.md, "Requests"). */
-import type { Duplex } from 'node:stream';
+import { finished, type Duplex } from 'node:stream';
 
 const PROTOCOL_VERSION = 1n;
 const REQUEST = { leader: 0, cluster: 16, transfer: 17 } as const;
@@ -80,8 +80,8 @@ export class EngineRequests {
       let received = Buffer.alloc(0);
       const settle = () => {
         signal.removeEventListener('abort', onAbort);
-        stream.off('data', onData).off('close', onClose);
-        stream.pause();
+        stopWatching();
+        stream.off('data', onData).pause();
       };
       const fail = (error: Error) => {
         settle();
@@ -100,7 +100,9 @@ export class EngineRequests {
       const onClose = () => fail(new Error('the engine closed the connection'));
       const onAbort = () => fail(new Error('the engine did not respond in time'));
       signal.addEventListener('abort', onAbort, { once: true });
-      stream.on('data', onData).once('close', onClose);
+      // The engine may have closed or half-closed the connection since the last response.
+      const stopWatching = finished(stream, { writable: false }, onClose);
+      stream.on('data', onData);
       if (signal.aborted) onAbort();
       else stream.resume();
     });

@@ -25,6 +25,7 @@ export interface StallWatchOptions {
 export class StallWatch {
   readonly #options: StallWatchOptions;
   readonly #closing = new AbortController();
+  #dialing: AbortController | undefined;
   #engine: EngineRequests | undefined;
   #isProbing = false;
   #unresponsiveMs = 0;
@@ -49,6 +50,7 @@ export class StallWatch {
 
   close(): void {
     this.#closing.abort();
+    this.#dialing?.abort();
     this.#engine?.close();
   }
 
@@ -57,8 +59,11 @@ export class StallWatch {
     const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
     while (this.#unresponsiveMs < timeoutMs && this.#notApplyingMs < timeoutMs) {
       await pause(intervalMs, undefined, { signal: this.#closing.signal, ref: false });
-      if (this.#isProbing) this.#unresponsiveMs += intervalMs;
-      else void this.#probe(intervalMs);
+      if (this.#isProbing) {
+        this.#unresponsiveMs += intervalMs;
+        // Node drops the response to a dial if this process has no free file descriptor, so the next probe retries.
+        if (this.#unresponsiveMs >= timeoutMs / 2) this.#dialing?.abort();
+      } else void this.#probe(intervalMs);
     }
     this.close();
     onStalled(this.#unresponsiveMs < timeoutMs ? 'not-applying' : 'unresponsive');
@@ -68,7 +73,7 @@ export class StallWatch {
     const { signal } = this.#closing;
     this.#isProbing = true;
     try {
-      this.#engine ??= new EngineRequests(await this.#options.dial(signal), signal);
+      this.#engine ??= new EngineRequests(await this.#dial(), signal);
       await this.#engine.leader();
       const index = await this.#options.waitingIndex(signal);
       this.#unresponsiveMs = 0;
@@ -77,11 +82,18 @@ export class StallWatch {
       this.#notApplyingMs = isSameEntry ? this.#notApplyingMs + intervalMs : 0;
       this.#waitingIndex = index;
     } catch {
-      // Clients are disconnected before a leadership transfer. The next probe connects again.
+      // A hung engine refuses connections once its accept queue is full. Only a process that is running closes one, as
+      // it does before a leadership transfer.
+      this.#unresponsiveMs = this.#engine === undefined ? this.#unresponsiveMs + intervalMs : 0;
       this.#engine?.close();
       this.#engine = undefined;
     } finally {
       this.#isProbing = false;
     }
+  }
+
+  #dial(): Promise<Duplex> {
+    this.#dialing = new AbortController();
+    return this.#options.dial(this.#dialing.signal);
   }
 }
