@@ -2,7 +2,8 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateKeyPair, type KeyPair } from '../state/certificates/generate.js';
-import { KeepAliveConnection } from './http-connection.js';
+import { memberEndpoint } from './endpoint.js';
+import { HttpConnection, KeepAliveConnection } from './http-connection.js';
 import { MicroclusterClient, withTransport } from './microcluster-client.js';
 import {
   failure,
@@ -36,6 +37,24 @@ function keepAliveClient(): MicroclusterClient {
 }
 
 const read = () => client.request('GET', '/core/1.0/x');
+
+describe('HttpConnection', () => {
+  it('rejects a request if the socket that was opened for it has already closed', async () => {
+    const { signal } = new AbortController();
+    const address = `127.0.0.1:${server.port}`;
+    const endpoint = memberEndpoint({ address, trusted: keyPair.certificate });
+    const socket = await endpoint.connect(signal);
+    await once(socket.destroy(), 'close');
+    const connection = await HttpConnection.to(
+      { ...endpoint, connect: async () => socket },
+      { maxReplyBytes: -1, staysOpen: false },
+    );
+
+    const response = connection.request({ method: 'GET', path: '/', signal });
+
+    await expect(response).rejects.toThrow('The connection has closed');
+  });
+});
 
 describe('KeepAliveConnection', () => {
   it('is reused for sequential requests, across clients and after an error response', async () => {

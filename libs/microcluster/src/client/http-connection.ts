@@ -104,6 +104,8 @@ export async function connectSocket(
   let socket: Socket;
   try {
     socket = await endpoint.connect(signal);
+    // An endpoint may return a socket that it opened earlier. Given a closed one, undici blocks the event loop forever.
+    if (socket.destroyed) throw new Error('The connection has closed');
   } catch (error) {
     callback(toError(error), null);
     return;

@@ -92,7 +92,7 @@ export class KeyRecipients {
 function onlyOnce(socket: Socket): () => Promise<Socket> {
   let isTaken = false;
   return async () => {
-    if (isTaken || socket.destroyed) throw new Error('The connection has closed');
+    if (isTaken) throw new Error('The connection has closed');
     isTaken = true;
     return socket;
   };
