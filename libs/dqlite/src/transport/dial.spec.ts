@@ -1,8 +1,9 @@
-/** Dialing a Go member that responds slowly. */
+/** Dialing a Go member that responds slowly, or not at all. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { freeAddress } from '../free-address.js';
 import { selfSigned } from './certificates.fixture.js';
 import { dialTunnel } from './dial.js';
 import { UPGRADE_ACCEPTED } from './upgrade.js';
@@ -38,4 +39,18 @@ it('rejects immediately when canceled, but closes the socket only after the resp
   socket.resume().write(UPGRADE_ACCEPTED);
   await over;
   server.close();
+});
+
+it('rejects if the peer ends the connection instead of responding', async () => {
+  const identity = selfSigned('cluster.test');
+  const { certificate: cert, privateKey: key } = identity;
+  const server = createServer({ cert, key }, (socket) => socket.once('data', () => socket.end()));
+  onTestFinished(() => void server.close());
+  const address = await freeAddress();
+  await once(server.listen(Number(address.split(':')[1]), '127.0.0.1'), 'listening');
+  const { signal } = new AbortController();
+
+  const dialing = dialTunnel({ address, identity, trusted: cert, signal });
+
+  await expect(dialing).rejects.toThrow('the peer closed it before responding');
 });

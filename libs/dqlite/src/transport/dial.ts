@@ -1,7 +1,7 @@
 /** Opens streams that speak dqlite to the node at an address: over TCP, TLS, or a member's Core API port. */
 import { X509Certificate } from 'node:crypto';
 import { connect as connectNet, type Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
+import { finished, type Duplex } from 'node:stream';
 import {
   connect as connectTlsSocket,
   createSecureContext,
@@ -260,7 +260,8 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
   await new Promise<void>((resolve, reject) => {
     const settle = () => {
       signal.removeEventListener('abort', onAbort);
-      socket.off('readable', onReadable).off('error', fail).off('close', onClose);
+      socket.off('readable', onReadable).off('error', fail);
+      stopWatching();
     };
     const fail = (error: unknown) => {
       settle();
@@ -286,7 +287,8 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
       fail(new Error('the peer closed it before responding to the upgrade request'));
     const onAbort = () => fail(aborted(address, signal));
     signal.addEventListener('abort', onAbort, { once: true });
-    socket.on('readable', onReadable).on('error', fail).on('close', onClose);
+    socket.on('readable', onReadable).on('error', fail);
+    const stopWatching = finished(socket, { writable: false }, onClose);
     if (signal.aborted) onAbort();
   });
 }

@@ -1,5 +1,5 @@
 /** Joins two byte streams, so that each receives what the other sends. */
-import type { Duplex } from 'node:stream';
+import { finished, type Duplex } from 'node:stream';
 
 /**
  * Pipes both ways with backpressure. When one side ends, the other is half-closed and may keep sending. When one side
@@ -19,8 +19,8 @@ function forward(from: Duplex, to: Duplex): void {
     if (!to.write(chunk)) from.pause();
   });
   to.on('drain', () => from.resume());
-  from.on('end', () => {
-    if (!to.destroyed && !to.writableEnded) to.end();
+  finished(from, { writable: false }, (error) => {
+    if (!error && !to.destroyed && !to.writableEnded) to.end();
   });
   from.on('error', () => to.destroy());
   from.on('close', () => {

@@ -66,7 +66,7 @@ export class Channel {
     stream.on('error', (error: Error) => this.destroy(error));
     stream.on('end', () => this.destroy(new Error('the node closed the connection')));
     stream.on('close', () => this.destroy(new Error('the connection was closed')));
-    if (stream.destroyed) this.destroy(new Error('the connection was closed'));
+    if (!stream.readable) this.destroy(new Error('the connection was closed'));
     else stream.write(encodeHandshake());
   }
 

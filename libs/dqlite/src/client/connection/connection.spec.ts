@@ -1,7 +1,10 @@
 /** The connection against servers that violate the protocol, disconnect or never respond. */
+import { once } from 'node:events';
+import { duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { response, wireValue } from '../../wire/server-side.fixture.js';
 import { scriptedServer } from '../scripted-server.fixture.js';
+import { DqliteConnection } from './connection.js';
 
 const [OPEN, EXEC_SQL, QUERY_SQL] = [3, 8, 9];
 
@@ -16,6 +19,16 @@ const openThen =
   };
 
 describe('a connection', () => {
+  it('is closed if the node has ended the stream before the dial returns it', async () => {
+    const [stream, node] = duplexPair();
+    node.end();
+    await once(stream.resume(), 'end');
+
+    const connection = await DqliteConnection.connect({ address: 'n1', dial: async () => stream });
+
+    await expect(connection.leader()).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+  });
+
   it('warms up before the first statement (rule 3)', async () => {
     const types: number[] = [];
     await using server = await scriptedServer((type, count) => {

@@ -1,4 +1,4 @@
-/** Tests how connections are closed when a node stops. */
+/** Tests how connections are closed when a peer disconnects or a node stops. */
 import { once } from 'node:events';
 import { duplexPair, type Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -11,6 +11,17 @@ const REQUEST = Buffer.concat([
   Buffer.from([1, 0, 0, 0, 8, 0, 0, 0]),
   Buffer.alloc(8),
 ]);
+
+it('tells the engine that a peer has ended its stream before it was joined', async () => {
+  const [outside, peer] = duplexPair();
+  const [inside, engine] = duplexPair();
+  outside.end();
+  await once(peer.resume(), 'end');
+
+  new Connections().join('c2', peer, inside);
+
+  await expect(engine.toArray()).resolves.toEqual([]);
+});
 
 describe('draining clients', () => {
   let connections: Connections<string>;
