@@ -1,4 +1,6 @@
 /** `?target=` on the application's routes: when a request is forwarded, and what is sent. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import {
   Body,
   Controller,
@@ -6,13 +8,15 @@ import {
   Post,
   UseGuards,
   type CanActivate,
+  type ExecutionContext,
 } from '@nestjs/common';
-import { afterEach, expect, it } from 'vitest';
+import type { FastifyReply } from 'fastify';
+import { afterEach, expect, it, vi } from 'vitest';
 import { TargetProxy } from '../core-api/target-proxy.js';
 import { CoreApi, ProxyTarget, ServeUnix } from '../http/access/decorators.js';
 import { FORWARD_TO_TARGET } from '../http/access/proxy-target.interceptor.js';
 import { TestDaemon } from '../http/routing/daemon.fixture.js';
-import { forwardTargets } from './target-forwarding.js';
+import { forwarderOf, forwardTargets } from './target-forwarding.js';
 
 let daemon: TestDaemon | undefined;
 
@@ -27,6 +31,15 @@ class Rejecting implements CanActivate {
   }
 }
 
+/** Outlasts the client's connection. */
+class Slow implements CanActivate {
+  async canActivate(context: ExecutionContext): Promise<boolean> {
+    const { raw } = context.switchToHttp().getResponse<FastifyReply>();
+    await once(raw.destroy(), 'close');
+    return true;
+  }
+}
+
 @CoreApi()
 @ServeUnix()
 @Controller('items')
@@ -37,10 +50,20 @@ class Items {
   @Post('guarded') @ProxyTarget() @UseGuards(Rejecting) guarded() {
     return 'here';
   }
+  @Post('slow') @ProxyTarget() @UseGuards(Slow) slow() {
+    return 'here';
+  }
   @Post('local') local() {
     return 'here';
   }
 }
+
+const unused = () => Promise.reject(new Error('the cluster is not used in this test'));
+const proxy = new TargetProxy({
+  identity: { name: 'c1' },
+  records: { read: unused },
+  peers: { with: unused, connect: unused },
+});
 
 /** Starts a daemon named `c1` whose proxy records the requests that it would forward. */
 async function start() {
@@ -50,12 +73,6 @@ async function start() {
     sent.push({ target, body: body.toString('utf8') });
     return Promise.resolve({ metadata: 'there' });
   };
-  const unused = () => Promise.reject(new Error('the Core API is not used in this test'));
-  const proxy = new TargetProxy({
-    identity: { name: 'c1' },
-    records: { read: unused },
-    peers: { with: unused, connect: unused },
-  });
   daemon = await TestDaemon.create(
     { controllers: [Items], providers: [{ provide: FORWARD_TO_TARGET, useValue: forward }] },
     { prepare: (adapter) => forwardTargets(adapter, proxy) },
@@ -92,4 +109,18 @@ it('does not forward if a guard rejects the request', async () => {
   const { post, sent } = await start();
   expect(await post('/items/guarded?target=c2')).toContain('not you');
   expect(sent).toEqual([]);
+});
+
+it('aborts the forwarded request if the connection has closed while a guard ran', async () => {
+  // The target never responds.
+  const forward = vi.spyOn(proxy, 'forward').mockReturnValueOnce(new Promise(() => undefined));
+  daemon = await TestDaemon.create({
+    controllers: [Items],
+    providers: [{ provide: FORWARD_TO_TARGET, useValue: forwarderOf(proxy) }],
+  });
+
+  const client = connect(await daemon.openUnix()).resume();
+  client.write('POST /items/slow?target=c2 HTTP/1.1\r\nHost: c1\r\n\r\n');
+
+  await expect.poll(() => forward.mock.lastCall?.[1].signal.aborted).toBe(true);
 });

@@ -1,6 +1,6 @@
 /** Connects `?target=` on the Core API and on the application's routes to the proxy that forwards requests. */
 import type { IncomingMessage } from 'node:http';
-import { Readable, pipeline, type Duplex } from 'node:stream';
+import { Readable, finished, pipeline, type Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest, preParsingHookHandler } from 'fastify';
 import type { TargetProxy } from '../core-api/target-proxy.js';
 import { toError } from '../errors/causes.js';
@@ -108,7 +108,8 @@ function abortWhenClosed(socket: Duplex): AbortSignal {
 
 function abortOnDisconnect(reply: FastifyReply): AbortSignal {
   const controller = new AbortController();
-  reply.raw.once('close', () => {
+  // The client may have disconnected while a guard ran.
+  finished(reply.raw, () => {
     if (!reply.raw.writableFinished) {
       controller.abort(new Error('The client disconnected before the response was sent'));
     }

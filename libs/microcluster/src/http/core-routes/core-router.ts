@@ -258,6 +258,8 @@ async function sendRaw(response: ServerResponse, reply: RawReply): Promise<void>
     response.end(reply.body);
     return;
   }
+  // On Node 24, `pipeline` throws if its destination has already closed, and leaves the source open.
+  if (response.destroyed) return void reply.body.destroy();
   try {
     await pipeline(reply.body, response);
   } catch (error) {
