@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { finished } from 'node:stream/promises';
 import { connect as connectTls } from 'node:tls';
 import { startCounting } from './cpu-time.mjs';
 import { summarize } from './statistics.mjs';
@@ -32,7 +33,6 @@ export async function underRequests(
   const began = performance.now();
   const isOver = (now) => now - began >= durationMs && latencies.length + failed >= atLeast;
   const worker = async (socket) => {
-    const closed = once(socket, 'close');
     let reply = '';
     let start = performance.now();
     socket.on('data', (chunk) => {
@@ -47,7 +47,7 @@ export async function underRequests(
       else socket.write(request());
     });
     socket.write(request());
-    await closed;
+    await finished(socket).catch(() => undefined);
     if (!isOver(performance.now())) failed += 1;
   };
   await Promise.all(sockets.map(worker));
