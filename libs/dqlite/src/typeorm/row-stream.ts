@@ -1,5 +1,5 @@
 /** The rows of a query, as the readable stream that TypeORM's `stream()` returns. */
-import { Readable } from 'node:stream';
+import { finished, Readable } from 'node:stream';
 import type { SqlRow } from '../engine/engine.js';
 import { toError } from '../errors/index.js';
 
@@ -31,7 +31,7 @@ export class RowStream extends Readable {
 
   /** Like `fs.ReadStream.close`. */
   close(callback?: (error?: NodeJS.ErrnoException | null) => void): void {
-    if (callback) this.once('close', () => callback());
+    if (callback) finished(this, () => callback());
     this.destroy();
   }
 
