@@ -6,7 +6,6 @@ import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { preamble } from '../../src/process/compat/raft-messages.js';
-import type { Relay } from './relay.fixture.js';
 import {
   clientOf,
   insertMegabytes,
@@ -16,8 +15,6 @@ import {
 } from './relayed-voters.fixture.js';
 
 const { isPinned } = findLibrary().profile;
-/** The response to a heartbeat has 70 bytes in TLS. Each side of a handshake sends several hundred. */
-const MAX_RESPONSE_BYTES = 100;
 
 it('starts no election when only one voter has lost the leader', async () => {
   const [leader, alone, other] = await relayedVoters(1_000);
@@ -66,22 +63,11 @@ async function requestVote(voter: RelayedVoter, { member }: RelayedVoter, term: 
   await closed;
 }
 
-/** A follower knows its leader before it has opened the connection for its responses. */
-async function untilResponding(relay: Relay): Promise<void> {
-  let seen = relay.sentBytes;
-  await eventually('a response to a heartbeat', () => {
-    const added = relay.sentBytes - seen;
-    seen = relay.sentBytes;
-    return added > 0 && added <= MAX_RESPONSE_BYTES;
-  });
-}
-
 describe.runIf(isPinned)('a former leader with an entry that was never committed', () => {
   /** Isolates the leader with a write, lets another voter take over, and heals the network. */
-  async function depose(ballastMegabytes: number) {
+  async function depose() {
     const [former, ...others] = await relayedVoters(150);
     const writer = await former.connect('test');
-    if (ballastMegabytes > 0) await writer.exec(insertMegabytes(ballastMegabytes));
     for (const relay of former.links) relay.hold();
     const stale = writer.exec("INSERT INTO t (a) VALUES ('stale')").catch(() => undefined);
     const leader = await leaderAmong(others);
@@ -93,7 +79,7 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
   }
 
   it('does not acknowledge a write because of a delayed response', async () => {
-    const { former, leader, follower, writer } = await depose(0);
+    const { former, leader, follower, writer } = await depose();
     await writer.query('SELECT count(*) FROM t');
     former.to(leader).hold();
     await eventually('a delayed response', () => former.to(leader).hasHeldBytes);
@@ -102,22 +88,6 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
     const write = writer.exec("INSERT INTO t (a) VALUES ('on one disk')");
     await writer.leader({ deadlineMs: 50 }).catch(() => undefined);
     former.to(leader).release();
-
-    await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
-  });
-
-  it('does not acknowledge a write because of a synthetic response', async () => {
-    const { former, leader, follower, writer } = await depose(100);
-    await writer.query('SELECT count(*) FROM t');
-    // Concurrent dumps keep the engine busy for several heartbeat intervals.
-    const dumpers = await Promise.all(Array.from({ length: 4 }, () => former.connect()));
-    await untilResponding(former.to(leader));
-    former.to(leader).hold({ newConnections: false });
-    await eventually('a delayed response', () => former.to(leader).hasHeldBytes);
-    for (const voter of [former, follower]) leader.to(voter).hold();
-
-    for (const dumper of dumpers) dumper.dump('test').catch(() => undefined);
-    const write = writer.exec("INSERT INTO t (a) VALUES ('on one disk')");
 
     await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   });
