@@ -233,6 +233,28 @@ describe('a handler', () => {
     expect([seen.length, log.length]).toEqual([2, 1]);
   });
 
+  it("runs for an operator's retry while the write of another result keeps failing", async () => {
+    const log = captureLog();
+    let isBroken = true;
+    const { queue, until, sql, data } = await start(
+      (job) => (job.data === 'retried' && isBroken ? Promise.reject(new Error('no disk')) : 1),
+      { attempts: 1 },
+    );
+    await sql(
+      `CREATE TRIGGER fault BEFORE UPDATE ON cluster_jobs WHEN new.state = 'completed' BEGIN SELECT RAISE(ABORT, 'fault'); END`,
+    );
+    await queue.add('work', 'other');
+    await expect.poll(() => log).toHaveLength(1);
+    const { id } = await queue.add('work', 'retried');
+    await until(id, 'failed');
+    isBroken = false;
+    await queue.retry(id);
+    await expect.poll(() => queue.get(id), { interval: 10 }).toMatchObject({ attempts: 1 });
+    await sql('DROP TRIGGER fault');
+    await queue.waitFor(id);
+    expect(data()).toEqual(['other', 'retried', 'retried']);
+  });
+
   it('must have the default scope and a unique name', async () => {
     @Injectable({ scope: Scope.REQUEST })
     class Scoped {
