@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { LeaseExpiry } from '../leases/lease-expiry.js';
 import { LeaseTable } from '../leases/lease-table.js';
 import { LeasesModule } from '../leases/leases.module.js';
+import { Leases } from '../leases/leases.js';
 import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
 import { ClusterLocksModule, ClusterLockStore, Locks, Singleton } from './index.js';
 
@@ -119,6 +120,19 @@ describe('withLock', () => {
     expect(
       await locks.withLock('a', { ttlMs: 400 }, ({ fencingToken }) => fencingToken),
     ).toBeGreaterThan(1);
+  });
+
+  it('does not call back with a lock that has just expired, and can acquire it again', async () => {
+    const { locks, get } = await start();
+    const leases = get(Leases);
+    const tryAcquire = leases.tryAcquire.bind(leases);
+    vi.spyOn(leases, 'tryAcquire').mockImplementationOnce(async (...args) => {
+      const lease = await tryAcquire(...args);
+      lease.end('has expired while the event loop was blocked');
+      return lease;
+    });
+    await expect(locks.withLock('a', () => 1)).rejects.toMatchObject({ code: 'LEASE_LOST' });
+    expect(await locks.withLock('a', { waitMs: 0 }, () => 2)).toBe(2);
   });
 
   it('keeps a lock that was renewed after a stalled observer read it', async () => {

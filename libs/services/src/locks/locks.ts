@@ -219,7 +219,8 @@ export class Locks {
       signal.throwIfAborted();
       throw error;
     } finally {
-      if (lease === undefined) this.turns.release(key);
+      // If the event loop was blocked, the lease may have ended already, and would call no listener.
+      if (lease === undefined || lease.signal.aborted) this.turns.release(key);
       else lease.signal.addEventListener('abort', () => this.turns.release(key));
     }
   }
