@@ -292,6 +292,24 @@ describe('@Singleton', () => {
     expect(signals[0].aborted).toBe(true);
   });
 
+  it('aborts a task that loses its lock, and restarts it without reporting a failure', async () => {
+    const log = captureLog();
+    const held = [];
+    @Injectable()
+    class Poller {
+      @Singleton({ ttlMs: 3_600_000 })
+      poll(lock) {
+        held.push(lock);
+        return untilAborted(lock.signal);
+      }
+    }
+    const { locks } = await start({}, [Poller]);
+    await expect.poll(() => held).toHaveLength(1);
+    await locks.break('Poller.poll');
+    await expect.poll(() => held.map(({ signal }) => signal.aborted)).toEqual([true, false]);
+    expect(log).toEqual([]);
+  });
+
   it('keeps an application that imports the module twice from starting', async () => {
     const imports = [ClusterLocksModule.forRoot(), ClusterLocksModule.forRoot()];
     await expect(startMember({ imports })).rejects.toThrow(

@@ -1,10 +1,11 @@
 /** Crashes, timeouts and restores. */
 import { Injectable } from '@nestjs/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { LeaseNotices } from '../leases/lease-notices.js';
-import { captureLog, untilAborted } from '../services.fixture.js';
+import { captureLog, deferred, untilAborted } from '../services.fixture.js';
 import { decideClaims, DRAIN_MS, SEPARATION_MS } from './decide-claims.js';
 import { JobHandler } from './index.js';
+import { JobClaims } from './job-claims.js';
 import { manualHandler, start } from './queue.fixture.js';
 
 /** Does what another member does when this one has stopped renewing its lease. */
@@ -112,6 +113,67 @@ describe('a crash', () => {
     expect(decide({ isLastAttempt: 1 }, {})).toEqual([]);
     expect(decide({ isLastAttempt: 1 }, {}, DRAIN_MS)).toEqual(theSuspect);
     expect(decide({ isLastAttempt: 1, running: 9 }, {})).toEqual(others);
+  });
+});
+
+describe('a worker that has lost its claim', () => {
+  it.each(['DELETE FROM cluster_leases', 'UPDATE cluster_jobs SET attempts = 2'])(
+    'fails assertHeld() right after %s',
+    async (statement) => {
+      captureLog();
+      const { queue, seen, db, sql } = await start(
+        ({ signal }) => untilAborted(signal),
+        {},
+        { shutdownGraceMs: 0 },
+      );
+      await queue.add('work');
+      await expect.poll(() => seen).toHaveLength(1);
+      // The worker cannot see the change before the commit.
+      await db.transaction(async () => {
+        await sql(statement);
+        await expect(seen[0].assertHeld()).rejects.toMatchObject({ code: 'LEASE_LOST' });
+      });
+    },
+  );
+
+  it('does not start a job that it was still reading', async () => {
+    captureLog();
+    const member = await start();
+    const claims = member.get(JobClaims);
+    const claimed = claims.claimed.bind(claims);
+    vi.spyOn(claims, 'claimed').mockImplementationOnce((...args) =>
+      claimed(...args).finally(() => expireLease(member)),
+    );
+    await member.queue.waitFor((await member.queue.add('work')).id);
+    expect(member.seen).toMatchObject([{ attempt: 2 }]);
+  });
+
+  it('starts the next attempt under a new lease, although the former handler still runs', async () => {
+    captureLog();
+    const finish = deferred();
+    const member = await start(({ attempt }) => (attempt === 1 ? finish : 'second'), {
+      concurrency: 2,
+    });
+    const { id } = await member.queue.add('work');
+    await expect.poll(() => member.seen).toHaveLength(1);
+    await expireLease(member);
+    expect(await member.queue.waitFor(id)).toBe('second');
+    finish.resolve();
+  });
+
+  it('reserves the key of a timed-out handler again', async () => {
+    captureLog();
+    const { handle, finish } = manualHandler();
+    const member = await start(handle, { timeoutMs: 10, attempts: 1 });
+    const reserved = () =>
+      member.sql(`SELECT token FROM cluster_leases WHERE key LIKE 'queue-key:%'`);
+    const { id } = await member.queue.add('work', 1, { concurrencyKey: 'k' });
+    await member.until(id, 'failed');
+    const [{ token }] = await reserved();
+    await member.sql('DELETE FROM cluster_leases WHERE token = ?', [token]);
+    member.get(LeaseNotices).announce({ token, reason: 'expired' });
+    await expect.poll(reserved).toHaveLength(1);
+    finish(1);
   });
 });
 

@@ -2,8 +2,12 @@ import { ClusterEvents } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { LeaseNotices } from '../leases/lease-notices.js';
+import { Leases } from '../leases/leases.js';
 import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
 import { ClusterSchedule, ClusterScheduleModule, OncePerCluster } from './index.js';
+import { ScheduleRunner } from './schedule-runner.js';
+import { ScheduledJobs } from './scheduled-jobs.js';
 
 const YEARLY = '0 0 1 1 *';
 
@@ -254,6 +258,61 @@ describe('@OncePerCluster', () => {
     });
     await schedule.resume('Jobs.tick');
     await expect.poll(outcomes).toEqual(['interrupted']);
+  });
+
+  it('starts one run if two members claim the same time', async () => {
+    const { get, sql, history } = await start([Cron(YEARLY, { disabled: true }), OncePerCluster()]);
+    await sql(`INSERT INTO cluster_schedules VALUES ('Jobs.tick', ?, 0, 0)`, [YEARLY]);
+    const job = get(ScheduledJobs).byName.get('Jobs.tick');
+    const claim = () => get(ScheduleRunner).claim(job, 0, { time: 1, shouldRun: true });
+    await Promise.all([claim(), claim()]);
+    expect(await history()).toHaveLength(1);
+  });
+
+  it('aborts a run that loses its lease, and does not record it as finished', async () => {
+    captureLog();
+    const { schedule, get, sql, runs, outcomes, metrics } = await start(
+      [Cron(YEARLY), OncePerCluster()],
+      ({ signal }) => untilAborted(signal).catch(() => undefined),
+    );
+    const leases = () => sql('SELECT token FROM cluster_leases');
+    for (const count of [1, 2]) {
+      await schedule.runNow('Jobs.tick');
+      const token = runs[count - 1].fencingToken;
+      expect(await leases()).toEqual([{ token }]);
+      get(LeaseNotices).announce({ token, reason: 'expired' });
+      await expect.poll(leases).toEqual([]);
+    }
+    await schedule.resume('Jobs.tick');
+    await expect.poll(outcomes).toEqual(['interrupted', 'interrupted']);
+    expect(await metrics()).not.toContain('outcome="finished"');
+  });
+
+  it('does not start a run whose lease has just expired', async () => {
+    captureLog();
+    const { schedule, get, runs } = await start([Cron(YEARLY), OncePerCluster()]);
+    const leases = get(Leases);
+    const acquire = leases.acquireInTransaction.bind(leases);
+    vi.spyOn(leases, 'acquireInTransaction').mockImplementationOnce(async (...args) => {
+      const lease = await acquire(...args);
+      lease.end('has expired while the event loop was blocked');
+      return lease;
+    });
+    await schedule.runNow('Jobs.tick');
+    expect(runs).toEqual([]);
+  });
+
+  it('does not report a run at shutdown that another member has recorded', async () => {
+    const log = captureLog();
+    const { schedule, sql, close } = await start(
+      [Cron(YEARLY, { disabled: true }), OncePerCluster()],
+      ({ signal }) => untilAborted(signal),
+      { shutdownGraceMs: 10 },
+    );
+    await schedule.runNow('Jobs.tick');
+    await sql(`UPDATE cluster_schedule_runs SET outcome = 'interrupted'`);
+    await close();
+    expect(log).toEqual([]);
   });
 
   it('gives every statement a deadline, so that a stalled one cannot stop the schedule', async () => {
