@@ -41,8 +41,8 @@ export class Relay {
   }
 
   /** Delays everything that the opening node sends. */
-  hold({ newConnections = true } = {}): void {
-    this.#holdsNew = newConnections;
+  hold(): void {
+    this.#holdsNew = true;
     for (const relayed of this.#relayed) this.#holding.add(relayed);
   }
 
