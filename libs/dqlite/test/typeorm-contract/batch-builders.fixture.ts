@@ -113,7 +113,7 @@ const WRITES: Factories = {
   'refer to the newest shop': ({ db }) =>
     insert(db, 'line', { shop: { id: () => '(SELECT max(id) FROM shop)' } }),
   'insert nothing': ({ db }) => insert(db, 'line', []),
-  'insert from a query': ({ db }) =>
+  'insert from a query, which PostgreSQL follows with RETURNING': ({ db }) =>
     db
       .createQueryBuilder()
       .insert()
