@@ -35,7 +35,7 @@ export function parseBatch(statements: unknown, driver: Driver): BatchInput[] {
       : parseSql(source, index);
     if (!parsed.writes && expectAffected !== undefined)
       throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
-    return { ...parsed, expectAffected };
+    return { source: parsed.source, writes: parsed.writes, expectAffected };
   });
 }
 

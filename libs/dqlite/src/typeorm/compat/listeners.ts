@@ -2,22 +2,38 @@
 import type { DataSource, ObjectLiteral, QueryBuilder } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
 
-/** The event of each kind of builder, as in `beforeInsert` and `afterInsertListeners`. */
-const ENTITY_EVENTS: Partial<Record<string, string>> = {
-  select: 'Load',
-  insert: 'Insert',
-  update: 'Update',
-  delete: 'Remove',
-  'soft-delete': 'SoftRemove',
-  restore: 'Recover',
+/** The methods of a subscriber for one event, and the fields of the metadata that list the entity's listeners. */
+interface Hooks {
+  readonly methods: readonly string[];
+  readonly lists: readonly string[];
+}
+
+function hooksOf(...events: readonly string[]): Hooks {
+  const methods = events.flatMap((event) => [`before${event}`, `after${event}`]);
+  return { methods, lists: methods.map((method) => `${method}Listeners`) };
+}
+
+/** By the builder's `queryType`. */
+const ENTITY_HOOKS: Partial<Record<string, Hooks>> = {
+  select: hooksOf('Load'),
+  insert: hooksOf('Insert'),
+  update: hooksOf('Update'),
+  delete: hooksOf('Remove'),
+  'soft-delete': hooksOf('SoftRemove'),
+  restore: hooksOf('Recover'),
 };
 
 /** Subscribers get these events whatever entity they listen to. */
-const GENERAL_EVENTS = ['Query', 'TransactionStart', 'TransactionCommit', 'TransactionRollback'];
+const GENERAL_HOOKS = hooksOf(
+  'Query',
+  'TransactionStart',
+  'TransactionCommit',
+  'TransactionRollback',
+);
 
 /** Whether a subscriber is called for every statement or transaction. */
 export function hasGeneralSubscriber({ subscribers }: DataSource): boolean {
-  return subscribers.some((it) => GENERAL_EVENTS.some((event) => handles(it, event)));
+  return subscribers.some((it) => handles(it, GENERAL_HOOKS));
 }
 
 /** Whether executing the builder may call a subscriber or a listener for one of its entities. */
@@ -26,23 +42,19 @@ export function callsListeners({
   expressionMap,
 }: QueryBuilder<ObjectLiteral>): boolean {
   const { aliases, callListeners, queryType } = expressionMap;
-  const event = ENTITY_EVENTS[queryType];
-  if (!callListeners || event === undefined) return false;
-  const subscribers = dataSource.subscribers.filter((it) => handles(it, event));
+  const hooks = ENTITY_HOOKS[queryType];
+  if (!callListeners || hooks === undefined) return false;
+  const subscribers = dataSource.subscribers.filter((it) => handles(it, hooks));
   return aliases.some((alias) => {
     if (!alias.hasMetadata) return false;
     const { metadata } = alias;
     return (
-      hooksOf(event).some((hook) => Reflect.get(metadata, `${hook}Listeners`)?.length > 0) ||
+      hooks.lists.some((list) => Reflect.get(metadata, list)?.length > 0) ||
       subscribers.some((it) => Broadcaster.prototype['isAllowedSubscriber'](it, metadata.target))
     );
   });
 }
 
-function handles(subscriber: object, event: string): boolean {
-  return hooksOf(event).some((hook) => Reflect.get(subscriber, hook) !== undefined);
-}
-
-function hooksOf(event: string): string[] {
-  return [`before${event}`, `after${event}`];
+function handles(subscriber: object, { methods }: Hooks): boolean {
+  return methods.some((method) => Reflect.get(subscriber, method) !== undefined);
 }
