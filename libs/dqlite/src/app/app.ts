@@ -1,7 +1,8 @@
 /** A member of a dqlite cluster. It manages the node, its files and its role, and joins and leaves the cluster. */
 import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
-import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
+import { DqliteClient, type DqliteClientOptions } from '../client/index.js';
+import { LeaderSearch } from '../client/leader/leader-search.js';
 import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
@@ -122,7 +123,7 @@ export class DqliteApp {
       options,
       directory,
       store,
-      connector: new LeaderConnector({ dial, servers: () => leaderCandidates(store, options) }),
+      search: new LeaderSearch({ dial, servers: () => leaderCandidates(store, options) }),
       prober: new Prober(dial),
       emit: (event) => options.onEvent?.(event),
       holdClients: (timeout) => holdClients(clients, timeout),
@@ -215,6 +216,8 @@ export class DqliteApp {
       this.#transactions.changed(isOpen);
       options.onTransaction?.(isOpen);
     };
+    // A client with its own timing cannot share the member's search.
+    const timing = options.attemptTimeoutMs ?? options.staggerMs ?? options.maxBackoffMs;
     const client = new DqliteClient(
       {
         ...options,
@@ -224,6 +227,7 @@ export class DqliteApp {
         onTransaction,
       },
       this.#replica,
+      timing === undefined ? this.#context.search : undefined,
     );
     this.#clients.add(client);
     return client;
@@ -356,7 +360,7 @@ export class DqliteApp {
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
     await this.#loop.stop();
-    this.#context.connector.close();
+    this.#context.search.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
     this.#replica.close();
     await this.#replicaLoop.stop();

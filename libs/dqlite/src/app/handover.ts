@@ -62,6 +62,9 @@ async function promoteSuccessor(
   session: LeaderSession,
   signal: AbortSignal,
 ): Promise<boolean> {
+  // A spare has no successor, and need not probe the other members.
+  const self = (await session.view())?.members.find(({ id }) => id === context.id);
+  if (self?.role === 'spare') return false;
   const promotion = new AbortController();
   try {
     for (;;) {

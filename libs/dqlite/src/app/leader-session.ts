@@ -1,6 +1,9 @@
 /** A connection to the leader for reading and changing the membership. */
 import { isDqliteError } from '../errors/index.js';
-import type { DqliteConnection, LeaderConnector } from '../client/index.js';
+import { Deadline } from '../client/deadline.js';
+import type { DqliteConnection } from '../client/index.js';
+import { IdleConnections } from '../client/leader/idle-connections.js';
+import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
@@ -9,6 +12,7 @@ import type { MemberState, RoleStep } from './roles/index.js';
 const REQUEST_TIMEOUT_MS = 10_000;
 /** A promotion waits until the node has the whole log (dqlite-protocol.md, "Membership"). */
 const PROMOTION_TIMEOUT_MS = 60_000;
+const NOT_PROBED = { online: false, failureDomain: 0n, weight: 0n };
 
 /** The cluster as the leader reports it. */
 export interface ClusterView {
@@ -17,7 +21,7 @@ export interface ClusterView {
 }
 
 export interface LeaderSessionOptions {
-  readonly connector: LeaderConnector;
+  readonly search: LeaderSearch;
   readonly prober: Prober;
   readonly signal: AbortSignal;
   /** Timeout of leader discovery. */
@@ -29,15 +33,18 @@ export async function withLeaderSession<T>(
   options: LeaderSessionOptions,
   work: (session: LeaderSession) => Promise<T>,
 ): Promise<T> {
-  const { connector, signal, prober, searchTimeoutMs } = options;
-  const connection = await connector.connect({ signal, deadlineMs: searchTimeoutMs });
+  const { search, signal, prober, searchTimeoutMs } = options;
+  const connection = await search.connect(new Deadline({ signal, deadlineMs: searchTimeoutMs }));
+  const session = new LeaderSession(connection, prober, signal);
   try {
-    const result = await work(new LeaderSession(connection, prober, signal));
-    connector.release(connection);
+    const result = await work(session);
+    search.release(connection);
     return result;
   } catch (error) {
     connection.close();
     throw error;
+  } finally {
+    session.close();
   }
 }
 
@@ -45,6 +52,8 @@ export class LeaderSession {
   readonly #connection: DqliteConnection;
   readonly #prober: Prober;
   readonly #signal: AbortSignal;
+  /** The probes of one session share their connections. A later session also tests that a member accepts new ones. */
+  readonly #probed = new IdleConnections();
 
   constructor(connection: DqliteConnection, prober: Prober, signal: AbortSignal) {
     this.#connection = connection;
@@ -64,10 +73,19 @@ export class LeaderSession {
     return leader === undefined ? undefined : { leader, members };
   }
 
-  /** The members, with the result of probing each one. */
-  async states(): Promise<{ leader: NodeInfo; members: MemberState[] }> {
+  /**
+   * The members, with the result of probing each one.
+   *
+   * @param isRelevant selects the members to probe. The others count as offline. Default: all members.
+   */
+  async states(
+    isRelevant: (member: NodeInfo) => boolean = () => true,
+  ): Promise<{ leader: NodeInfo; members: MemberState[] }> {
     const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
-    const states = await this.#prober.probe(members, this.#signal);
+    const probed = await this.#prober.probe(members.filter(isRelevant), this.#signal, this.#probed);
+    const states = members.map(
+      (member) => probed.find(({ id }) => id === member.id) ?? { ...member, ...NOT_PROBED },
+    );
     const leader = members.find(({ address }) => address === this.address);
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
   }
@@ -113,6 +131,11 @@ export class LeaderSession {
       }
     }
     throw rejection;
+  }
+
+  /** Closes the connections of the probes. The connection to the leader belongs to the caller. */
+  close(): void {
+    this.#probed.close();
   }
 
   /**

@@ -1,5 +1,5 @@
 /** The dependencies that a member's cluster operations share. */
-import type { LeaderConnector } from '../client/index.js';
+import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { NodeDirectory } from './files/index.js';
 import { withLeaderSession, type LeaderSession } from './leader-session.js';
 import type { MemberStore } from './member-store.js';
@@ -15,7 +15,8 @@ export interface MemberContext {
   readonly options: ResolvedOptions;
   readonly directory: NodeDirectory;
   readonly store: MemberStore;
-  readonly connector: LeaderConnector;
+  /** Shared with the member's clients. */
+  readonly search: LeaderSearch;
   readonly prober: Prober;
   readonly emit: (event: AppEvent) => void;
   /**
@@ -27,12 +28,12 @@ export interface MemberContext {
 
 /** Calls {@link withLeaderSession} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
 export function callLeader<T>(
-  { connector, prober }: MemberContext,
+  { search, prober }: MemberContext,
   signal: AbortSignal,
   work: (session: LeaderSession) => Promise<T>,
   searchTimeoutMs = 30_000,
 ): Promise<T> {
-  return withLeaderSession({ connector, prober, signal, searchTimeoutMs }, work);
+  return withLeaderSession({ search, prober, signal, searchTimeoutMs }, work);
 }
 
 /** Applies a role change, and emits an event for it. */

@@ -1,6 +1,7 @@
 /** Probes which members are online, and reads their failure domains and weights. */
-import { availableParallelism } from 'node:os';
-import { DqliteConnection, type NodeMetadata, type WaitOptions } from '../client/index.js';
+import type { DqliteConnection, NodeMetadata, WaitOptions } from '../client/index.js';
+import { IdleConnections } from '../client/leader/idle-connections.js';
+import { timingFor } from '../client/leader/poll-schedule.js';
 import { sleep as pause } from '../timers.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { MemberState } from './roles/index.js';
@@ -9,6 +10,8 @@ import type { MemberState } from './roles/index.js';
 const PROBE_TIMEOUT_MS = 2000;
 /** The delay before a failed probe is retried. */
 const RETRY_DELAY_MS = 500;
+/** With fewer concurrent probes, offline members delay the others. With more, the TLS handshakes delay each other. */
+const CONCURRENT_PROBES = 16;
 
 /**
  * Requests the members' metadata, and caches it for when they are offline.
@@ -26,18 +29,27 @@ export class Prober {
     this.#dial = dial;
   }
 
-  /** The states of all `members`, in the same order. Rejects only if `signal` aborts. */
-  async probe(members: readonly NodeInfo[], signal: AbortSignal): Promise<MemberState[]> {
+  /**
+   * The states of all `members`, in the same order. Rejects only if `signal` aborts.
+   *
+   * @param connections keeps the connections for further probes. Default: each probe has its own connection.
+   */
+  async probe(
+    members: readonly NodeInfo[],
+    signal: AbortSignal,
+    connections?: IdleConnections,
+  ): Promise<MemberState[]> {
     const responses = new Map<bigint, NodeMetadata>();
     const waiting = [...members];
     const work = async (): Promise<void> => {
+      // Each worker has its own signal, because Node warns about a signal with more than ten listeners.
+      const own = AbortSignal.any([signal]);
       for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
-        const metadata = await this.#probeWithRetry(member, signal);
+        const metadata = await this.#probeWithRetry(member, members, own, connections);
         if (metadata !== undefined) responses.set(member.id, metadata);
       }
     };
-    // Use at least four workers, so that one offline node does not delay the others on a small machine.
-    const workers = Math.max(4, availableParallelism());
+    const workers = Math.min(CONCURRENT_PROBES, members.length);
     await Promise.all(Array.from({ length: workers }, work));
     signal.throwIfAborted();
     for (const [id, metadata] of responses) this.#known.set(id, metadata);
@@ -57,17 +69,30 @@ export class Prober {
    * The configuration in a node's own log, whether committed or not. `undefined` if the node does not respond in time.
    */
   membersKnownTo(address: string, signal: AbortSignal): Promise<NodeInfo[] | undefined> {
-    return this.#request(address, signal, (node, wait) => node.cluster(wait));
+    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
+    return this.#request(address, timeout, (node, wait) => node.cluster(wait));
   }
 
   async #probeWithRetry(
-    { id, address }: NodeInfo,
+    { id, address, role }: NodeInfo,
+    members: readonly NodeInfo[],
     signal: AbortSignal,
+    connections: IdleConnections | undefined,
   ): Promise<NodeMetadata | undefined> {
-    let metadata = await this.#describe(address, signal);
+    const describe = (deadlineMs: number): Promise<NodeMetadata | undefined> =>
+      this.#request(
+        address,
+        { signal, deadlineMs },
+        (node, wait) => node.describe(wait),
+        connections,
+      );
+    let metadata = await describe(PROBE_TIMEOUT_MS);
     if (metadata === undefined && !this.#offline.has(id)) {
       await pause(RETRY_DELAY_MS, undefined, { signal }).catch(() => undefined);
-      metadata = await this.#describe(address, signal);
+      // A voter or a stand-by may be busy with the handshakes of all members, and would lose its role.
+      metadata = await describe(
+        role === 'spare' ? PROBE_TIMEOUT_MS : timingFor(members).attemptTimeoutMs,
+      );
     }
     signal.throwIfAborted();
     if (metadata === undefined) this.#offline.add(id);
@@ -75,24 +100,22 @@ export class Prober {
     return metadata;
   }
 
-  #describe(address: string, signal: AbortSignal): Promise<NodeMetadata | undefined> {
-    return this.#request(address, signal, (node, wait) => node.describe(wait));
-  }
-
   async #request<T>(
     address: string,
-    signal: AbortSignal,
+    wait: WaitOptions,
     send: (node: DqliteConnection, wait: WaitOptions) => Promise<T>,
+    connections?: IdleConnections,
   ): Promise<T | undefined> {
-    const wait = { signal, deadlineMs: PROBE_TIMEOUT_MS };
-    let connection: DqliteConnection | undefined;
+    const pool = connections ?? new IdleConnections();
+    let connection = pool.take(address);
     try {
-      connection = await DqliteConnection.connect({ dial: this.#dial, address, ...wait });
+      connection ??= await pool.connect({ dial: this.#dial, address, ...wait });
       return await send(connection, wait);
     } catch {
       return undefined;
     } finally {
-      connection?.close();
+      if (connection !== undefined) pool.keep(connection);
+      if (connections === undefined) pool.close();
     }
   }
 }

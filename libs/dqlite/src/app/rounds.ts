@@ -6,7 +6,7 @@ import { observeAbsence, type Absence } from './absence.js';
 import type { ClusterView, LeaderSession } from './leader-session.js';
 import { declareWeight } from './local-node.js';
 import { callLeader, takeStep, type MemberContext } from './member-context.js';
-import { decideAdjust, decideAssume } from './roles/index.js';
+import { decideAdjust, decideAssume, hasVacancyFor, needsSecondVoter } from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
 import { untilAbort } from '../until-abort.js';
@@ -73,7 +73,8 @@ export class Rounds {
     const listed = new Set(view.members.map(({ id }) => id));
     const isChanged = this.#isReady
       ? view.leader.id === context.id && (await this.#adjust(session, signal))
-      : await this.#assume(session, signal);
+      : hasVacancyFor(view.members, context.id, context.options) &&
+        (await this.#assume(session, signal));
     this.#settled = listed;
     if (!isChanged) return view;
     const changed = await session.view();
@@ -105,7 +106,11 @@ export class Rounds {
     const { context } = this.#options;
     const timeout = timeLimit(CONFLICT_TIMEOUT_MS);
     for (let hasConflicted = false; ; hasConflicted = true) {
-      const { members } = await session.states();
+      // All members may start at once, so they probe the other spares only if they have to.
+      let { members } = await session.states(
+        ({ id, role }) => role !== 'spare' || id === context.id,
+      );
+      if (needsSecondVoter(members)) ({ members } = await session.states());
       const steps = decideAssume(members, context.id, context.options);
       try {
         for (const step of steps) await takeStep(context, session, step);

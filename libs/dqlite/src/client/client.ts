@@ -32,6 +32,7 @@ import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
 import { FifoLock } from './fifo-lock.js';
 import { CallRunner, type Call } from './leader/call-runner.js';
 import { LeaderConnector } from './leader/leader-connector.js';
+import { LeaderSearch } from './leader/leader-search.js';
 import { laneOf, LeaderPool } from './leader/leader-pool.js';
 import { ReadBarrier } from './leader/read-barrier.js';
 import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
@@ -52,6 +53,8 @@ export class DqliteClient {
   readonly #pool: LeaderPool;
   readonly #local: LocalPool;
   readonly #connector: LeaderConnector;
+  /** Undefined if the client shares its member's search. */
+  readonly #ownSearch: LeaderSearch | undefined;
   readonly #calls: CallRunner;
   readonly #writers: FifoLock;
   readonly #group: GroupCommit;
@@ -61,16 +64,22 @@ export class DqliteClient {
   readonly #host: LeaseHost;
   #closed: DqliteError | undefined;
 
-  /** @param replica given by `DqliteApp.client()`. Without it, reads at the `local` level are linearizable. */
-  constructor(options: DqliteClientOptions, replica?: Replica) {
+  /**
+   * @param replica given by `DqliteApp.client()`. Without it, reads at the `local` level are linearizable.
+   * @param sharedSearch given by `DqliteApp.client()`
+   */
+  constructor(options: DqliteClientOptions, replica?: Replica, sharedSearch?: LeaderSearch) {
     this.database = checkDatabaseName(options.database);
     this.deadlineMs = options.deadlineMs ?? DEFAULT_DEADLINE_MS;
     const connection = { schema: { value: 0 }, ...options.connection };
-    this.#connector = new LeaderConnector({ ...options, connection });
+    const search = sharedSearch ?? new LeaderSearch(options);
+    this.#ownSearch = search === sharedSearch ? undefined : search;
+    this.#connector = new LeaderConnector({ ...options, connection }, search);
     this.#barrier = new ReadBarrier({ dial: options.dial, deadlineMs: this.deadlineMs });
     this.#poolSize = options.poolSize ?? 8;
     this.#pool = new LeaderPool({
       connector: this.#connector,
+      search,
       database: this.database,
       size: this.#poolSize,
       silenceMs: options.silenceMs,
@@ -350,6 +359,7 @@ export class DqliteClient {
       this.#pool.close(this.#closed);
       this.#writers.close(this.#closed);
       this.#barrier.close(this.#closed);
+      this.#ownSearch?.close();
     }
     const grace = new Deadline({ deadlineMs: CLOSE_GRACE_MS });
     await Promise.all([this.#pool.drain(CLOSE_GRACE_MS), this.#local.close(this.#closed, grace)]);

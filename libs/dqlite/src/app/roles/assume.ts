@@ -1,4 +1,5 @@
 /** Decides which role a node assumes when it starts. */
+import type { NodeInfo, NodeRole } from '../../values.js';
 import { orderForPromotion } from './candidates.js';
 import {
   isLeaving,
@@ -11,6 +12,25 @@ import { mayAddVoter } from './guards.js';
 
 /** A smaller cluster keeps a single voter, because two voters tolerate no failure: a quorum needs both. */
 export const SMALLEST_REPLICATED_CLUSTER = 3;
+
+/**
+ * Whether `selfId` is a spare, and the configuration lacks a voter or a stand-by. Otherwise a starting node need not
+ * probe any member: the leader's adjustment replaces those that are offline.
+ */
+export function hasVacancyFor(
+  members: readonly NodeInfo[],
+  selfId: bigint,
+  targets: RoleTargets,
+): boolean {
+  const count = (role: NodeRole): number => members.filter((member) => member.role === role).length;
+  const isSpare = members.some(({ id, role }) => id === selfId && role === 'spare');
+  return isSpare && (count('voter') < targets.voters || count('stand-by') < targets.standBys);
+}
+
+/** Whether only one voter is online. Otherwise {@link decideAssume} does not depend on the other spares. */
+export function needsSecondVoter(members: readonly MemberState[]): boolean {
+  return onlineHolders(members, 'voter').length === 1;
+}
 
 /**
  * The changes that the starting node `selfId` requests from the leader, in order. Empty if it keeps its role.
@@ -37,7 +57,7 @@ export function decideAssume(
   if (!mayAddVoter(members)) return [];
   const reason = 'too few voters are online';
   const selfPromotion: RoleStep = { role: 'voter', candidates: [self], reason };
-  if (voters.length !== 1) return [selfPromotion];
+  if (!needsSecondVoter(members)) return [selfPromotion];
   const others = members.filter(
     (member) =>
       member.online && member.role !== 'voter' && member.id !== selfId && !isLeaving(member),

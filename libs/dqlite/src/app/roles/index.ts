@@ -1,6 +1,6 @@
 /** Role decisions. All are pure functions from the members' states to the next change. */
 export { decideAdjust } from './adjust.js';
-export { decideAssume } from './assume.js';
+export { decideAssume, hasVacancyFor, needsSecondVoter } from './assume.js';
 export {
   isLeaving,
   LEAVING_WEIGHT,

@@ -42,7 +42,7 @@ interface Entry {
 
 export class Channel {
   readonly address: string;
-  readonly decoder: FrameDecoder;
+  readonly decoder = new FrameDecoder();
   /** Called with the position of each response to a write or within a transaction, before the caller sees it. */
   onPosition: ((position: Position | undefined) => void) | undefined;
   readonly #stream: Duplex;
@@ -57,9 +57,8 @@ export class Channel {
   readonly #closeListeners = new Set<(cause: Error) => void>();
 
   /** Takes ownership of `stream` and sends the handshake. */
-  constructor(stream: Duplex, address: string, maxBodyBytes?: number) {
+  constructor(stream: Duplex, address: string) {
     this.address = address;
-    this.decoder = new FrameDecoder(maxBodyBytes === undefined ? {} : { maxBodyBytes });
     this.#stream = stream;
     if (stream instanceof Socket) stream.setNoDelay(true);
     stream.on('data', (chunk: Buffer) => this.#receive(chunk));

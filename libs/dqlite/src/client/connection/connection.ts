@@ -48,8 +48,8 @@ export interface ConnectOptions extends WaitOptions {
 export class DqliteConnection {
   readonly #channel: Channel;
   readonly #node: NodeRequests;
-  readonly #schema: SchemaGeneration;
-  readonly #preparedStatements: number;
+  #schema: SchemaGeneration = { value: 0 };
+  #preparedStatements = PREPARED_STATEMENTS;
   #session: SqlSession | undefined;
   #isAbandoned = false;
   #hasPinnedEngine = false;
@@ -58,20 +58,19 @@ export class DqliteConnection {
   private constructor(channel: Channel, options: ConnectOptions) {
     this.#channel = channel;
     this.#node = new NodeRequests(channel);
-    this.#schema = options.schema ?? { value: 0 };
-    this.#preparedStatements = options.preparedStatements ?? PREPARED_STATEMENTS;
+    this.configure(options);
   }
 
   /** Dials the node and sends the protocol handshake. The node need not be the leader. */
   static async connect(options: ConnectOptions): Promise<DqliteConnection> {
-    const { dial, address, maxBodyBytes } = options;
+    const { dial, address } = options;
     const deadline = new Deadline(options);
     const what = `Connecting to ${address}`;
     deadline.check(what);
     const timeout = deadline.toSignal();
     try {
       const stream = await inRootContext(() => dial(address, timeout.signal));
-      return new DqliteConnection(new Channel(stream, address, maxBodyBytes), options);
+      return new DqliteConnection(new Channel(stream, address), options);
     } catch (error) {
       if (deadline.isOver || timeout.signal.aborted) throw deadline.error(what);
       if (isDqliteError(error)) throw error;
@@ -80,6 +79,14 @@ export class DqliteConnection {
     } finally {
       timeout.dispose();
     }
+  }
+
+  /** @internal Applies the options of the connection's owner. No database may be open yet. */
+  configure(options: Pick<ConnectOptions, 'maxBodyBytes' | 'schema' | 'preparedStatements'>): void {
+    const { decoder } = this.#channel;
+    decoder.maxBodyBytes = options.maxBodyBytes ?? decoder.maxBodyBytes;
+    this.#schema = options.schema ?? this.#schema;
+    this.#preparedStatements = options.preparedStatements ?? this.#preparedStatements;
   }
 
   get address(): string {

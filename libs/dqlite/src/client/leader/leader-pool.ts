@@ -5,7 +5,9 @@ import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
+import { ConnectionWaiters } from './connection-waiters.js';
 import type { LeaderConnector } from './leader-connector.js';
+import type { LeaderSearch } from './leader-search.js';
 import { LeaderWatch } from './leader-watch.js';
 import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
 
@@ -51,6 +53,8 @@ export interface PooledConnection {
 
 export interface LeaderPoolOptions {
   readonly connector: LeaderConnector;
+  /** The search that `connector` uses. */
+  readonly search: LeaderSearch;
   readonly database: string;
   /** Maximum number of connections in use, without the holder of the write lock and shared transactions. */
   readonly size: number;
@@ -81,6 +85,10 @@ export class LeaderPool {
   readonly #inUse = new Set<DqliteConnection>();
   /** Connected, but still opening the database. */
   readonly #opening = new Set<DqliteConnection>();
+  readonly #waiters = new ConnectionWaiters({
+    connect: (deadline) => this.#connect(deadline),
+    keep: (connection) => this.#keep(connection),
+  });
   readonly #watch: LeaderWatch;
   readonly #snapshots: SnapshotWatch;
   readonly #onAbandoned: (address: string) => void;
@@ -90,6 +98,7 @@ export class LeaderPool {
 
   constructor({
     connector,
+    search,
     database,
     size,
     silenceMs,
@@ -105,7 +114,7 @@ export class LeaderPool {
     this.#onAbandoned = onAbandoned;
     this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse });
     this.#watch = new LeaderWatch({
-      connector,
+      search,
       silenceMs,
       connections: () => [...this.#inUse, ...this.#opening],
       onLeaderChanged: (leader, silent) => this.#abandon(leader, silent),
@@ -149,13 +158,15 @@ export class LeaderPool {
           return this.request(deadline, lane, onAcquired, rejected);
         });
       }
-      this.#connect(deadline).then(
-        (connection) => onAcquired(this.#checkOut(connection, slot)),
-        (error: unknown) => {
+      this.#waiters.add({
+        deadline,
+        opened: (connection) => onAcquired(this.#checkOut(connection, slot)),
+        failed: (error) => {
           slot?.release();
           rejected(error);
         },
-      );
+        retry: () => proceed(slot),
+      });
     };
     const slots = lane === 'internal' ? this.#internalSlots : this.#slots;
     if (lane === 'writer') proceed(slots.tryAcquire() ? slots : undefined);
@@ -243,7 +254,8 @@ export class LeaderPool {
 
   async #connect(deadline: Deadline): Promise<DqliteConnection> {
     const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-    const connection = await this.#connector.connect({ ...wait, joinsSearch: true });
+    const calledAt = deadline.at - deadline.ms;
+    const connection = await this.#connector.connect({ ...wait, joinsSearch: true, calledAt });
     this.#opening.add(connection);
     this.#watch.wake();
     try {
@@ -290,12 +302,16 @@ export class LeaderPool {
     return { connection, tryMarkSharing, release: () => this.#release(connection, slot) };
   }
 
+  #keep(connection: DqliteConnection): void {
+    if (this.#closed !== undefined || !connection.isReusable) return connection.close();
+    this.#idleSince.set(connection, performance.now());
+    this.#idle.push(connection);
+    this.#waiters.offer();
+  }
+
   #release(connection: DqliteConnection, slot: FifoLock | undefined): void {
     if (!this.#inUse.delete(connection)) return;
-    if (this.#closed === undefined && connection.isReusable) {
-      this.#idleSince.set(connection, performance.now());
-      this.#idle.push(connection);
-    } else connection.close();
+    this.#keep(connection);
     slot?.release();
     if (this.#inUse.size === 0) this.#onDrained?.();
   }

@@ -2,7 +2,8 @@
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
-import type { LeaderConnector } from './leader-connector.js';
+import { Deadline } from '../deadline.js';
+import type { LeaderSearch } from './leader-search.js';
 
 const SEARCH_TIMEOUT_MS = 5_000;
 /** While there is no new leader, the pause between checks doubles up to this limit. */
@@ -11,7 +12,7 @@ const MAX_PAUSE_MS = 8_000;
 const SILENCE_MS = 1_000;
 
 export interface LeaderWatchOptions {
-  readonly connector: Pick<LeaderConnector, 'connect'>;
+  readonly search: Pick<LeaderSearch, 'address'>;
   /** The connections that are in use or being opened. */
   readonly connections: () => Iterable<DqliteConnection>;
   /** Called with the current leader, and the connections to other nodes that have stayed silent. */
@@ -89,16 +90,10 @@ export class LeaderWatch {
     else this.#pauseMs = Math.min(this.#pauseMs * 2, MAX_PAUSE_MS);
   }
 
-  async #leader(): Promise<string | undefined> {
+  #leader(): Promise<string | undefined> {
     const wait = { signal: this.#closing.signal, deadlineMs: SEARCH_TIMEOUT_MS };
-    try {
-      const connection = await this.#options.connector.connect(wait);
-      connection.close();
-      return connection.address;
-    } catch {
-      // There is no leader at the moment. The next check tries again.
-      return undefined;
-    }
+    // If there is no leader at the moment, the next check tries again.
+    return this.#options.search.address(new Deadline(wait)).catch(() => undefined);
   }
 
   #progress(): Map<DqliteConnection, number> {
