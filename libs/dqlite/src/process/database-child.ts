@@ -13,6 +13,7 @@ import { clearTimeout, setTimeout } from '../timers.js';
 import { CrashOutput } from './crash-output.js';
 import { deserializeError } from './serialized-error.js';
 import { parseFromChild, TRANSACTION_STATE, type ToChild } from './messages.js';
+import { SocketQueue } from './socket-queue.js';
 
 /** What a response carries, depending on the request. */
 interface Result {
@@ -68,8 +69,9 @@ export class DatabaseChild {
   readonly exited: Promise<DqliteError>;
   readonly #process: ChildProcess;
   readonly #pending = new Map<number, Pending>();
+  readonly #sockets = new SocketQueue((...next) => this.#sendSocket(...next));
   /**
-   * Sockets that are queued for the child. Node detaches a socket's handle when it sends it, so the handle is kept too.
+   * Sockets in the queue of the IPC channel. Node detaches a socket's handle when it sends it, so the handle is kept too.
    */
   readonly #queuedSockets = new Map<Socket, SocketHandle | undefined>();
   /** The handle that was sent last. Node leaks it if the child exits before acknowledging it. */
@@ -93,6 +95,7 @@ export class DatabaseChild {
       const onEnd = (reason: string) => {
         const error = new DqliteError('NODE_CRASHED', { reason }, { cause: this.#output.frames });
         for (const pending of this.#pending.values()) pending.settle(error);
+        this.#sockets.clear();
         for (const [socket, handle] of this.#queuedSockets) {
           socket.destroy();
           handle?.close();
@@ -172,17 +175,7 @@ export class DatabaseChild {
    * Passes an accepted TCP socket to the child. The local socket is destroyed once it is sent, or if it cannot be sent.
    */
   sendSocket(socket: Socket, head: Buffer): void {
-    const handle = detachSocket(socket);
-    this.#queuedSockets.set(socket, handle);
-    const forget = () => {
-      this.#queuedSockets.delete(socket);
-      socket.destroy();
-    };
-    const sent = () => {
-      this.#unconfirmed = handle;
-      forget();
-    };
-    if (!this.#send({ type: 'accept', head }, socket, sent)) forget();
+    this.#sockets.add(socket, head);
   }
 
   /**
@@ -234,6 +227,21 @@ export class DatabaseChild {
         pending.settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
       }
     });
+  }
+
+  #sendSocket(socket: Socket, head: Buffer, done: () => void): void {
+    const handle = detachSocket(socket);
+    this.#queuedSockets.set(socket, handle);
+    const forget = () => {
+      this.#queuedSockets.delete(socket);
+      socket.destroy();
+      done();
+    };
+    const sent = () => {
+      this.#unconfirmed = handle;
+      forget();
+    };
+    if (!this.#send({ type: 'accept', head }, socket, sent)) forget();
   }
 
   #send(message: ToChild, socket?: Socket, sent: () => void = () => undefined): boolean {

@@ -205,9 +205,7 @@ export class DqliteProcess implements NodeHost {
       socket.destroy();
       return;
     }
-    socket.pause();
-    const rest: unknown = socket.read();
-    child.sendSocket(socket, Buffer.isBuffer(rest) ? Buffer.concat([head, rest]) : head);
+    child.sendSocket(socket, head);
   }
 
   acceptStream(stream: Duplex, peerCertificate: string): void {
