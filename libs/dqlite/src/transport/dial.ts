@@ -1,5 +1,5 @@
 /** Opens streams that speak dqlite to the node at an address: over TCP, TLS, or a member's Core API port. */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { connect as connectNet, type Socket } from 'node:net';
 import { finished, type Duplex } from 'node:stream';
 import {
@@ -13,7 +13,13 @@ import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
 import { clearTimeout, setTimeout } from '../timers.js';
-import { firstDnsName, fingerprintOf, isWithinDates, type Fingerprint } from './certificates.js';
+import {
+  firstDnsName,
+  fingerprintOf,
+  isWithinDates,
+  parseCertificate,
+  type Fingerprint,
+} from './certificates.js';
 import { DQLITE_ALPN, parseUpgradeResponse, upgradeRequest } from './upgrade.js';
 
 export interface TlsDialOptions {
@@ -309,7 +315,7 @@ function closeAfterResponse(socket: TLSSocket): void {
 
 function certificateFrom(pem: string | undefined, address: string): X509Certificate {
   try {
-    return new X509Certificate(pem ?? '');
+    return parseCertificate(pem ?? '');
   } catch (cause) {
     throw lost(address, new Error('the trusted certificate cannot be read', { cause }));
   }

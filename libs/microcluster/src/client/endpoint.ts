@@ -73,27 +73,6 @@ export function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
   };
 }
 
-/** A parsed certificate that a member must present. */
-interface Pinned {
-  readonly der: Buffer;
-  readonly dnsNames: readonly string[];
-}
-
-/** The size of the cache. A cluster has fewer certificates than this at any time. */
-const MAX_PINNED = 16;
-const knownPinned = new Map<string, Pinned>();
-
-/** Parses a certificate and caches the result, because every call between members needs the cluster certificate. */
-function readPinned(pem: string): Pinned {
-  let pinned = knownPinned.get(pem);
-  if (pinned === undefined) {
-    pinned = { der: certificateDer(pem), dnsNames: dnsNamesOf(pem) };
-    if (knownPinned.size >= MAX_PINNED) knownPinned.clear();
-    knownPinned.set(pem, pinned);
-  }
-  return pinned;
-}
-
 /**
  * The TLS options for a connection between members, without the address.
  *
@@ -104,7 +83,7 @@ export function memberTls(
   trusted: readonly string[],
   identity: MemberTarget['identity'],
 ): tls.ConnectionOptions {
-  const [serverName] = trusted.flatMap((certificate) => readPinned(certificate).dnsNames);
+  const [serverName] = trusted.flatMap(dnsNamesOf);
   return {
     ca: [...trusted],
     // Trust a CA-signed certificate directly, without its issuer.
@@ -126,7 +105,7 @@ export function memberEndpoint(
   const parsed = Address.parse(address);
   const label = parsed.toString();
   const certificates = typeof trusted === 'string' ? [trusted] : trusted;
-  const pins = certificates.map((certificate) => readPinned(certificate).der);
+  const pins = certificates.map(certificateDer);
   const requirePinned = (socket: tls.TLSSocket): void => {
     const presented = socket.getPeerX509Certificate()?.raw;
     if (presented !== undefined && pins.some((pin) => pin.equals(presented))) {

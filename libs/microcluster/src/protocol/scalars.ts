@@ -1,5 +1,5 @@
 /** Codecs for the scalar types of the wire format (protocol.md, "Data types"). */
-import { X509Certificate } from 'node:crypto';
+import { parseCertificate } from '@microcluster/dqlite/internal/dialing';
 import { z } from 'zod';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
 import { Address, DEFAULT_PORT, canonicalAddress } from './address.js';
@@ -94,7 +94,7 @@ export const privateKeySchema = z
 export const certificateSchema = z.codec(text, text, {
   decode: (value, context) => {
     try {
-      return new X509Certificate(value).toString();
+      return parseCertificate(value).toString();
     } catch {
       context.issues.push({
         code: 'custom',

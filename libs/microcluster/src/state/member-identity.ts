@@ -14,8 +14,6 @@ export class MemberIdentity {
   server: KeyPair;
   /** The key pair that all members share and present on the Core API listener. */
   private clusterPair: KeyPair | undefined;
-  /** By PEM. Open connections are checked often, and parsing a certificate is slow. */
-  private readonly fingerprints = new Map<string, string>();
 
   constructor(initial: { name: string; address: string; server: KeyPair; cluster?: KeyPair }) {
     this.name = initial.name;
@@ -69,10 +67,7 @@ export class MemberIdentity {
   }
 
   private includes(certificates: readonly string[], fingerprint: string): boolean {
-    return certificates.some((pem) => {
-      if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, fingerprintOf(pem));
-      return this.fingerprints.get(pem) === fingerprint;
-    });
+    return certificates.some((pem) => fingerprintOf(pem) === fingerprint);
   }
 
   get hasCluster(): boolean {

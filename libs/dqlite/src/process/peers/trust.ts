@@ -1,5 +1,5 @@
 /** The certificates that a node accepts from clients and from servers. The owner of the trust store provides them. */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { TunnelTrust } from '../../node-host.js';
 import { currentDate } from '../../timers.js';
 import {
@@ -22,7 +22,7 @@ export class Trust {
     this.#servers = new Set(source.trustedServers.map(fingerprintOfPem));
     // Parsed only for validation: an invalid key pair must not replace a valid one.
     for (const identity of [source.identity, source.serving]) {
-      fingerprintOf(new X509Certificate(identity.certificate));
+      fingerprintOfPem(identity.certificate);
     }
   }
 

@@ -6,7 +6,10 @@ import {
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
-import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
+import {
+  alternativeNamesOf,
+  parseCertificate as parsePem,
+} from '@microcluster/dqlite/internal/dialing';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { certificateBlocks, labelsIn, privateKeyIn } from '../../protocol/pem.js';
@@ -125,7 +128,9 @@ export function pemOfCertificate(der: Buffer): string {
 
 function parseCertificate(certificate: string | Buffer): X509Certificate {
   try {
-    return new X509Certificate(certificate);
+    return typeof certificate === 'string'
+      ? parsePem(certificate)
+      : new X509Certificate(certificate);
   } catch (cause) {
     throw new InvalidValueError(
       'Failed to decode certificate: send one X.509 certificate as PEM.',

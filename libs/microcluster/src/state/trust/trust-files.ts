@@ -2,6 +2,7 @@
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { z } from 'zod';
 import { toError } from '../../errors/causes.js';
 import { isSystemError } from '../../errors/system-error.js';
@@ -40,22 +41,52 @@ export function trustFileName(name: string): string {
   return fileNameOf(STATE_LAYOUT.trustEntry, name);
 }
 
+/** An entry, and the version of the file that it was read from. Times are from `performance.now()`. */
+interface CachedEntry {
+  readonly entry: TrustEntry;
+  readonly version: string;
+  readonly firstReadAt: number;
+  readonly lastReadAt: number;
+}
+
+/** By file name. It lets a change of one member's file cost about the same in a cluster of any size. */
+export type TrustFileCache = Map<string, CachedEntry>;
+
+/** Two writes within this many milliseconds may give a file the same timestamps. */
+const TIMESTAMP_RESOLUTION_MS = 2_000;
+
 /** Reads every regular file that ends in `.yaml`, and ignores all others. */
-export async function readTrustFiles(directory: string): Promise<TrustFiles> {
+export async function readTrustFiles(
+  directory: string,
+  cache: TrustFileCache = new Map(),
+): Promise<TrustFiles> {
   const entries = new Map<string, TrustEntry>();
   const invalidFiles = new Map<string, Error>();
-  for (const file of (await readdir(directory)).toSorted()) {
-    if (!STATE_LAYOUT.trustEntry.pattern.test(file)) continue;
+  const files = (await readdir(directory)).filter((it) => STATE_LAYOUT.trustEntry.pattern.test(it));
+  const known = new Map(cache);
+  cache.clear();
+  for (const file of files.toSorted()) {
     try {
-      const location = path.join(directory, file);
-      if (!(await stat(location)).isFile()) continue;
-      entries.set(file, parseTrustFile(decodeText(await readFile(location))));
+      const read = await readEntry(path.join(directory, file), known.get(file));
+      if (read === undefined) continue;
+      cache.set(file, read);
+      entries.set(file, read.entry);
     } catch (error) {
-      if (isSystemError(error, 'ENOENT')) continue;
-      invalidFiles.set(file, toError(error));
+      if (!isSystemError(error, 'ENOENT')) invalidFiles.set(file, toError(error));
     }
   }
   return { entries, invalidFiles };
+}
+
+async function readEntry(file: string, cached?: CachedEntry): Promise<CachedEntry | undefined> {
+  const stats = await stat(file, { bigint: true });
+  if (!stats.isFile()) return undefined;
+  const version = [stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join();
+  const same = cached?.version === version ? cached : undefined;
+  if (same && same.lastReadAt - same.firstReadAt > TIMESTAMP_RESOLUTION_MS) return same;
+  const now = performance.now();
+  const entry = parseTrustFile(decodeText(await readFile(file)));
+  return { entry, version, firstReadAt: same?.firstReadAt ?? now, lastReadAt: now };
 }
 
 /** Writes the file of one member. */
@@ -77,8 +108,9 @@ export async function deleteTrustFiles(directory: string, files: Iterable<string
 export async function replaceTrustFiles(
   directory: string,
   entries: readonly TrustEntry[],
+  cache?: TrustFileCache,
 ): Promise<void> {
-  await journal.run(directory, entries, () => applyReplacement(directory, entries));
+  await journal.run(directory, entries, () => applyReplacement(directory, entries, cache));
 }
 
 /**
@@ -99,8 +131,12 @@ export async function finishReplacement(directory: string): Promise<Error | unde
 }
 
 /** Writes the entries that differ, then deletes the files that are not listed. Idempotent. */
-async function applyReplacement(directory: string, entries: readonly TrustEntry[]): Promise<void> {
-  const existing = await readTrustFiles(directory);
+async function applyReplacement(
+  directory: string,
+  entries: readonly TrustEntry[],
+  cache?: TrustFileCache,
+): Promise<void> {
+  const existing = await readTrustFiles(directory, cache);
   for (const entry of entries) {
     const current = existing.entries.get(trustFileName(entry.name));
     if (current === undefined || !sameEntry(current, entry)) await writeTrustFile(directory, entry);

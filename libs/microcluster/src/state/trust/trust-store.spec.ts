@@ -45,6 +45,15 @@ describe('TrustStore', () => {
     expect((await stat(fileOf('c1'))).mode & 0o777).toBe(0o644);
   });
 
+  it('notices an edit that keeps the size of a file that it has read before', async () => {
+    const opened = await openStore();
+    await opened.replace(members);
+    await opened.reload();
+    await writeFile(fileOf('c2'), formatTrustFile(member(1, '10.0.0.9:8443')));
+    await opened.reload();
+    expect(opened.byName('c2')?.address).toBe('10.0.0.9:8443');
+  });
+
   it('finds members by name, by address in any notation, and by fingerprint', async () => {
     const opened = await openStore();
     await opened.replace([member(0, '[FE80:0::1%eth0]:8443'), member(1)]);

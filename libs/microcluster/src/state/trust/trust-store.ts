@@ -15,6 +15,7 @@ import {
   sameEntry,
   trustFileName,
   writeTrustFile,
+  type TrustFileCache,
   type TrustFiles,
 } from './trust-files.js';
 import { TrustedConnections } from './trusted-connections.js';
@@ -47,6 +48,7 @@ export class TrustStore {
   readonly #listeners = new Set<(members: readonly TrustEntry[]) => void>();
   /** The last valid entry of each file. */
   #files: ReadonlyMap<string, TrustEntry> = new Map();
+  readonly #cache: TrustFileCache = new Map();
   #byName: ReadonlyMap<string, TrustEntry> = new Map();
   #byAddress: ReadonlyMap<string, TrustEntry> = new Map();
   #byFingerprint: ReadonlyMap<string, TrustEntry> = new Map();
@@ -175,7 +177,7 @@ export class TrustStore {
     await this.#exclusive(async () => {
       const current = await this.#read();
       if (current.invalidFiles.size > 0 || !sameFiles(current.entries, files)) {
-        await replaceTrustFiles(this.#directory, entries);
+        await replaceTrustFiles(this.#directory, entries, this.#cache);
       }
       this.#set(files);
     });
@@ -244,7 +246,7 @@ export class TrustStore {
     const parseError = await finishReplacement(this.#directory);
     if (parseError !== undefined)
       this.#warn('trust-plan-unreadable', { error: parseError.message });
-    return readTrustFiles(this.#directory);
+    return readTrustFiles(this.#directory, this.#cache);
   }
 
   /** Updates the index from the files. An invalid file keeps its last valid entry. */
