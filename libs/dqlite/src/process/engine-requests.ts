@@ -7,6 +7,7 @@ const RESPONSE = { failure: 0, server: 1, servers: 3, empty: 8 } as const;
 const HEADER_BYTES = 8;
 const WORD = 8;
 const VOTER = 0n;
+const SPARE = 2n;
 /** Far more than the member list of any cluster. */
 const MAX_BODY_BYTES = 1 << 20;
 
@@ -14,6 +15,8 @@ export interface EngineMember {
   readonly id: bigint;
   readonly address: string;
   readonly isVoter: boolean;
+  /** Default `false`. */
+  readonly isSpare?: boolean;
 }
 
 /** A connection to an engine. The signal passed to the constructor is the deadline for all requests. */
@@ -42,7 +45,8 @@ export class EngineRequests {
     for (let left = body.readBigUInt64LE(0); left > 0n; left -= 1n) {
       const { text, end } = textAt(body, offset + WORD);
       const id = body.readBigUInt64LE(offset);
-      members.push({ id, address: text, isVoter: body.readBigUInt64LE(end) === VOTER });
+      const role = body.readBigUInt64LE(end);
+      members.push({ id, address: text, isVoter: role === VOTER, isSpare: role === SPARE });
       offset = end + WORD;
     }
     return members;

@@ -160,13 +160,17 @@ async function open(
   }
 }
 
-/** A heartbeat only reports state, so it is idempotent. */
-const IDEMPOTENT_POSTS: ReadonlySet<string> = new Set(['/core/internal/heartbeat']);
+/** Messages between members that only report state, so they are idempotent. */
+const IDEMPOTENT_MESSAGES: ReadonlySet<string> = new Set([
+  'POST /core/internal/heartbeat',
+  'POST /core/internal/truststore',
+  'PATCH /core/internal/database',
+]);
 
 /** Whether the request can safely be sent twice. */
 function isIdempotent({ method, path, body }: Exchange): boolean {
   if (body instanceof Readable) return false;
-  return method === 'GET' || (method === 'POST' && IDEMPOTENT_POSTS.has(path));
+  return method === 'GET' || IDEMPOTENT_MESSAGES.has(`${method} ${path}`);
 }
 
 /** Whether undici or the system reports that the connection closed before a response arrived. */

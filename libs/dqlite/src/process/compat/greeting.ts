@@ -8,6 +8,7 @@
  */
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
+import type { EngineMember } from '../engine-requests.js';
 import type { PeerDial } from './peer-connection.js';
 import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js';
 
@@ -17,6 +18,15 @@ import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js
  */
 const PAUSES_MS = [20, 100, 500, 100];
 const DIAL_MS = 5_000;
+/** A spare has a connection to this node only from an earlier role. Greeting all would cost a handshake for each pair. */
+const MAX_GREETED_SPARES = 3;
+
+/** The addresses of the other voters and stand-bys, and of a few spares, which may have been promoted meanwhile. */
+export function peersToGreet(self: RaftPeer, members: readonly EngineMember[]): string[] {
+  const others = members.filter(({ address }) => address !== self.address);
+  const spares = others.filter(({ isSpare }) => isSpare).slice(0, MAX_GREETED_SPARES);
+  return [...others.filter(({ isSpare }) => !isSpare), ...spares].map(({ address }) => address);
+}
 
 /** Greets all `peers` concurrently. Never rejects, because an unreachable peer has no connection to replace. */
 export async function greet(

@@ -9,6 +9,7 @@ import type { GatedNode } from '../peers/inbound-gate.js';
 import type { PeerDialer } from '../peers/peer-dialer.js';
 import { BusyEngineMonitor } from './busy-engine.js';
 import { CatchUpMonitor } from './catch-up.js';
+import { peersToGreet } from './greeting.js';
 import { LeaderMonitor } from './lost-leader.js';
 import { readView, type LocalNode } from './local-node.js';
 import { PromotionDeadlockResolver } from './promotion-deadlock.js';
@@ -77,7 +78,6 @@ export class RaftWorkarounds {
   async #greetPeers(): Promise<void> {
     const signal = timeLimit(ENGINE_MS);
     const { members } = await readView(await this.#node.openEngine(signal), signal);
-    const peers = members.map(({ address }) => address).filter((it) => it !== this.#node.address);
-    await this.#dialer.greet(this.#node, peers);
+    await this.#dialer.greet(this.#node, peersToGreet(this.#node, members));
   }
 }

@@ -1,6 +1,7 @@
 /** The runtime resources of an initialized member: its network listener, its engine and its data source. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { reuseWhile } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
@@ -109,13 +110,14 @@ export class MemberRuntime {
   async openDatabase(plan: OpenPlan, signal: AbortSignal): Promise<void> {
     const config = await this.deps.state.readDaemonConfig();
     const failureDomain = config?.['failure-domain'] ?? this.deps.args.failureDomain;
+    const trust = this.tunnelTrust();
     const engine = await openEngine(
       { ...this.deps.args, failureDomain },
       {
         plan,
         address: this.deps.identity.address,
         directory: this.deps.state.databasePath,
-        trust: this.tunnelTrust(),
+        trust,
         onDialed: (...dialed) => this.trackSqlConnection(...dialed),
         memberAddresses: () => this.deps.trust.list().map(({ address }) => address),
         exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
@@ -136,7 +138,7 @@ export class MemberRuntime {
     this.unfollowTrust = this.deps.trust.onChange(() => {
       this.pushTrust();
     });
-    await engine.updateTrust(this.tunnelTrust());
+    if (!isDeepStrictEqual(trust, this.tunnelTrust())) await engine.updateTrust(this.tunnelTrust());
     await engine.ready(signal);
     this.deps.slot.set(engine.sql);
     // The previous leader may be down, so the first statement gets the whole ready timeout.

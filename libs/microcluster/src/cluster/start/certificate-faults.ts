@@ -8,6 +8,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { dateFaults } from '../certificates/expiry.js';
 import { requireUsable } from '../certificates/handshake-check.js';
 import { presentedCertificates } from '../certificates/presented-certificates.js';
+import { PeerTurns } from '../peers/peer-turns.js';
 import type { Peers } from '../peers/peers.js';
 
 const BETWEEN_MEMBERS: ReadonlySet<string> = new Set(['server', 'cluster']);
@@ -54,7 +55,8 @@ async function otherCertificate(
   { state, peers, probeMs }: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const replies = await peers.callEach(peers.others(), (client) =>
+  // All members may be waiting for a quorum at once, and a few peers show the fault as well as all.
+  const replies = await peers.callEach(new PeerTurns().next(undefined, peers.others()), (client) =>
     client.serverInfo({ signal, timeoutMs: probeMs }),
   );
   const names = replies

@@ -1,4 +1,5 @@
 /** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
+import { randomInt } from 'node:crypto';
 import { currentDate, sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -15,6 +16,8 @@ import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
  */
 const REQUIRED_CHECKS = 3;
 const PAUSE = 2_000;
+/** Until a peer rejects this member, the pause is at least this long for each peer. */
+const PAUSE_PER_PEER = 300;
 
 export interface RejectionWatchDeps {
   readonly identity: Pick<MemberIdentity, 'server'>;
@@ -23,11 +26,21 @@ export interface RejectionWatchDeps {
   readonly probeMs: number;
 }
 
-/** Resolves once it is certain that this member was removed. Rejects if `signal` aborts. */
+/**
+ * Resolves once it is certain that this member was removed. Rejects if `signal` aborts.
+ *
+ * All members may be starting at once, so a check asks one peer, and the others only if that peer rejects this member.
+ */
 export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSignal): Promise<void> {
+  const { peers } = deps;
+  let turn = randomInt(peers.others().length + 1);
   for (let agreed = 0; agreed < REQUIRED_CHECKS;) {
-    await pause(PAUSE, undefined, { signal });
-    agreed = (await isRejected(deps, signal)) ? agreed + 1 : 0;
+    const scaledMs = agreed === 0 ? PAUSE_PER_PEER * peers.others().length : 0;
+    await pause(Math.max(PAUSE, scaledMs), undefined, { signal });
+    const witness = peers.others().filter((_, at, all) => at === turn % all.length);
+    const [verdict] = await verdictsOf(deps, witness, signal);
+    if (verdict === 'unclear') turn += 1;
+    agreed = verdict === 'rejects' && (await isRejected(deps, signal)) ? agreed + 1 : 0;
   }
 }
 
@@ -37,16 +50,12 @@ export async function isRejected(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!isWithinValidity(identity.server.certificate, currentDate())) return false;
-  const replies = await peers.callEach(peers.others(), (client, member) =>
-    verdictOf(client, member, { signal, timeoutMs: probeMs }),
-  );
-  if (!isRemovedBy(replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear'))))
-    return false;
+  const others = peers.others();
+  const verdicts = await verdictsOf({ peers, probeMs }, others, signal);
+  if (!isRemovedBy(verdicts)) return false;
   // A recovery also makes the peers reject this member, which may then hold writes that they lack.
   const own = fingerprintOf(identity.server.certificate);
-  const responders = replies
-    .filter((reply) => 'answer' in reply && reply.answer === 'rejects')
-    .map(({ member }) => member);
+  const responders = others.filter((_, at) => verdicts[at] === 'rejects');
   const evidence = await peers.callEach(responders, async (client) =>
     splitEvidenceSchema.parse(
       await client.request('GET', SPLIT_EVIDENCE_PATH, { signal, timeoutMs: probeMs }),
@@ -57,13 +66,21 @@ export async function isRejected(
 
 /** Whether any known member accepts this one now. */
 export async function isAccepted(
-  { peers, probeMs }: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
+  deps: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const replies = await peers.callEach(peers.others(), (client, member) =>
+  return (await verdictsOf(deps, deps.peers.others(), signal)).includes('accepts');
+}
+
+async function verdictsOf(
+  { peers, probeMs }: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
+  members: readonly TrustedMember[],
+  signal: AbortSignal,
+): Promise<PeerVerdict[]> {
+  const replies = await peers.callEach(members, (client, member) =>
     verdictOf(client, member, { signal, timeoutMs: probeMs }),
   );
-  return replies.some((reply) => 'answer' in reply && reply.answer === 'accepts');
+  return replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear'));
 }
 
 async function verdictOf(

@@ -26,6 +26,7 @@ import { StepRun, type Step } from '../member/steps.js';
 import { MemberMove } from '../move/move-member.js';
 import { announceAddress, claimAddress } from '../move/settle-move.js';
 import type { Peers } from '../peers/peers.js';
+import { isSmallCluster } from '../peers/small-cluster.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
@@ -276,7 +277,10 @@ async function withNewAddresses(
   });
 }
 
-/** Wakes the waiting members twice: when this member has recorded its release, and when it has migrated the schema. */
+/**
+ * Wakes the waiting members twice: when this member has recorded its release, and when it has migrated the schema. In a
+ * large cluster, only the member that ends their wait does. Any member that it misses checks again by itself.
+ */
 async function passGate(
   { args, identity, schema, peers }: RestartDeps,
   signal: AbortSignal,
@@ -284,15 +288,17 @@ async function passGate(
 ): Promise<void> {
   const notify = () => sendUpgradeNotice(peers, args.timeouts.probe);
   let announced: Promise<void> | undefined;
+  const isSmall = isSmallCluster(peers.others().length + 1);
+  let endsWait: boolean;
   try {
-    await schema.pass(identity.name, signal, (blockedBy, failure) => {
+    endsWait = await schema.pass(identity.name, signal, (blockedBy, failure) => {
       waiting(blockedBy, failure);
-      if (failure === undefined) announced ??= notify();
+      if (isSmall && failure === undefined) announced ??= notify();
     });
   } finally {
     await announced;
   }
-  await notify();
+  if (isSmall || endsWait) await notify();
 }
 
 function isRemovalError(error: unknown): boolean {

@@ -9,9 +9,9 @@ import { nextRetryDelay } from './retry-failed-migration.js';
 import type { SchemaGate } from './schema-gate.js';
 import { sendUpgradeNotice, type UpgradeNotices } from './upgrade-notices.js';
 
-/** Milliseconds between checks while a member lacks the migrations. Its next start sends a notice. */
+/** Milliseconds between checks on a follower, and while a member lacks the migrations. Its upgrade sends a notice. */
 const BLOCKED_MS = 5_000;
-/** Milliseconds between checks while all members have the migrations. */
+/** Milliseconds between the leader's checks while all members have the migrations. */
 const DUE_MS = 1_000;
 
 export interface ContractRunnerDeps {
@@ -64,7 +64,8 @@ export class ContractRunner {
     if (pendingVersions(schema, state).size === 0) return undefined;
     const due = dueContracts(schema, state);
     if (due.size === 0) return BLOCKED_MS;
-    if (!daemon.isReady || !(await cluster.isLeader())) return DUE_MS;
+    if (!daemon.isReady) return DUE_MS;
+    if (!(await cluster.isLeader())) return BLOCKED_MS;
     if (!(await this.areOthersServing(state, due, signal))) return DUE_MS;
     try {
       await schema.applyContracts(signal);

@@ -39,13 +39,14 @@ export class Migrator {
   }
 
   /** Migrates the cluster's database. @throws SchemaUpdateError if a migration fails */
-  async apply(options?: MigrationOptions, signal?: AbortSignal): Promise<void> {
+  async apply(options?: MigrationOptions, signal?: AbortSignal): Promise<boolean> {
     const { falseClaims = [], ...applied } = await this.dataSource.retrying(
       () => sessionsOf(this.dataSource)((session) => this.applyIn(session, options)),
       { ...RETRY_OPTIONS, ...(signal && { signal }) },
     );
     if (hasApplied(applied)) this.logger.log({ event: 'schema-updated', ...applied });
     for (const reason of falseClaims) this.logger.warn({ event: 'schema-expand-invalid', reason });
+    return hasApplied(applied);
   }
 
   applyIn(session: SqlSession, options?: MigrationOptions): Promise<AppliedMigrations> {

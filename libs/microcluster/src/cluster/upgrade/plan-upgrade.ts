@@ -1,4 +1,5 @@
 /** Decides whether a member serves, waits or is rejected, and which migrations it applies. Pure. */
+import { isDeepStrictEqual } from 'node:util';
 import { checkFeatures } from '../../database/schema/check-features.js';
 import {
   checkRelease,
@@ -82,6 +83,28 @@ export function planUpgrade(name: string, local: MarkedRelease, state: SchemaSta
     targets,
     waitingReason: reason ?? extensionObstacle(local, extensions, settled),
   };
+}
+
+/** Whether the member `name` has already stored `local` as its release, and can serve without a migration. */
+export function isOrdinaryRestart(name: string, local: MarkedRelease, state: SchemaState): boolean {
+  const stored = state.members.find((member) => member.name === name);
+  if (stored?.compatibility === undefined || stored.extensions === undefined) return false;
+  const { internal } = local.versions;
+  const versions = new Map([...local.kinds].map(([owner, kinds]) => [owner, kinds.length]));
+  const { checks, targets } = planUpgrade(name, local, state);
+  return (
+    stored.schemaInternal === internal &&
+    state.internal === internal &&
+    isDeepStrictEqual(stored.versions, versions) &&
+    isDeepStrictEqual(stored.extensions, local.extensions) &&
+    stored.compatibility.requiredSchema === local.compatibility?.requiredSchema &&
+    isDeepStrictEqual(
+      new Set(stored.compatibility.optionalExtensions),
+      new Set(local.compatibility.optionalExtensions),
+    ) &&
+    Object.values(checks).every(({ kind }) => kind === 'proceed') &&
+    [...targets].every(([owner, version]) => version <= schemaOf(state, owner).applied)
+  );
 }
 
 /** Whether a member with `release` can join and serve on the current schema, although other releases may be running. */

@@ -44,6 +44,7 @@ import { FailedMigrations } from './failed-migrations.js';
 import { Migrator, RETRY_OPTIONS } from './migrator.js';
 import {
   dueContracts,
+  isOrdinaryRestart,
   pendingVersions,
   planUpgrade,
   requiredVersion,
@@ -119,10 +120,11 @@ export class SchemaGate implements MarkedRelease {
     await this.application.open();
   }
 
-  /** Applies the pending migrations. */
-  async apply(options?: MigrationOptions): Promise<void> {
-    await this.migrator.apply(options);
+  /** Applies the pending migrations. @returns whether there were any */
+  async apply(options?: MigrationOptions): Promise<boolean> {
+    const hasMigrated = await this.migrator.apply(options);
     MIGRATED.publish({ migrations: this.args.migrations.map(withoutMark) });
+    return hasMigrated;
   }
 
   /** Applies the `contract` migrations that every member has. Call this only after {@link pass}. */
@@ -192,18 +194,21 @@ export class SchemaGate implements MarkedRelease {
    *
    * @param name this member's name. Its row must exist.
    * @param waiting called after each check with the names of the members that are behind
+   * @returns whether members may have been waiting for this one, because it was the last to upgrade or has migrated
    * @throws MicroclusterError if this member is behind; SchemaUpdateError if a migration fails for the first time (see
    * {@link retryFailedMigration})
    */
-  async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
-    await this.applyPatch();
+  async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<boolean> {
+    let endsWait = await this.applyPatch();
     await this.restoreSchemaVersions();
     const before = await this.read((executor) => storedVersions(executor, name));
     const { versions: release, notices } = this;
     const { stateDir, logger } = this.args;
     await retryFailedMigration(
       { release, failed: new FailedMigrations(stateDir), notices, logger },
-      (hasFailed) => this.upgrade(name, hasFailed, signal, waiting),
+      async (hasFailed) => {
+        if (await this.upgrade(name, hasFailed, signal, waiting)) endsWait = true;
+      },
       signal,
       (failure) => waiting([], failure),
     );
@@ -212,6 +217,7 @@ export class SchemaGate implements MarkedRelease {
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);
     }
+    return endsWait;
   }
 
   /** Like {@link pass}, for a joining member. Its admission has compared everything but its features. */
@@ -226,25 +232,43 @@ export class SchemaGate implements MarkedRelease {
     await this.pass(name, signal, waiting);
   }
 
+  /** @returns like {@link pass} */
   private async upgrade(
     name: string,
     hasFailed: boolean,
     signal: AbortSignal,
     waiting: Waiting,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { args, dataSource, migrator } = this;
     const state = await this.state(signal);
     await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
+    if (isOrdinaryRestart(name, this, state)) {
+      // All members may start at once, and the comparisons would hold the write lock for most of their start.
+      return this.apply({ upTo: () => new Map() });
+    }
     await this.dryRun(name, state, hasFailed, signal);
+    // The stored release of this member may be what keeps the others with its new release waiting.
+    let isLast = Object.values(planUpgrade('', this, state).checks).some(
+      ({ kind }) => kind === 'wait',
+    );
+    let hasMigrated = false;
     const steps = {
       compare: (phase: UpgradePhase) => this.compare(phase, name),
-      update: () => this.applyUnlessRejected(name),
+      update: async () => {
+        const outcome = await this.applyUnlessRejected(name);
+        hasMigrated ||= outcome === 'migrated';
+        return outcome !== 'rejected';
+      },
     };
-    await awaitUpgrade(steps, this.notices, signal, waiting);
+    await awaitUpgrade(steps, this.notices, signal, (blockedBy) => {
+      isLast = false;
+      waiting(blockedBy);
+    });
     const previous = state.members.find((member) => member.name === name);
     if (previous !== undefined && previous.compatibility === undefined && !isHalfJoined(previous)) {
       await this.write((executor) => ruleOutRollback(executor, previous.versions));
     }
+    return isLast || hasMigrated;
   }
 
   /** Every member that took part in a recovery does this, because any of them may be the first to start. */
@@ -281,11 +305,12 @@ export class SchemaGate implements MarkedRelease {
     return hasGlobalPatch(path.join(this.args.stateDir, PATCH_FILE));
   }
 
-  private async applyPatch(): Promise<void> {
+  private async applyPatch(): Promise<boolean> {
     const file = path.join(this.args.stateDir, PATCH_FILE);
     const apply = () => sessionsOf(this.dataSource)((session) => applyGlobalPatch(session, file));
     const isApplied = await this.dataSource.retrying(apply, RETRY_OPTIONS);
     if (isApplied) this.args.logger.log({ event: 'patch-applied', file });
+    return isApplied;
   }
 
   /**
@@ -314,18 +339,17 @@ export class SchemaGate implements MarkedRelease {
     await dryRunMigrations(deps, this.dataSource, signal);
   }
 
-  private async applyUnlessRejected(name: string): Promise<boolean> {
+  private async applyUnlessRejected(name: string): Promise<'migrated' | 'unchanged' | 'rejected'> {
     const upTo = async (executor: SqlExecutor) => {
       const { checks, targets } = planUpgrade(name, this, await readSchemaState(executor));
       if (checks.schema.kind !== 'proceed') throw new ComparisonOutdatedError();
       return targets;
     };
     try {
-      await this.apply({ upTo, enforceClaims: true });
-      return true;
+      return (await this.apply({ upTo, enforceClaims: true })) ? 'migrated' : 'unchanged';
     } catch (error) {
       if (!isRejectedByGuard(error) && !(error instanceof ComparisonOutdatedError)) throw error;
-      return false;
+      return 'rejected';
     }
   }
 
