@@ -1,5 +1,6 @@
 /** The requests that members send each other about credentials. None of them needs a quorum. */
 import { z } from 'zod';
+import { PeerTurns } from '../../cluster/peers/peer-turns.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { revocationSchema, type Revocation } from '../../database/tables/credentials-tables.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -32,6 +33,7 @@ export class CredentialPeers {
   /** The management URLs that the current members last reported. */
   private urls: ReadonlyMap<string, string> = new Map();
   private redemptions = 0;
+  private readonly turns = new PeerTurns();
 
   constructor(private readonly peers: Pick<Peers, 'others' | 'callEach' | 'with'>) {}
 
@@ -41,6 +43,16 @@ export class CredentialPeers {
     await this.peers.callEach(this.peers.others(), (client) =>
       client.request('POST', REVOCATIONS_PATH, options),
     );
+  }
+
+  /** Sends revocations to the next few members that have not confirmed them. Call it in each round without a quorum. */
+  async spread(sessions: readonly Revocation[], signal: AbortSignal): Promise<void> {
+    const options = { body: { sessions }, signal, timeoutMs: OPTIONAL_TIMEOUT_MS };
+    const members = this.turns.next(sessions.map(({ id }) => id).join(), this.peers.others());
+    const replies = await this.peers.callEach(members, (client) =>
+      client.request('POST', REVOCATIONS_PATH, options),
+    );
+    for (const reply of replies) if ('answer' in reply) this.turns.complete(reply.member.name);
   }
 
   /** The sessions and the management URL of each other member; `undefined` for a member that does not respond. */

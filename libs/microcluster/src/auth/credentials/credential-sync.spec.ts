@@ -19,9 +19,8 @@ describe('a round', () => {
     database.isAvailable = false;
     expect(await sync.revoke(live)).toBe(false);
     expect((await reopen()).revocations.has('live')).toBe(true);
-    peers.notify.mockClear();
     await sync.reconcile();
-    expect(peers.notify).toHaveBeenCalledWith([live], expect.anything());
+    expect(peers.spread).toHaveBeenCalledWith([live], expect.anything());
     database.isAvailable = true;
     await sync.reconcile();
     expect(await table.revocations()).toEqual([live]);

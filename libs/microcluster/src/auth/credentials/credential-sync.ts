@@ -18,7 +18,7 @@ const DATABASE_TIMEOUT_MS = 5_000;
 export interface CredentialSyncDeps {
   readonly store: CredentialStore;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
-  readonly peers: Pick<CredentialPeers, 'notify'>;
+  readonly peers: Pick<CredentialPeers, 'notify' | 'spread'>;
   readonly life: Pick<DaemonState, 'onTransition'>;
   /** Whether this member has a management server. Without one, nothing runs in the background. */
   readonly isEnabled: boolean;
@@ -103,7 +103,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     const live = [...this.deps.store.revocations.values()].filter((it) => it.expires_at > now);
     if (!isAvailable) {
       // A peer that was offline cannot read even those that the database has.
-      if (live.length > 0) await this.deps.peers.notify(live, this.closing.signal);
+      if (live.length > 0) await this.deps.peers.spread(live, this.closing.signal);
       return;
     }
     const missing = live.filter(({ id }) => !this.replicated.has(id));

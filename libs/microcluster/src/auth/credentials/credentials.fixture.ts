@@ -34,7 +34,10 @@ export async function openMember({ isEnabled = true } = {}) {
   const life = new DaemonState(logger);
   const pair = await generateKeyPair({ commonName: 'n1' });
   const identity = new MemberIdentity({ name: 'n1', address: '', server: pair, cluster: pair });
-  const peers = { notify: vi.fn<() => Promise<void>>(async () => undefined) };
+  const peers = {
+    notify: vi.fn<() => Promise<void>>(async () => undefined),
+    spread: vi.fn<() => Promise<void>>(async () => undefined),
+  };
   const reopen = () => CredentialStore.open({ directory, life, isEnabled, logger });
   const store = await reopen();
   const sync = new CredentialSync({ store, records, peers, life, isEnabled });

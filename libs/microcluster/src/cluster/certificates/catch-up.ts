@@ -11,6 +11,7 @@ import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import { PeerTurns } from '../peers/peer-turns.js';
 import type { Peers } from '../peers/peers.js';
 import { wireOf } from './check-key-pair.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
@@ -36,8 +37,7 @@ type Presented = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable
  * all members present the new certificate, the previous one is forgotten.
  */
 export class CertificateCatchUp {
-  /** The fingerprint of the certificate that all members presented in the last round. */
-  private agreed: string | undefined;
+  private readonly turns = new PeerTurns();
   private readonly warnedAbout = new Set<string>();
 
   constructor(private readonly deps: CatchUpDeps) {}
@@ -46,13 +46,17 @@ export class CertificateCatchUp {
   async round(signal: AbortSignal): Promise<void> {
     const { identity, peers } = this.deps;
     await this.deliverAdditional(signal);
-    if (!identity.hasCluster || identity.previousCertificates.length === 0) return;
+    if (!identity.hasCluster || identity.previousCertificates.length === 0) {
+      return this.turns.reset();
+    }
     const current = fingerprintOf(identity.cluster.certificate);
-    const presented = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
-    const isAgreed = presented.every((what) => what === 'current');
-    // Require two consecutive rounds, so that connections that were opened during the rotation have settled.
-    if (isAgreed && this.agreed === current) await this.deps.local.forgetPrevious(current);
-    this.agreed = isAgreed ? current : undefined;
+    const members = this.turns.next(identity.cluster, peers.others());
+    // This is a round after the last visit, so connections that were opened during the rotation have settled.
+    if (members.length === 0) await this.deps.local.forgetPrevious(current);
+    const visit = async (member: TrustedMember): Promise<void> => {
+      if ((await this.visit(member, signal)) === 'current') this.turns.complete(member.name);
+    };
+    await Promise.all(members.map(visit));
   }
 
   private async visit(member: TrustedMember, signal: AbortSignal): Promise<Presented> {
