@@ -5,6 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
+import { Pacer } from '../peers/pacer.js';
 import type { Peers } from '../peers/peers.js';
 import { DropLog } from './drop-log.js';
 import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';
@@ -22,6 +23,7 @@ export class BusTransport implements OnApplicationShutdown {
   readonly totals = { sent: 0, dropped: 0, received: 0, gaps: 0 };
   private readonly outbound = new Map<string, OutboundLink>();
   private readonly closing = new Set<Promise<void>>();
+  private readonly pacer = new Pacer({ concurrency: 4, slowMs: 3_000 });
   private readonly inbound: InboundLinks;
   private readonly drops: DropLog;
   private receiver: InboundLinksDeps | undefined;
@@ -128,6 +130,8 @@ export class BusTransport implements OnApplicationShutdown {
       const link = new OutboundLink({
         address,
         connect: (signal) => peers.connect(address, signal),
+        members: () => peers.others().length + 1,
+        pacer: this.pacer,
       });
       this.outbound.set(name, link);
     }

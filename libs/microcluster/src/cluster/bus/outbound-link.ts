@@ -7,6 +7,8 @@ import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
+import type { Pacer } from '../peers/pacer.js';
+import { isSmallCluster } from '../peers/small-cluster.js';
 import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 
@@ -17,19 +19,32 @@ const WINDOW_BYTES = 1024 * 1024;
 /** The assumed memory overhead of a queued message, so that tiny messages are bounded too. */
 const BYTES_PER_ENTRY = 1024;
 const CONNECT_TIMEOUT_MS = 5_000;
+/** A member may get connections from all others at once. Giving up on a slow handshake would only repeat its cost. */
+const CONNECT_TIMEOUT_MS_PER_MEMBER = 400;
 const CLOSE_TIMEOUT_MS = 1_000;
+/** After this many pings without a message, keeping a connection has cost as much as a new TLS handshake. */
+const QUIET_INTERVALS = 30;
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 2_000;
 /** A Go member or an earlier release has no bus, and gets one only with an upgrade. */
 const UNSUPPORTED_RETRY_MS = 60_000;
 
-/** `connecting` lasts until the first attempt ends. `unsupported` means that the member has no bus. */
-export type LinkState = 'connecting' | 'connected' | 'unreachable' | 'unsupported';
+/**
+ * `connecting` lasts until the first attempt ends. `unsupported` means that the member has no bus. An `idle` link connects
+ * for its next message.
+ */
+export type LinkState = 'idle' | 'connecting' | 'connected' | 'unreachable' | 'unsupported';
 
 export interface OutboundLinkDeps {
   readonly address: string;
   /** Opens an authenticated connection to the member. */
   readonly connect: (signal: AbortSignal) => Promise<Socket>;
+  /** The size of the cluster. Default: a small one. */
+  readonly members?: () => number;
+  /** Shared by all links, because the first message to all members would begin all their handshakes at once. */
+  readonly pacer?: Pick<Pacer, 'run'>;
+  /** Default: {@link PING_INTERVAL_MS}. */
+  readonly pingIntervalMs?: number;
 }
 
 /** `skipped` means that the member has no bus. */
@@ -48,6 +63,8 @@ export class OutboundLink {
   private readonly stream = randomUUID();
   /** The number of the last message. A dropped message has a number too, so that the receiver notices the loss. */
   private lastNumber = 0;
+  /** The member has received the messages up to this number, or knows that they were lost. */
+  private confirmedNumber = 0;
   private socket: WebSocket | undefined;
   /** The messages that wait for the next connection attempt, or for room in the window. */
   private readonly queue: QueuedMessage[] = [];
@@ -78,6 +95,7 @@ export class OutboundLink {
       this.unsentBytes += sizeOf(message);
       if (this.queue.push(message) === 1) this.flush();
     }
+    if (this.state === 'idle') this.pause.abort();
   }
 
   /** Ends the pause between two attempts, because the member is known to be back. */
@@ -108,16 +126,35 @@ export class OutboundLink {
     this.socket?.terminate();
   }
 
+  private get members(): number {
+    return this.deps.members?.() ?? 0;
+  }
+
+  /** In a large cluster, a link needs no connection while the member has confirmed all messages. */
+  private get mayDisconnect(): boolean {
+    return this.confirmedNumber === this.lastNumber && !isSmallCluster(this.members);
+  }
+
   private async run(): Promise<void> {
     for (let retryMs = FIRST_RETRY_MS; !this.closing.signal.aborted;) {
       this.pause = new AbortController();
-      const opened = await this.open();
+      if (this.mayDisconnect) {
+        this.state = 'idle';
+        await once(this.pause.signal, 'abort');
+        this.state = 'connecting';
+        continue;
+      }
+      // Attempts to reach a member that is offline must not delay the other links.
+      const pacer =
+        this.state === 'connecting' && !isSmallCluster(this.members) ? this.deps.pacer : undefined;
+      const opened = await (pacer?.run(() => this.open()) ?? this.open());
       if (typeof opened === 'string') {
         this.state = opened;
         retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
       } else {
-        await this.serve(opened);
+        const isQuiet = await this.serve(opened);
         retryMs = FIRST_RETRY_MS;
+        if (isQuiet) continue;
       }
       this.dropQueue();
       const delayMs = this.state === 'unsupported' ? UNSUPPORTED_RETRY_MS : retryMs;
@@ -128,7 +165,8 @@ export class OutboundLink {
   }
 
   private async open(): Promise<WebSocket | 'unreachable' | 'unsupported'> {
-    const signal = AbortSignal.any([this.closing.signal, timeLimit(CONNECT_TIMEOUT_MS)]);
+    const timeoutMs = Math.max(CONNECT_TIMEOUT_MS, CONNECT_TIMEOUT_MS_PER_MEMBER * this.members);
+    const signal = AbortSignal.any([this.closing.signal, timeLimit(timeoutMs)]);
     let socket: WebSocket | undefined;
     let status: number | undefined;
     try {
@@ -153,31 +191,41 @@ export class OutboundLink {
     }
   }
 
-  /** Resolves when the connection has closed. */
-  private async serve(socket: WebSocket): Promise<void> {
+  /** Resolves when the connection has closed, with whether this link has closed it for lack of messages. */
+  private async serve(socket: WebSocket): Promise<boolean> {
     this.socket = socket;
     this.state = 'connected';
     this.sendPosition(socket);
     this.flush();
 
     let silentIntervals = 0;
-    socket.on('pong', () => (silentIntervals = 0));
+    let quietIntervals = 0;
+    let isQuiet = false;
+    socket.on('pong', (position) => {
+      silentIntervals = 0;
+      this.confirmedNumber = Number(String(position));
+    });
     const timer = setInterval(() => {
       silentIntervals += 1;
       if (silentIntervals > MAX_SILENT_INTERVALS) return socket.terminate();
-      this.sendPosition(socket);
-      socket.ping();
-    }, PING_INTERVAL_MS).unref();
+      quietIntervals = this.mayDisconnect ? quietIntervals + 1 : 0;
+      isQuiet ||= quietIntervals >= QUIET_INTERVALS;
+      if (isQuiet) return socket.close(1000);
+      // The pong repeats the position, after the member has read it.
+      socket.ping(String(this.sendPosition(socket)));
+    }, this.deps.pingIntervalMs ?? PING_INTERVAL_MS).unref();
     await new Promise((resolve) => socket.once('close', resolve));
     clearInterval(timer);
     this.socket = undefined;
-    this.state = 'unreachable';
+    this.state = isQuiet ? 'connecting' : 'unreachable';
+    return isQuiet;
   }
 
-  /** The position excludes the queue, whose messages the receiver would otherwise regard as lost. */
-  private sendPosition(socket: WebSocket): void {
-    const next = this.queue[0]?.number ?? this.lastNumber + 1;
-    socket.send(encodeFrame(['position', next - 1, this.stream]));
+  /** @returns the position. It excludes the queue, whose messages the receiver would otherwise regard as lost. */
+  private sendPosition(socket: WebSocket): number {
+    const position = (this.queue[0]?.number ?? this.lastNumber + 1) - 1;
+    socket.send(encodeFrame(['position', position, this.stream]));
+    return position;
   }
 
   private flush(windowBytes: number = WINDOW_BYTES): void {

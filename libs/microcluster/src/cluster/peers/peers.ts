@@ -1,6 +1,7 @@
 /** Clients for the other members of the cluster, and for its leader. */
 import type { Socket } from 'node:net';
 import type { OnApplicationShutdown } from '@nestjs/common';
+import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
 import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
@@ -30,6 +31,7 @@ export interface PeerOptions {
 /** Creates clients that present this member's certificate and trust the cluster certificate. */
 export class Peers implements OnApplicationShutdown {
   private readonly connections = new PeerConnectionPool();
+  private lastDial: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly identity: MemberIdentity,
@@ -64,9 +66,16 @@ export class Peers implements OnApplicationShutdown {
   private endpoint(target: MemberTarget, options?: PeerOptions): Endpoint {
     const { identity, trust } = this;
     const address = options?.survivesRemoval === true ? undefined : target.address;
-    return memberEndpoint(target, (socket, fingerprint) =>
+    const endpoint = memberEndpoint(target, (socket, fingerprint) =>
       trackOutbound({ identity, trust }, socket, fingerprint, address),
     );
+    const connect = async (signal: AbortSignal): Promise<Socket> => {
+      // One handshake per turn of the event loop. Those to all members at once would block it for half a second.
+      await (this.lastDial = this.lastDial.then(() => nextTurn()));
+      signal.throwIfAborted();
+      return endpoint.connect(signal);
+    };
+    return { ...endpoint, connect };
   }
 
   private target(address: string) {
