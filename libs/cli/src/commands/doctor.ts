@@ -79,6 +79,8 @@ async function repair(settings: Settings, fix: unknown, problem: string): Promis
   }
 }
 
+const MAX_NAMED_MEMBERS = 7;
+
 /** Goes to standard error, because scripts read standard output as the list of findings. */
 function printContext(
   { terminal }: Settings,
@@ -86,7 +88,10 @@ function printContext(
 ): void {
   for (const name of new Set(engines.map(({ engine }) => engine))) {
     const members = engines.filter(({ engine }) => engine === name).map(({ member }) => member);
-    terminal.err(`Engine: ${name} on ${members.join(', ')}\n`);
+    const isOnAll = members.length === engines.length && members.length > MAX_NAMED_MEMBERS;
+    terminal.err(
+      `Engine: ${name} on ${isOnAll ? `${members.length} members` : members.join(', ')}\n`,
+    );
   }
   if (releases && (releases.state !== 'current' || releases.rollback_possible)) {
     terminal.err(releaseLines(releases));

@@ -11,6 +11,7 @@ import { integerParameter } from '../http/core-routes/query-parameters.js';
 import { PRESENCE_PATH, presenceSchema, type Presence } from '../operations/doctor/presence.js';
 import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
+import { DiagnosisDuty } from '../operations/status/diagnosis-duty.js';
 import { MemberSurvey } from '../operations/status/member-survey.js';
 import { StatusMemory } from '../operations/status/status-memory.js';
 import { encodeValue } from '../protocol/parse-body.js';
@@ -24,6 +25,7 @@ export class ReportEndpoints {
     private readonly reports: ReportBuilder,
     private readonly survey: MemberSurvey,
     private readonly memory: StatusMemory,
+    private readonly duty: DiagnosisDuty,
   ) {}
 
   /** The findings of libraries may contain application data, so the scope `status` is not enough. */
@@ -57,9 +59,14 @@ export class ReportEndpoints {
 
   @CoreRoute('GET', PRESENCE_PATH, {
     allowedBeforeInit: true,
-    doc: { summary: 'Report the state of the local database node', reply: presenceSchema },
+    doc: {
+      summary: 'Report the state of the local database node',
+      query: { background: 'Present if the caller diagnoses the cluster in the background.' },
+      reply: presenceSchema,
+    },
   })
-  presence(): Promise<Presence> {
+  presence({ query }: CoreRequest): Promise<Presence> {
+    if (query.has('background')) this.duty.recordDiagnosis();
     return this.survey.presence();
   }
 

@@ -13,6 +13,7 @@ import { ExtensionChecks } from '../../operations/features/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';
+import { DiagnosisDuty } from '../../operations/status/diagnosis-duty.js';
 import { MemberSurvey } from '../../operations/status/member-survey.js';
 import { ReleaseCheck } from '../../operations/status/release-check.js';
 import { StatusMemory } from '../../operations/status/status-memory.js';
@@ -41,6 +42,7 @@ export const STATUS_PROVIDERS: Provider[] = [
   }),
   EntityCheck,
   MemberSurvey,
+  DiagnosisDuty,
   StatusMemory,
   ClusterStatus,
   ReleaseCheck,

@@ -11,6 +11,7 @@ import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
+import { askPaced } from '../../cluster/peers/pacer.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { findSystemProblem } from '../../errors/hints.js';
@@ -95,16 +96,14 @@ export async function collectFacts(
   const credentials = await readMemberCredentials(daemon.stateDir).catch((error: unknown) =>
     errorMessage(error),
   );
-  const members = await Promise.all(
-    endpoints.map(async (endpoint): Promise<MemberFacts> => {
-      const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
-      const response =
-        isSelf && daemonError === undefined
-          ? localResponse
-          : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, credentials, call)));
-      return { ...endpoint, response };
-    }),
-  );
+  const members = await askPaced(endpoints, async (endpoint): Promise<MemberFacts> => {
+    const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
+    const response =
+      isSelf && daemonError === undefined
+        ? localResponse
+        : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, credentials, call)));
+    return { ...endpoint, response };
+  });
   options.signal?.throwIfAborted();
   const table = localTable ?? (await tableFromPeers(members, credentials, call));
   const unreachableFrom = await findOneWayPeers(localResponse, members, credentials, call);

@@ -1,5 +1,6 @@
 /** Diagnoses the cluster while no client asks, so that a problem's start time does not depend on an open console. */
 import { RoundLoop } from '@microcluster/dqlite/internal';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import {
   Inject,
   Injectable,
@@ -12,22 +13,27 @@ import { ManagementServer } from '../../http/servers/management-server.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { EventLog } from '../events/event-log.js';
 import { ClusterStatus } from './cluster-status.js';
+import { DiagnosisDuty } from './diagnosis-duty.js';
+import { MemberSurvey } from './member-survey.js';
 import { StatusMemory } from './status-memory.js';
 
-const INTERVAL_MS = 10_000;
-/** The delay after a cluster event. Events come in groups, such as those of a failover. */
-const EVENT_DELAY_MS = 1_000;
+/** The delay after a cluster event, as a fraction of the interval. Events come in groups, such as those of a failover. */
+const EVENT_DELAY_FRACTION = 1 / 10;
 
 /** Does nothing without a management server. */
 @Injectable()
 export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutdown {
   private readonly loop = new RoundLoop({ round: () => this.run() });
   private isDueSoon = false;
+  /** From `performance.now()`. */
+  private restsUntil = 0;
 
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly status: ClusterStatus,
+    private readonly survey: MemberSurvey,
     private readonly memory: StatusMemory,
+    private readonly duty: DiagnosisDuty,
     private readonly management: ManagementServer,
     private readonly daemon: Daemon,
     private readonly events: EventLog,
@@ -38,7 +44,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     if (!this.management.isEnabled) return;
     this.events.onEvent(({ type }) => type !== 'feature' && this.runSoon());
     this.daemon.onTransition(({ name }) => name === 'ready' && this.runSoon());
-    this.loop.schedule({ intervalMs: INTERVAL_MS });
+    this.loop.schedule({ intervalMs: this.duty.intervalMs });
   }
 
   async beforeApplicationShutdown(): Promise<void> {
@@ -49,16 +55,26 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
   private runSoon(): void {
     if (this.isDueSoon) return;
     this.isDueSoon = true;
-    this.loop.schedule({ intervalMs: INTERVAL_MS, firstDelayMs: EVENT_DELAY_MS });
+    const { intervalMs } = this.duty;
+    this.loop.schedule({ intervalMs, firstDelayMs: intervalMs * EVENT_DELAY_FRACTION });
   }
 
   /** Only starts the diagnosis, which cannot be aborted and must not delay the shutdown. */
   private run(): void {
     this.isDueSoon = false;
-    if (this.daemon.isShuttingDown()) return;
-    this.status.current('background').catch((error: unknown) => {
+    if (this.daemon.isShuttingDown() || !this.duty.isOnDuty) return;
+    this.diagnose().catch((error: unknown) => {
       if (isMicroclusterError(error, 'UNAVAILABLE')) return;
       this.args.logger.warn({ event: 'diagnosis-failed', error });
     });
+  }
+
+  private async diagnose(): Promise<void> {
+    const startedAt = performance.now();
+    // The presence check keeps the other members from taking over.
+    if (startedAt < this.restsUntil) return void (await this.survey.checkPresence(true));
+    await this.status.current('background');
+    const endedAt = performance.now();
+    this.restsUntil = endedAt + this.duty.restAfter(endedAt - startedAt);
   }
 }

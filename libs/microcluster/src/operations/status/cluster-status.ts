@@ -77,7 +77,7 @@ export class ClusterStatus {
 
   private async renew(purpose: keyof typeof MAX_AGE): Promise<Snapshot> {
     const { changes } = this;
-    const presence = await this.survey.checkPresence();
+    const presence = await this.survey.checkPresence(purpose === 'background');
     const signature = signatureOf(presence);
     const { minMs, msPerMember } = MAX_AGE[purpose];
     const maxAgeMs = Math.max(minMs, msPerMember * presence.members.length);

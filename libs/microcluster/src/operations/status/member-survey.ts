@@ -5,6 +5,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { askPaced } from '../../cluster/peers/pacer.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { clusterMemberOf } from '../../cluster/records/member-list.js';
@@ -79,26 +80,21 @@ export class MemberSurvey {
   /**
    * Reads the member table, and asks every trusted member for its presence.
    *
+   * @param isBackground tells the members that they need not diagnose the cluster themselves
    * @throws MicroclusterError 503 at the beginning of a start or a join, until the daemon has its member's identity
    */
-  async checkPresence(): Promise<PresenceCheck> {
+  async checkPresence(isBackground = false): Promise<PresenceCheck> {
     const { name, address } = this.identity;
     if (!this.daemon.isMember) return { self: undefined, rows: undefined, members: [] };
     if (!this.identity.hasCluster) {
       const { text, reason } = this.daemon.databaseStatus();
       throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
-    const signal = this.limit('presence');
-    const [rows, presence, answers] = await Promise.all([
-      this.readRows(signal),
+    const [rows, presence, others] = await Promise.all([
+      this.readRows(this.limit('presence')),
       this.presence(),
-      this.peers.callEach(this.peers.others(), (client) => fetchPresence(client, { signal })),
+      askPaced(this.peers.others(), (member) => this.askPresence(member, isBackground)),
     ]);
-    const others = answers.map(({ member, ...result }) => ({
-      name: member.name,
-      address: member.address,
-      ...('answer' in result && { presence: result.answer }),
-    }));
     return { self: { name, address }, rows, members: [{ name, address, presence }, ...others] };
   }
 
@@ -122,9 +118,7 @@ export class MemberSurvey {
 
     const [report, responses] = await Promise.all([
       this.reports.build(this.limit('reportQueries')),
-      Promise.all(
-        others.map((member) => this.ask(member, witnesses.includes(member) ? reach : [])),
-      ),
+      askPaced(others, (member) => this.ask(member, witnesses.includes(member) ? reach : [])),
     ]);
     const testimonies = responses.flatMap(({ name, response }) =>
       response.kind === 'report' && response.report.reached !== undefined
@@ -156,6 +150,22 @@ export class MemberSurvey {
         .filter(({ reached }) => isForwarded && !reached.includes(report.name))
         .map(({ name }) => name),
     };
+  }
+
+  private async askPresence(
+    { name, address }: Endpoint,
+    isBackground: boolean,
+  ): Promise<CalledMember> {
+    const options = {
+      signal: this.limit('presence'),
+      ...(isBackground && { query: { background: '1' } }),
+    };
+    return this.peers
+      .with(address, (client) => fetchPresence(client, options))
+      .then(
+        (presence) => ({ name, address, presence }),
+        () => ({ name, address }),
+      );
   }
 
   private async ask(member: CalledMember, reach: readonly string[]): Promise<MemberFacts> {

@@ -76,7 +76,7 @@ export function updateStarts(
   return Object.fromEntries([...unchecked, ...current]);
 }
 
-/** The starts according to the other members, for a member that has just started or joined. Ages need no common clock. */
+/** The starts according to the other members, for a member that has not observed them. Ages need no common clock. */
 export function startsKnownToOthers(
   findings: readonly IdentifiedFinding[],
   facts: Facts,

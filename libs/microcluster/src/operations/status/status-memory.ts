@@ -9,6 +9,7 @@ import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 import type { Facts } from '../doctor/facts.js';
+import { DiagnosisDuty } from './diagnosis-duty.js';
 import { updateKnownMembers, type KnownMembers } from './overview.js';
 import {
   startsKnownToOthers,
@@ -52,15 +53,17 @@ export class StatusMemory {
     private readonly state: StateDirectory,
     private readonly life: DaemonState,
     private readonly management: ManagementServer,
+    private readonly duty: DiagnosisDuty,
   ) {}
 
   /** Adds a diagnosis. The file is written only after a change, and a slow disk does not delay the caller. */
   async update(facts: Facts, findings: readonly IdentifiedFinding[]): Promise<Remembered> {
     const previous = this.current ?? (await statusFile.read(this.state.path)) ?? NOTHING;
     const isFirst = this.current === undefined || Object.keys(previous.members).length === 0;
-    const starts = isFirst
-      ? { ...previous.problems, ...startsKnownToOthers(findings, facts) }
-      : previous.problems;
+    const starts =
+      isFirst || !this.duty.isOnDuty
+        ? { ...previous.problems, ...startsKnownToOthers(findings, facts) }
+        : previous.problems;
     const updated = {
       members: updateKnownMembers(previous.members, facts),
       problems: updateStarts(starts, findings, facts),
@@ -75,7 +78,7 @@ export class StatusMemory {
   /** The age of each problem in milliseconds. Without background diagnoses, this member does not know them. */
   problemAgesAt(now: Date): Record<string, number> | undefined {
     const starts = Object.entries(this.current?.problems ?? {});
-    if (!this.management.isEnabled || starts.length === 0) return undefined;
+    if (!this.management.isEnabled || !this.duty.isOnDuty || starts.length === 0) return undefined;
     return Object.fromEntries(
       starts.map(([id, { since }]) => [id, Math.max(0, now.getTime() - Date.parse(since))]),
     );
