@@ -8,8 +8,12 @@ import { processMemory, type ProcessMemory } from './process-memory.js';
 
 /** Each poll reads a few small files. It queries the database only if memory is low. */
 const POLL_INTERVAL_MS = 1000;
+/** With much memory to spare, the interval grows up to this limit, so that an idle member uses little CPU time. */
+const MAX_POLL_INTERVAL_MS = 10_000;
 const STATEMENT_TIMEOUT_MS = 5000;
 const MEBIBYTE = 1024 * 1024;
+/** More than a growing database can use up in one interval. */
+const SPARE_BYTES_PER_INTERVAL = 512 * MEBIBYTE;
 const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
@@ -27,6 +31,8 @@ export interface MemoryGuardDeps {
 /** Polls from its construction until {@link close}. */
 export class MemoryGuard {
   private use: MemoryUse | undefined;
+  /** The memory beyond the limit at the last poll, in bytes. */
+  private spareBytes = 0;
   private timer: NodeJS.Timeout | undefined;
   private readonly closing = new AbortController();
   private running: Promise<void>;
@@ -73,9 +79,11 @@ export class MemoryGuard {
       // The process has just exited, or there is no leader. Keep the current state until the next poll.
     }
     if (this.closing.signal.aborted) return;
+    const intervals = Math.max(1, this.spareBytes / SPARE_BYTES_PER_INTERVAL);
+    const intervalMs = Math.min(intervals * POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
     this.timer = setTimeout(() => {
       this.running = this.poll();
-    }, this.deps.intervalMs ?? POLL_INTERVAL_MS).unref();
+    }, this.deps.intervalMs ?? intervalMs).unref();
   }
 
   /** Returns `undefined` if no process is running, or if there is clearly enough memory. */
@@ -86,7 +94,8 @@ export class MemoryGuard {
     const { used, available } = await read(pid);
     const reachable = used + available;
     // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
-    if (!this.isMemoryLow && reachable >= used * MEMORY_FACTOR) return undefined;
+    this.spareBytes = reachable - used * MEMORY_FACTOR;
+    if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
     const { signal } = this.closing;
     const { rows } = await sql.run(SIZES, [], { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
     const [database, reusable] = (rows[0] ?? []).map(Number);

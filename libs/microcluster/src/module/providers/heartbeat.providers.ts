@@ -9,6 +9,7 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
+import { isSmallCluster } from '../../cluster/peers/small-cluster.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
@@ -84,7 +85,8 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         now: () => currentDate(),
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
-        onReceived: () => observer.poll(),
+        // Each poll reads the member table, so a large cluster makes do with the poll after each role check.
+        onReceived: () => isSmallCluster(trust.list().length) && observer.poll(),
       }),
   ),
   provide(
