@@ -71,6 +71,12 @@ export class HistoryBuffer {
     this.probe = { probes: 1, members, failures: unavailable.map((name) => [name, 1]) };
   }
 
+  /** Records that nothing is known about `members`, so that this member's writes are not taken for the cluster's. */
+  recordUnknown(members: readonly string[]): void {
+    this.advance();
+    this.probe = { ...NO_PROBE, members };
+  }
+
   /** Moves the slots that have ended into the log. @returns the current slot */
   advance(): number {
     const current = slotAt(this.timeline.now());
@@ -106,11 +112,15 @@ export class HistoryBuffer {
     );
   }
 
-  /** @param sentAtMs when `sender` created the batch, on the local timeline */
-  receive(sender: string, batch: Batch, sentAtMs: number): void {
+  /**
+   * @param sentAtMs when `sender` created the batch, on the local timeline
+   * @param isOnlySource whether this member measures no other offsets
+   */
+  receive(sender: string, batch: Batch, sentAtMs: number, isOnlySource = false): void {
     for (const excerpt of batch.logs) {
       // A relayed offset is older and less exact than one that this member has measured.
-      const takesOffset = excerpt.name === sender || !this.logs.has(excerpt.name);
+      const isBest = isOnlySource ? excerpt.name !== this.own.name : excerpt.name === sender;
+      const takesOffset = isBest || !this.logs.has(excerpt.name);
       const log = this.logOf(excerpt.name);
       if (takesOffset) log.offsetMs = excerpt.offset_ms + sentAtMs - batch.now_ms;
       for (const slot of log.merge(excerpt)) this.changedHours.add(hourOf(slot + log.shift));

@@ -1,5 +1,6 @@
-/** Measures this member's writes, probes the other members in every slot, and copies their samples. */
+/** Measures this member's writes, and copies the samples of the other members in every slot. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import {
   ClusterState,
   ManagementServer,
@@ -10,6 +11,7 @@ import {
 } from '@microcluster/nest';
 import { inRootContext, sleep } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import { Collectors } from './collectors.js';
 import { HistoryBuffer, type Batch } from './history-buffer.js';
 import { HistoryFiles } from './history-files.js';
 import type { History, HistoryRange } from './history.types.js';
@@ -22,17 +24,21 @@ import { Timeline } from './timeline.js';
 const ROUND_START_MS = SLOT_MS / 2 + 100;
 /** Ends the probes within their slot. */
 const REQUEST_TIMEOUT_MS = 2_000;
+const SLOW_REQUEST_MS_PER_MEMBER = 400;
 
 @Injectable()
 export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   private readonly logger = new Logger('Console');
   private readonly stopped = new AbortController();
+  private readonly collectors = new Collectors();
+  /** The members whose probes are in progress. */
+  private readonly probing = new Set<string>();
   private running: Promise<void> | undefined;
   /** Waits here until the daemon has read its name. */
   private saved: readonly Batch[] = [];
   private buffer: HistoryBuffer | undefined;
   private stopCounting: (() => void) | undefined;
-  /** The slot before the latest round. */
+  /** The newest slot of which the latest round has copied all samples. */
   private lastSlot: number | undefined;
   /** After a crash, the other members have samples of this member that it had not saved. They are newer than this slot. */
   private recoverAfter: number | undefined;
@@ -97,7 +103,8 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   }
 
   /** A member without a management server starts to count its writes here, without a timer or a file. */
-  samples({ positions, withCopies }: SamplesQuery): Batch {
+  samples({ positions, withCopies }: SamplesQuery, caller: string | undefined): Batch {
+    if (!withCopies && caller !== undefined) this.collectors.recordProbe(caller);
     const buffer = this.open();
     return buffer.batchAfter(withCopies ? buffer.logs.values() : [buffer.own], positions);
   }
@@ -127,48 +134,84 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
         continue;
       }
       const buffer = this.open();
-      const slot = buffer.advance();
-      await this.copyFromRelay(buffer, await this.probe(buffer), round);
+      const lastSlot = await this.exchange(buffer, round);
       if (buffer !== this.buffer) continue;
-      this.lastSlot = slot - 1;
+      this.lastSlot = lastSlot;
       this.merged.clear();
       if (round % SLOTS_PER_MINUTE === 0) await this.save(buffer);
     }
   }
 
-  /** Copies each member's own samples, which also shows whether it is available. @returns the members that are */
-  private async probe(buffer: HistoryBuffer): Promise<string[]> {
-    const signal = this.requestSignal();
-    const answers = await this.cluster.askOthers((client, { name }) => {
-      const positions = new Map([[name, buffer.logs.get(name)?.last ?? 0]]);
-      return copySamples(client, name, buffer, { positions, withCopies: false, signal });
-    });
-    // The shutdown has aborted the requests, which says nothing about the other members.
-    if (this.stopped.signal.aborted) return [];
-    const { name: self, databaseStatus } = this.cluster;
-    const others = answers.map(({ member }) => member.name);
-    const failed = answers.flatMap((answer) => ('error' in answer ? [answer.member.name] : []));
-    buffer.recordProbe([self, ...others], databaseStatus.open ? failed : [self, ...failed]);
-    return others.filter((name) => !failed.includes(name));
+  /** Runs one round. @returns the newest slot of which it has copied all samples */
+  private async exchange(buffer: HistoryBuffer, round: number): Promise<number> {
+    const slot = buffer.advance();
+    const names = this.cluster.trustedMembers.map(({ name }) => name);
+    const position = names.indexOf(this.cluster.name);
+    const collectors = this.collectors.beginRound(
+      position,
+      names.length,
+      this.cluster.databaseStatus.open,
+    );
+    if (collectors === undefined) {
+      // A relay's copies cover members that this one cannot reach or has never met.
+      const relays = (await this.probe(buffer)).filter((name) => buffer.logs.has(name));
+      await this.copyFrom(relays[round % relays.length], buffer);
+      return slot - 1;
+    }
+    if (!(await this.copyFrom(collectors[position % collectors.length], buffer, true))) {
+      buffer.recordUnknown(names);
+    }
+    // The collector is requesting the samples of the previous slot just now.
+    return slot - 2;
   }
 
-  /** Asks one member in turn for its copies, which cover members that this one cannot reach or has never met. */
-  private async copyFromRelay(
+  /** Copies each member's own samples, which also shows whether it is available. @returns the members that are */
+  private async probe(buffer: HistoryBuffer): Promise<string[]> {
+    const { name: self, trustedMembers } = this.cluster;
+    const others = trustedMembers.map(({ name }) => name).filter((name) => name !== self);
+    const available = new Set<string>();
+    const probes = others
+      .filter((name) => !this.probing.has(name))
+      .map((name) => this.probeOne(name, buffer).then(() => available.add(name)));
+    await untilAbort(Promise.allSettled(probes), this.requestSignal());
+    // The shutdown has aborted the requests, which says nothing about the other members.
+    if (this.stopped.signal.aborted) return [];
+    const failed = others.filter((name) => !available.has(name));
+    const { open } = this.cluster.databaseStatus;
+    buffer.recordProbe([self, ...others], open ? failed : [self, ...failed]);
+    return others.filter((name) => available.has(name));
+  }
+
+  private async probeOne(name: string, buffer: HistoryBuffer): Promise<void> {
+    const positions = new Map([[name, buffer.logs.get(name)?.last ?? 0]]);
+    // A slow probe counts as failed, but continues, because aborting it would close its connection.
+    const signal = this.slowRequestSignal();
+    this.probing.add(name);
+    await this.cluster
+      .askMember(name, (client) =>
+        copySamples(client, name, buffer, { positions, withCopies: false, signal }),
+      )
+      .finally(() => this.probing.delete(name));
+  }
+
+  /** Asks a member for its copies of all logs. @returns whether it has responded */
+  private async copyFrom(
+    relay: string | undefined,
     buffer: HistoryBuffer,
-    available: readonly string[],
-    round: number,
-  ): Promise<void> {
-    const relays = available.filter((name) => buffer.logs.has(name));
-    const relay = relays[round % relays.length];
-    if (relay === undefined) return;
+    isOnlySource = false,
+  ): Promise<boolean> {
+    if (relay === undefined) return false;
     const positions = buffer.positions();
     if (this.recoverAfter !== undefined) positions.set(buffer.own.name, this.recoverAfter);
-    const query = { positions, withCopies: true, signal: this.requestSignal() };
+    // The first response can hold a day of samples of every member.
+    const signal = isOnlySource ? this.slowRequestSignal() : this.requestSignal();
+    const query = { positions, withCopies: true, signal, isOnlySource };
     try {
       await this.cluster.askMember(relay, (client) => copySamples(client, relay, buffer, query));
       this.recoverAfter = undefined;
+      return true;
     } catch {
-      // The next round asks another member.
+      return false;
     }
   }
 
@@ -182,7 +225,12 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     }
   }
 
-  private requestSignal(): AbortSignal {
-    return AbortSignal.any([this.stopped.signal, timeLimit(REQUEST_TIMEOUT_MS)]);
+  private slowRequestSignal(): AbortSignal {
+    const timeoutMs = SLOW_REQUEST_MS_PER_MEMBER * this.cluster.trustedMembers.length;
+    return this.requestSignal(Math.max(REQUEST_TIMEOUT_MS, timeoutMs));
+  }
+
+  private requestSignal(timeoutMs: number = REQUEST_TIMEOUT_MS): AbortSignal {
+    return AbortSignal.any([this.stopped.signal, timeLimit(timeoutMs)]);
   }
 }

@@ -26,8 +26,8 @@ export class HistoryRoutes {
   }
 
   @MemberRoute('GET', SAMPLES_ROUTE)
-  samples({ query }: MemberRequest): Batch {
-    return this.recorder.samples(parseSamplesQuery(query));
+  samples({ query, member }: MemberRequest): Batch {
+    return this.recorder.samples(parseSamplesQuery(query), member);
   }
 }
 

@@ -12,6 +12,12 @@ export interface SamplesQuery {
   readonly withCopies: boolean;
 }
 
+interface CopyOptions extends SamplesQuery {
+  readonly signal: AbortSignal;
+  /** See {@link HistoryBuffer.receive}. */
+  readonly isOnlySource?: boolean;
+}
+
 /**
  * Requests samples from the member `name`, and adds them to `buffer`. For a member without a console, it only checks
  * that the member is ready.
@@ -22,14 +28,19 @@ export async function copySamples(
   client: MicroclusterClient,
   name: string,
   buffer: HistoryBuffer,
-  { positions, withCopies, signal }: SamplesQuery & { readonly signal: AbortSignal },
+  { positions, withCopies, signal, isOnlySource }: CopyOptions,
 ): Promise<void> {
   const after = [...positions].map(([log, slot]) => `${log}:${slot}`).join();
   const query = { after, ...(withCopies && { copies: 'true' }) };
   const began = buffer.timeline.now();
   try {
     const body = await client.request('GET', `/core/features/${SAMPLES_ROUTE}`, { query, signal });
-    buffer.receive(name, batchSchema.parse(body), (began + buffer.timeline.now()) / 2);
+    buffer.receive(
+      name,
+      batchSchema.parse(body),
+      (began + buffer.timeline.now()) / 2,
+      isOnlySource,
+    );
   } catch (error) {
     if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
     await client.ready({ signal });

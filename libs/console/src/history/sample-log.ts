@@ -87,8 +87,10 @@ export class SampleLog {
     const lists = new Map<readonly string[], number>();
     const encode = (samples: Map<number, Sample>, length: number) => {
       const encoded: Excerpt['slots'] = [];
-      for (const [slot, { slots, latencies, probes, members, failures }] of samples) {
-        if (slot + length <= first || slot > last) continue;
+      for (const slot of this.slotsFrom(first, samples, length)) {
+        const sample = samples.get(slot);
+        if (sample === undefined || slot + length <= first || slot > last) continue;
+        const { slots, latencies, probes, members, failures } = sample;
         const list = lists.get(members) ?? lists.size;
         lists.set(members, list);
         encoded.push([slot, slots, latencies, probes, list, failures]);
@@ -129,6 +131,14 @@ export class SampleLog {
       }
     }
     this.last = Math.max(0, ...this.slots.keys(), ...this.minutes.keys());
+  }
+
+  /** Most requests are for the last few slots, and need not visit the whole day. */
+  private slotsFrom(first: number, samples: Map<number, Sample>, length: number): Iterable<number> {
+    const start = Math.floor(first / length) * length;
+    const count = Math.floor((this.last - start) / length) + 1;
+    if (count >= samples.size) return samples.keys();
+    return Array.from({ length: count }, (_, at) => start + at * length);
   }
 
   private shared(members: readonly string[]): readonly string[] {
