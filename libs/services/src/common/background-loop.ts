@@ -1,5 +1,5 @@
 /** The loop that all background work runs in. */
-import { inRootContext, nextTurn } from '@microcluster/nest/timers';
+import { inRootContext, nextTurn, setTimeout } from '@microcluster/nest/timers';
 import { Injectable, Logger } from '@nestjs/common';
 import { ServiceDatabase } from './service-database.js';
 import { describeFailure } from './service-error.js';
@@ -61,12 +61,22 @@ interface BackgroundLoopDeps {
 
 export class BackgroundLoop {
   private woken = new AbortController();
+  private delayedWake: AbortController | undefined;
 
   constructor(private readonly deps: BackgroundLoopDeps) {}
 
   /** Runs the next step now, or right after the current one. Several calls cause one step. */
   wake(): void {
     this.woken.abort(null);
+  }
+
+  /** Like {@link wake}, but after `delayMs`. Does nothing more if a step begins earlier, or a wake is already delayed. */
+  wakeAfter(delayMs: number): void {
+    const { woken } = this;
+    if (delayMs === 0) return this.wake();
+    if (this.delayedWake === woken) return;
+    this.delayedWake = woken;
+    setTimeout(() => woken.abort(null), delayMs).unref();
   }
 
   /** Runs until `signal` aborts, which also interrupts the current step. Never rejects. */

@@ -5,6 +5,7 @@ import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { SMALL_CLUSTER } from '../common/contention.js';
 import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
@@ -21,6 +22,7 @@ export class Leases implements OnApplicationShutdown {
   /** Random, because names and process ids are reused. */
   private readonly process = randomUUID();
   private readonly held = new Set<Lease>();
+  private readonly anonymous = new WeakSet<Lease>();
   private readonly releases = new Set<Promise<void>>();
   private readonly renewals: BackgroundLoop;
   private hasRemovedEarlier = false;
@@ -49,7 +51,7 @@ export class Leases implements OnApplicationShutdown {
 
   /** Acquires a lease that excludes nothing, and only shows that this process is alive. */
   acquireAnonymous(purpose: string, ttlMs: number): Promise<Lease | undefined> {
-    return this.tryAcquire(`${purpose}:${randomUUID()}`, ttlMs);
+    return this.acquireWithRandomKey(purpose, ttlMs, (request) => this.table.insert(request));
   }
 
   /**
@@ -62,7 +64,7 @@ export class Leases implements OnApplicationShutdown {
     ttlMs: number,
     claim: (insert: () => Promise<number>) => Promise<void>,
   ): Promise<Lease | undefined> {
-    return this.acquire(`${purpose}:${randomUUID()}`, ttlMs, undefined, (request) =>
+    return this.acquireWithRandomKey(purpose, ttlMs, (request) =>
       this.database.transaction(async () => {
         // An earlier attempt with an unknown outcome may have committed.
         let token = await this.table.tokenOf(request);
@@ -80,7 +82,11 @@ export class Leases implements OnApplicationShutdown {
   /** Ends the lease. Never rejects, and waits only briefly: a lease that cannot be released expires. */
   release(lease: Lease): Promise<void> {
     lease.end('was released');
-    return this.removeInBackground(lease.key, () => this.table.remove(lease.token));
+    // No member waits for an anonymous lease. In a small cluster the notice is cheap, and it connects the bus, whose
+    // `gap` then reveals a crash of this member before the next poll.
+    const isSilent =
+      this.anonymous.has(lease) && this.cluster.trustedMembers.length > SMALL_CLUSTER;
+    return this.removeInBackground(lease.key, () => this.table.remove(lease.token), isSilent);
   }
 
   /**
@@ -102,6 +108,16 @@ export class Leases implements OnApplicationShutdown {
 
   onApplicationShutdown(): void {
     for (const lease of this.held) lease.end('has ended, because this member has shut down');
+  }
+
+  private async acquireWithRandomKey(
+    purpose: string,
+    ttlMs: number,
+    insert: (request: LeaseRequest) => Promise<number | undefined>,
+  ): Promise<Lease | undefined> {
+    const lease = await this.acquire(`${purpose}:${randomUUID()}`, ttlMs, undefined, insert);
+    if (lease !== undefined) this.anonymous.add(lease);
+    return lease;
   }
 
   private async acquire(
@@ -174,13 +190,17 @@ export class Leases implements OnApplicationShutdown {
     return 0;
   }
 
-  private removeInBackground(key: string, remove: () => Promise<boolean>): Promise<void> {
+  private removeInBackground(
+    key: string,
+    remove: () => Promise<boolean>,
+    isSilent = false,
+  ): Promise<void> {
     const { database } = this;
     const attempt = () => database.bounded(() => database.idempotent(remove));
     // The caller's context is needed during startup, but may have an expired deadline or an aborted signal.
     const removal: Promise<void> = attempt()
       .catch(() => inRootContext(attempt))
-      .then(() => this.notices.announce({ key, reason: 'released' }))
+      .then(() => (isSilent ? undefined : this.notices.announce({ key, reason: 'released' })))
       .catch(() => undefined)
       .finally(() => this.releases.delete(removal));
     this.releases.add(removal);

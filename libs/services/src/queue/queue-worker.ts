@@ -8,6 +8,7 @@ import {
   POLL_INTERVAL_MS,
   type BackgroundLoop,
 } from '../common/background-loop.js';
+import { contentionDelayMs } from '../common/contention.js';
 import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
@@ -52,7 +53,9 @@ export class QueueWorker {
     loops: BackgroundLoops,
   ) {
     this.loop = loops.create(() => this.step());
-    notices.onChange(() => runner.handlers.size > 0 && this.loop.wake());
+    notices.onChange(
+      () => runner.handlers.size > 0 && this.loop.wakeAfter(contentionDelayMs(cluster)),
+    );
     // A member without handlers still recovers jobs, because the crashed member may have been the only worker.
     notices.onMemberLost(() => this.loop.wake());
     runtime.register((session) => this.work(session));
@@ -91,7 +94,8 @@ export class QueueWorker {
     if (recorded.length > 0 || hasAdvanced || hasClaimed) return 0;
     const nextCheckMs =
       this.running.unrecorded.length > 0 ? BUSY_POLL_MS : await this.releaseIfIdle();
-    return Math.min(backlog.nextDelayMs ?? Infinity, nextCheckMs, POLL_INTERVAL_MS);
+    const dueMs = (backlog.nextDelayMs ?? Infinity) + contentionDelayMs(this.cluster);
+    return Math.min(dueMs, nextCheckMs, POLL_INTERVAL_MS);
   }
 
   /**

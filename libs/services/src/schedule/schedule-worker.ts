@@ -1,5 +1,5 @@
 /** Waits for the next planned time on every member. All times are the leader's, so a member's own clock is irrelevant. */
-import { ClusterBus } from '@microcluster/nest';
+import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable, Logger } from '@nestjs/common';
 import {
@@ -7,6 +7,7 @@ import {
   POLL_INTERVAL_MS,
   type BackgroundLoop,
 } from '../common/background-loop.js';
+import { contentionDelayMs } from '../common/contention.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { decideTick } from './decide-tick.js';
@@ -29,6 +30,8 @@ export class ScheduleWorker {
   private readonly registered = new Set<string>();
   /** For each job, the mark that this member is waiting for another member to advance. */
   private readonly watched = new Map<string, { readonly mark: number; readonly since: number }>();
+  /** For each job whose last claim this member has not won, when it may try again, on the monotonic clock. */
+  private readonly retryAt = new Map<string, number>();
   /** On the monotonic clock. */
   private startedAt = 0;
 
@@ -37,6 +40,7 @@ export class ScheduleWorker {
     private readonly table: ScheduleTable,
     private readonly runner: ScheduleRunner,
     private readonly runtime: ServiceRuntime,
+    private readonly cluster: ClusterState,
     loops: BackgroundLoops,
     bus: ClusterBus,
     leases: LeaseNotices,
@@ -63,10 +67,12 @@ export class ScheduleWorker {
     // Before the claims, because the next run of a job that has crashed a member may crash this one too.
     if (hasAbandoned) await this.runner.markAbandoned();
     let nextMs = POLL_INTERVAL_MS;
+    const delayMs = contentionDelayMs(this.cluster);
     for (const job of this.jobs.byName.values()) {
       if (this.runtime.session === undefined) break;
       const row = rows.find(({ name }) => name === job.name);
-      nextMs = Math.min(nextMs, await this.advance(job, row, now, readAt - this.startedAt));
+      const dueMs = await this.advance(job, row, now, readAt - this.startedAt);
+      nextMs = Math.min(nextMs, dueMs > 0 ? dueMs + delayMs : 0);
     }
     return nextMs - (performance.now() - readAt);
   }
@@ -99,7 +105,18 @@ export class ScheduleWorker {
       job.overlap && (decision.missed?.first ?? -Infinity) >= now - CATCH_UP_MS;
     const yieldMs = othersCouldCatchUp ? this.remainingYieldMs(row, uptimeMs) : 0;
     if (yieldMs > 0) return yieldMs;
-    await this.runner.claim(job, row.mark, decision);
+    const startedAt = performance.now();
+    const pauseMs = (this.retryAt.get(name) ?? 0) - startedAt;
+    if (pauseMs > 0) return pauseMs;
+    let isClaimed = false;
+    try {
+      isClaimed = await this.runner.claim(job, row.mark, decision);
+    } finally {
+      // Each claim holds the write lock. If they are slow, those of all members would keep it busy for good.
+      const endedAt = performance.now();
+      const delayMs = isClaimed ? 0 : contentionDelayMs(this.cluster, endedAt - startedAt);
+      this.retryAt.set(name, endedAt + delayMs);
+    }
     return 0;
   }
 
