@@ -18,6 +18,8 @@
  *                     k: backups and restores, compared with copying a file
  *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
  *                     m: a shop's requests, compared with plain Nest on Debian's PostgreSQL
+ *                     n: joins, idle traffic and recovery times by the size of the cluster; needs root
+ *   --members 3,7,20  for case n: the sizes, from 3 to 50
  *   --rows read,...   for case m. read: a read with a relation
  *                     local: that read with consistency 'local', from 48 clients and from one
  *                     save: load, change, save()
@@ -42,7 +44,7 @@ import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';
-import { memoryLine, queueLines, shopLines, table } from './bench/report.mjs';
+import { memoryLine, queueLines, shopLines, sizeLines, table } from './bench/report.mjs';
 import { measureInRounds } from './bench/rounds.mjs';
 import { ROW_NAMES } from './bench/shop-rows.mjs';
 
@@ -52,7 +54,8 @@ const flags = optionsOf(import.meta.filename, {
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m' },
+  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n' },
+  members: { type: 'string', default: '3,7,20' },
   rows: { type: 'string', default: ROW_NAMES.join(',') },
   networks: { type: 'string', default: NETWORK_NAMES.join(',') },
   'warm-up': { type: 'string', default: '5' },
@@ -77,6 +80,11 @@ if (
   );
   process.exit(1);
 }
+const sizes = flags.members.split(',').map(Number);
+if (!sizes.every((size) => isCount(size) && size >= 3 && size <= 50)) {
+  console.error('Error: --members takes a list of sizes from 3 to 50, such as 3,7,20');
+  process.exit(1);
+}
 const rows = namesOf('rows', ROW_NAMES);
 const networks = namesOf('networks', NETWORK_NAMES);
 
@@ -95,6 +103,7 @@ const results = [];
 let memory;
 let queue;
 let shop;
+let bySize;
 
 if (cases.has('f')) {
   const { measureHttp } = await import('./bench/http-cases.mjs');
@@ -129,14 +138,19 @@ if (cases.has('m')) {
   results.push(...measured.results);
   shop = measured.networks;
 }
+if (cases.has('n')) {
+  const { measureSizes } = await import('./bench/size-cases.mjs');
+  bySize = await measureSizes(directory, { sizes, log });
+}
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);
-console.log(table(results));
+if (results.length > 0) console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
 if (queue !== undefined) console.log(queueLines(queue));
 if (shop !== undefined) console.log(shopLines(shop));
+if (bySize !== undefined) console.log(sizeLines(bySize));
 const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-const report = { machine, library, durationMs, rounds, memory, queue, shop, results };
+const report = { machine, library, durationMs, rounds, memory, queue, shop, bySize, results };
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 
 /** Parses an option that takes a list of names. Exits if one is unknown. */

@@ -67,6 +67,23 @@ export function queueLines({ versions, startLatencies, idleCommits }) {
   ].join('\n');
 }
 
+/** @param sizes the result of `measureSizes()` */
+export function sizeLines(sizes) {
+  const lines = sizes.flatMap(({ size, lastJoin, idle, killed, partitioned, started }) => {
+    const recovery = (name, { seconds, connections }) =>
+      `  ${name}: ${seconds.toFixed(1)} s, ${(connections / size).toFixed(1)} connections per member`;
+    return [
+      `${size} members`,
+      recovery('leader killed', killed),
+      recovery('partition healed', partitioned),
+      recovery('all started', started),
+      `${recovery('last join', lastJoin)}, ${lastJoin.cpuMs.toFixed(0)} ms of CPU time on another member`,
+      `  idle: ${(idle.bytesPerSecond / size / 1000).toFixed(1)} kB/s and ${((100 * idle.cores) / size).toFixed(1)}% of a core per member`,
+    ];
+  });
+  return ['', ...lines].join('\n');
+}
+
 /** @param networks from the result of `measureShop()` */
 export function shopLines(networks) {
   const format = ({ p50, p99 }) => `p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms`;

@@ -24,7 +24,8 @@ export class Member {
 
   /**
    * @param {{name: string, address: string, stateDir: string, logFile: string, root: string,
-   *   arguments: readonly string[], env: NodeJS.ProcessEnv}} options
+   *   arguments: readonly string[], env: NodeJS.ProcessEnv, prefix?: readonly string[]}} options
+   *   `prefix` is a command that replaces itself with Node, such as `nsenter`
    */
   constructor(options) {
     this.name = options.name;
@@ -38,16 +39,16 @@ export class Member {
     return this.#child?.pid;
   }
 
-  /** Starts the daemon and waits until it responds. @param {NodeJS.ProcessEnv} [env] further variables */
-  async start(env) {
+  /** Starts the daemon without waiting for it. @param {NodeJS.ProcessEnv} [env] further variables */
+  spawn(env) {
     const log = openSync(this.logFile, 'a');
-    const program = join(this.options.root, 'dist/microd/main.js');
-    const child = spawn(
-      process.execPath,
-      [program, '--state-dir', this.stateDir, ...this.options.arguments],
-      // Use a separate process group, so that Ctrl-C reaches only the demo, which then stops the daemons.
-      { detached: true, stdio: ['ignore', log, log], env: { ...this.options.env, ...env } },
-    );
+    const [command, ...args] = this.#commandOf('microd', this.options.arguments);
+    // Use a separate process group, so that Ctrl-C reaches only the demo, which then stops the daemons.
+    const child = spawn(command, args, {
+      detached: true,
+      stdio: ['ignore', log, log],
+      env: { ...this.options.env, ...env },
+    });
     closeSync(log);
     this.#child = child;
     if (child.pid !== undefined) this.#groups.add(child.pid);
@@ -55,6 +56,12 @@ export class Member {
       child.once('error', (error) => resolve({ code: 127, signal: null, error }));
       child.once('exit', (code, signal) => resolve({ code, signal }));
     });
+    return child;
+  }
+
+  /** Starts the daemon and waits until it responds. @param {NodeJS.ProcessEnv} [env] further variables */
+  async start(env) {
+    const child = this.spawn(env);
     const isOver = () => child.pid === undefined || child.exitCode !== null || child.signalCode;
     const isReady = await waitFor(`${this.name} is ready`, START_TIMEOUT_MS, async () => {
       if (isOver()) return false;
@@ -87,25 +94,23 @@ export class Member {
   }
 
   async #microctl(args, input) {
-    const program = join(this.options.root, 'dist/microctl/main.js');
-    const { code, output } = await run(
-      process.execPath,
-      [program, '--state-dir', this.stateDir, ...args],
-      { env: this.options.env, input },
-    );
+    const [command, ...rest] = this.#commandOf('microctl', args);
+    const { code, output } = await run(command, rest, { env: this.options.env, input });
     if (code !== 0) throw new Error(output.trim().replace(/^Error: /, ''));
     return output;
   }
 
+  #commandOf(program, args) {
+    const { prefix = [], root } = this.options;
+    const file = join(root, 'dist', program, 'main.js');
+    return [...prefix, process.execPath, file, '--state-dir', this.stateDir, ...args];
+  }
+
   /** Sends a request over the control socket and returns the response's `metadata`. */
-  overSocket(method, path, body) {
-    return exchange(
-      httpRequest,
-      { socketPath: join(this.stateDir, 'control.socket') },
-      method,
-      path,
-      body,
-    );
+  overSocket(method, path, body, timeoutMs = REQUEST_TIMEOUT_MS) {
+    const socketPath = join(this.stateDir, 'control.socket');
+    const signal = AbortSignal.timeout(timeoutMs);
+    return exchange(httpRequest, { socketPath, signal }, method, path, body);
   }
 
   /** Returns the body of a response that has no envelope. */
@@ -154,6 +159,7 @@ export class Member {
       ...(servername ? { servername } : {}),
       minVersion: 'TLSv1.3',
       agent: false,
+      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     };
     return exchange(httpsRequest, options, method, path, body);
   }
@@ -222,26 +228,23 @@ function exchange(request, target, method, path, body) {
       payload === undefined
         ? {}
         : { 'content-type': type, 'content-length': Buffer.byteLength(payload) };
-    const outgoing = request(
-      { ...target, method, path, headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) },
-      (incoming) => {
-        let text = '';
-        incoming.setEncoding('utf8');
-        incoming.on('data', (chunk) => {
-          text += chunk;
-        });
-        incoming.once('error', reject);
-        incoming.once('end', () => {
-          try {
-            const envelope = JSON.parse(text);
-            if (envelope.type === 'error') reject(new Error(envelope.error));
-            else resolve(envelope.metadata);
-          } catch {
-            reject(new Error(`${method} ${path} returned status ${incoming.statusCode}`));
-          }
-        });
-      },
-    );
+    const outgoing = request({ ...target, method, path, headers }, (incoming) => {
+      let text = '';
+      incoming.setEncoding('utf8');
+      incoming.on('data', (chunk) => {
+        text += chunk;
+      });
+      incoming.once('error', reject);
+      incoming.once('end', () => {
+        try {
+          const envelope = JSON.parse(text);
+          if (envelope.type === 'error') reject(new Error(envelope.error));
+          else resolve(envelope.metadata);
+        } catch {
+          reject(new Error(`${method} ${path} returned status ${incoming.statusCode}`));
+        }
+      });
+    });
     outgoing.once('error', reject);
     outgoing.end(payload);
   });
