@@ -1,7 +1,7 @@
 /** A member of a dqlite cluster. It manages the node, its files and its role, and joins and leaves the cluster. */
 import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
-import { DqliteClient, type DqliteClientOptions } from '../client/index.js';
+import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
 import { LeaderSearch } from '../client/leader/leader-search.js';
 import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
@@ -117,13 +117,16 @@ export class DqliteApp {
     const dial = dialWithLocal(host, address, options.dial);
     const store = new MemberStore(directory, plan.servers);
     const clients = new Set<DqliteClient>();
+    const searchOptions = { dial, servers: () => leaderCandidates(store, options) };
+    const search = new LeaderSearch(searchOptions);
     const context: MemberContext = {
       id: plan.id,
       address,
       options,
       directory,
       store,
-      search: new LeaderSearch({ dial, servers: () => leaderCandidates(store, options) }),
+      connector: new LeaderConnector(searchOptions, search),
+      search,
       prober: new Prober(dial),
       emit: (event) => options.onEvent?.(event),
       holdClients: (timeout) => holdClients(clients, timeout),

@@ -1,9 +1,7 @@
 /** A connection to the leader for reading and changing the membership. */
 import { isDqliteError } from '../errors/index.js';
-import { Deadline } from '../client/deadline.js';
-import type { DqliteConnection } from '../client/index.js';
+import type { DqliteConnection, LeaderConnector } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
-import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
@@ -21,7 +19,7 @@ export interface ClusterView {
 }
 
 export interface LeaderSessionOptions {
-  readonly search: LeaderSearch;
+  readonly connector: LeaderConnector;
   readonly prober: Prober;
   readonly signal: AbortSignal;
   /** Timeout of leader discovery. */
@@ -33,12 +31,12 @@ export async function withLeaderSession<T>(
   options: LeaderSessionOptions,
   work: (session: LeaderSession) => Promise<T>,
 ): Promise<T> {
-  const { search, signal, prober, searchTimeoutMs } = options;
-  const connection = await search.connect(new Deadline({ signal, deadlineMs: searchTimeoutMs }));
+  const { connector, signal, prober, searchTimeoutMs } = options;
+  const connection = await connector.connect({ signal, deadlineMs: searchTimeoutMs });
   const session = new LeaderSession(connection, prober, signal);
   try {
     const result = await work(session);
-    search.release(connection);
+    connector.release(connection);
     return result;
   } catch (error) {
     connection.close();

@@ -1,4 +1,5 @@
 /** The dependencies that a member's cluster operations share. */
+import type { LeaderConnector } from '../client/index.js';
 import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { NodeDirectory } from './files/index.js';
 import { withLeaderSession, type LeaderSession } from './leader-session.js';
@@ -15,7 +16,8 @@ export interface MemberContext {
   readonly options: ResolvedOptions;
   readonly directory: NodeDirectory;
   readonly store: MemberStore;
-  /** Shared with the member's clients. */
+  readonly connector: LeaderConnector;
+  /** The search of `connector`, which the member's clients share. */
   readonly search: LeaderSearch;
   readonly prober: Prober;
   readonly emit: (event: AppEvent) => void;
@@ -28,12 +30,12 @@ export interface MemberContext {
 
 /** Calls {@link withLeaderSession} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
 export function callLeader<T>(
-  { search, prober }: MemberContext,
+  { connector, prober }: MemberContext,
   signal: AbortSignal,
   work: (session: LeaderSession) => Promise<T>,
   searchTimeoutMs = 30_000,
 ): Promise<T> {
-  return withLeaderSession({ search, prober, signal, searchTimeoutMs }, work);
+  return withLeaderSession({ connector, prober, signal, searchTimeoutMs }, work);
 }
 
 /** Applies a role change, and emits an event for it. */

@@ -46,6 +46,7 @@ const FIRST_BACKOFF_MS = 25;
  */
 const PAUSE_FRACTION = 1 / 10;
 const MAX_PAUSE_MS = 2000;
+const SMALL_CLUSTER = 7;
 /** An error names this many servers, the most likely leader first. */
 const NAMED_SERVERS = 5;
 const ROLE_ORDER = { voter: 0, 'stand-by': 1, spare: 2 } as const;
@@ -238,7 +239,10 @@ export class LeaderSearch {
     this.#failure = undefined;
     this.#failedRoundAt = -Infinity;
     this.#stop();
-    this.#idle.keepOnly(votersOf(candidates));
+    // A busy leader makes all members poll the other voters again, which in a large cluster must cost no handshakes.
+    this.#idle.keepOnly(
+      candidates.length > SMALL_CLUSTER ? votersOf(candidates) : [connection.address],
+    );
     const waiters = [...this.#waiters];
     const owner = waiters.find((waiter) => waiter.needsConnection && waiter.joinedAt <= askedAt);
     for (const waiter of waiters)
