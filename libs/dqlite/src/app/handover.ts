@@ -127,7 +127,7 @@ async function tryDeclareWeight(
 }
 
 async function retire(context: MemberContext, session: LeaderSession): Promise<void> {
-  const { members, leader } = await session.states();
+  const { members, leader } = await session.states(({ role }) => role !== 'spare');
   const self = members.find(({ id }) => id === context.id);
   if (self === undefined || !mayRetire(members, self.id, leader.id)) return;
   await takeStep(context, session, { role: 'spare', candidates: [self], reason: 'it stops' });

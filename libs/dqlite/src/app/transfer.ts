@@ -20,7 +20,7 @@ export function stepDown(context: MemberContext, signal: AbortSignal): Promise<b
   return retryTransient(signal, () =>
     callLeader(context, signal, async (session) => {
       if (session.address !== context.address) return false;
-      const { members } = await session.states();
+      const { members } = await session.states(({ role }) => role === 'voter');
       const candidates = decideTransfer(members, context.id);
       return !(await transferLeadership(context, session, candidates, signal));
     }),
