@@ -112,7 +112,7 @@ export class ScheduleWorker {
     try {
       isClaimed = await this.runner.claim(job, row.mark, decision);
     } finally {
-      // Each claim holds the write lock. If they are slow, those of all members would keep it busy for good.
+      // Each claim holds the write lock. If they are slow, those of all members would hold it permanently.
       const endedAt = performance.now();
       const delayMs = isClaimed ? 0 : contentionDelayMs(this.cluster, endedAt - startedAt);
       this.retryAt.set(name, endedAt + delayMs);

@@ -85,7 +85,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         now: () => currentDate(),
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
-        // Each poll reads the member table, so a large cluster makes do with the poll after each role check.
+        // Each poll reads the member table, so a large cluster polls only after each role check.
         onReceived: () => isSmallCluster(trust.list().length) && observer.poll(),
       }),
   ),
