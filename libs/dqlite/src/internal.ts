@@ -89,6 +89,7 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export { isSmallCluster } from './small-cluster.js';
 export { RoundLoop } from './app/round-loop.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';

@@ -106,8 +106,14 @@ export class LeaseTable {
   }
 
   /** Removes the leases of a member's earlier processes. The lock on its state directory proves that they have ended. */
-  removeEarlier(member: string, process: string): Promise<boolean> {
-    return this.removeWhere('member = ? AND process <> ?', member, process);
+  async removeEarlier(member: string, process: string): Promise<boolean> {
+    const condition = 'member = ? AND process <> ?';
+    // All members may start at once. Most have no lease, and need not wait for the write lock.
+    const found = await this.database.query(
+      `SELECT 1 FROM cluster_leases WHERE ${condition} LIMIT 1`,
+      [member, process],
+    );
+    return found.length > 0 && this.removeWhere(condition, member, process);
   }
 
   private async removeWhere(

@@ -2,13 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
+import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
 import type { Pacer } from '../peers/pacer.js';
-import { isSmallCluster } from '../peers/small-cluster.js';
 import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 

@@ -63,6 +63,17 @@ export class ClusterRecords {
     return this.dataSource.withOptions(callOptions, () => this.transact(work, options));
   }
 
+  /** Like {@link writeEarly}, for a transaction that only reads, and so does not wait for the write lock. */
+  readEarly<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
+    const { dataSource } = this;
+    return dataSource.withOptions({ deadlineMs: this.readyMs, internal: true }, () =>
+      dataSource.retrying(
+        () => dataSource.readTransaction((manager) => work(tablesOf(executorOf(manager)))),
+        { idempotent: true },
+      ),
+    );
+  }
+
   /** Runs `work` on one connection without a transaction, for a single read. @throws the errors of {@link write} */
   async read<T>(
     work: (tables: Tables) => Promise<T>,

@@ -1,6 +1,7 @@
 /** Restarts an initialized member from its state directory (protocol.md, "Restart"). */
 import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
+import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
@@ -26,7 +27,6 @@ import { StepRun, type Step } from '../member/steps.js';
 import { MemberMove } from '../move/move-member.js';
 import { announceAddress, claimAddress } from '../move/settle-move.js';
 import type { Peers } from '../peers/peers.js';
-import { isSmallCluster } from '../peers/small-cluster.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
@@ -226,20 +226,7 @@ async function withCertificateFaults(
 /** A member that can still reach the database may have no row, or its name may now belong to another member. */
 async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { identity, records, trust } = deps;
-  const rows = await records
-    .writeEarly(async ({ members, exposedKeys }) => {
-      const found = await members.list();
-      if (found.length === 0) await refillTable(members, trust.list(), deps.schema, currentDate());
-      const all = found.length === 0 ? await members.list() : found;
-      // Earlier releases stored the certificate file verbatim, including any private key in it.
-      for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
-        const key = publicKeyIdOf(row.certificate);
-        if (key !== undefined) await exposedKeys.add({ key, how: 'table', member: row.name });
-        await members.replaceCertificate(row.id, certificatesIn(row.certificate));
-      }
-      return all;
-    })
-    .catch(() => undefined);
+  const rows = await repairedRows(deps).catch(() => undefined);
   // If the database predates the table, the version check handles it.
   if (rows === undefined) return;
   const own = rows.find((row) => row.name === identity.name);
@@ -248,12 +235,36 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
     throw new MicroclusterError('MEMBER_REMOVED', { name: identity.name });
   }
   const isMoving = await claimAddress(deps);
-  const current = isMoving ? await records.writeEarly(({ members }) => members.list()) : rows;
+  const current = isMoving ? await records.readEarly(({ members }) => members.list()) : rows;
   // A recovery's patch revokes members. The trust store already reflects that, and the table does not yet.
   if (!(await deps.schema.hasPatch())) {
     await trustFromTable(identity.name, await withNewAddresses(deps, current, signal), trust);
   }
   if (isMoving) await announceAddress(deps, signal);
+}
+
+/** Reads the member table. Only a repair does so under the write lock, because all members may start at once. */
+async function repairedRows({
+  records,
+  schema,
+  trust,
+}: RestartDeps): Promise<readonly MemberRow[]> {
+  // A commit of this member's previous process may still be in progress. It holds the write lock until it ends.
+  await records.writeEarly(async () => undefined, { idempotent: true });
+  const rows = await records.readEarly(({ members }) => members.list());
+  if (rows.length > 0 && !rows.some(({ certificate }) => holdsPrivateKey(certificate))) return rows;
+  return records.writeEarly(async ({ members, exposedKeys }) => {
+    const found = await members.list();
+    if (found.length === 0) await refillTable(members, trust.list(), schema, currentDate());
+    const all = found.length === 0 ? await members.list() : found;
+    // Earlier releases stored the certificate file verbatim, including any private key in it.
+    for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
+      const key = publicKeyIdOf(row.certificate);
+      if (key !== undefined) await exposedKeys.add({ key, how: 'table', member: row.name });
+      await members.replaceCertificate(row.id, certificatesIn(row.certificate));
+    }
+    return all;
+  });
 }
 
 /**

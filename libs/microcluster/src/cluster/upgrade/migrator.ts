@@ -3,6 +3,7 @@ import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import {
   applyMigrations,
   hasApplied,
+  isMigrated,
   type AppliedMigrations,
   type MigrationOptions,
   type SchemaTarget,
@@ -11,7 +12,7 @@ import type { SqlSession } from '../../database/sql/sql-session.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import type { ExternalUpdate } from '../../settings/schema-update.js';
+import type { ExternalUpdate, SqlExecutor } from '../../settings/schema-update.js';
 
 /** The statement timeout, in milliseconds. Migrations and patches may rebuild large tables. */
 const MIGRATION_TIMEOUT_MS = 60 * 60_000;
@@ -47,6 +48,11 @@ export class Migrator {
     if (hasApplied(applied)) this.logger.log({ event: 'schema-updated', ...applied });
     for (const reason of falseClaims) this.logger.warn({ event: 'schema-expand-invalid', reason });
     return hasApplied(applied);
+  }
+
+  /** Whether the database already has all migrations, and all that is recorded with them. */
+  isApplied(executor: SqlExecutor): Promise<boolean> {
+    return isMigrated(executor, this.target);
   }
 
   applyIn(session: SqlSession, options?: MigrationOptions): Promise<AppliedMigrations> {

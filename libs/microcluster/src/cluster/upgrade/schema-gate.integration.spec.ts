@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { ConsoleLogger } from '@nestjs/common';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
@@ -101,6 +101,17 @@ describe("a member whose release matches the database's schema", () => {
       { name: NAME, schema_external: 1 },
       { name: 'n2', schema_external: 2 },
     ]);
+  });
+
+  it('passes again without the write lock', async () => {
+    await prepare();
+    await passAs([firstUpdate]);
+    const acquire = vi.spyOn(engine, 'acquire');
+
+    await passAs([firstUpdate]);
+
+    expect(acquire).toHaveBeenCalled();
+    expect(acquire).not.toHaveBeenCalledWith(expect.objectContaining({ write: true }));
   });
 
   it('passes after an upgrade was killed at any statement, and the upgrade then completes', async () => {

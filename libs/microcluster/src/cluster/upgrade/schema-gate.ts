@@ -123,7 +123,7 @@ export class SchemaGate implements MarkedRelease {
   /** Applies the pending migrations. @returns whether there were any */
   async apply(options?: MigrationOptions): Promise<boolean> {
     const hasMigrated = await this.migrator.apply(options);
-    MIGRATED.publish({ migrations: this.args.migrations.map(withoutMark) });
+    this.publishMigrations();
     return hasMigrated;
   }
 
@@ -243,8 +243,11 @@ export class SchemaGate implements MarkedRelease {
     const state = await this.state(signal);
     await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
     if (isOrdinaryRestart(name, this, state)) {
-      // All members may start at once, and the comparisons would hold the write lock for most of their start.
-      return this.apply({ upTo: () => new Map() });
+      // All members may start at once, and would spend most of their start waiting for the write lock.
+      if (await this.read((executor) => migrator.isApplied(executor), signal))
+        this.publishMigrations();
+      else await this.apply({ upTo: () => new Map() });
+      return false;
     }
     await this.dryRun(name, state, hasFailed, signal);
     // The stored release of this member may be what keeps the others with its new release waiting.
@@ -269,6 +272,10 @@ export class SchemaGate implements MarkedRelease {
       await this.write((executor) => ruleOutRollback(executor, previous.versions));
     }
     return isLast || hasMigrated;
+  }
+
+  private publishMigrations(): void {
+    MIGRATED.publish({ migrations: this.args.migrations.map(withoutMark) });
   }
 
   /** Every member that took part in a recovery does this, because any of them may be the first to start. */

@@ -62,6 +62,17 @@ export async function findMisplacedMigration(
   return { version, reason };
 }
 
+/** Whether {@link recordMigrationNames} has nothing to record. @param names those of all migrations, in order */
+export async function hasMigrationNames(
+  executor: SqlExecutor,
+  names: readonly string[],
+): Promise<boolean> {
+  const history = await migrationHistory(executor);
+  return names.every(
+    (name, index) => timestampOf(name) === undefined || history.get(index + 1) === name,
+  );
+}
+
 /**
  * Records the name of each migration.
  *

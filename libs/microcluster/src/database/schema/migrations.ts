@@ -8,7 +8,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MigrationInterface } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
 import { kindOf } from '../../settings/migration-marks.js';
-import type { ExternalUpdate } from '../../settings/schema-update.js';
+import type { ExternalUpdate, SqlExecutor } from '../../settings/schema-update.js';
 import { breakingChanges } from '../compatibility/breaking-changes.js';
 import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
 import {
@@ -29,7 +29,11 @@ import { INTERNAL_MIGRATIONS } from './core-schema.js';
 import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
-import { findMisplacedMigration, recordMigrationNames } from './migration-order.js';
+import {
+  findMisplacedMigration,
+  hasMigrationNames,
+  recordMigrationNames,
+} from './migration-order.js';
 
 export interface MigrationOptions {
   /**
@@ -100,6 +104,21 @@ export async function applyMigrations(
   }));
 }
 
+/** Whether {@link applyMigrations} would neither change nor reject the database. This only reads. */
+export async function isMigrated(
+  executor: SqlExecutor,
+  { external, features = [] }: Pick<SchemaTarget, 'external' | 'features'>,
+): Promise<boolean> {
+  const versions = await readSchemaVersions(executor);
+  const schemas = features.length > 0 ? await new FeaturesTable(executor).schemas() : [];
+  return (
+    versions.internal === INTERNAL_MIGRATIONS.length &&
+    versions.external === external.length &&
+    features.every((feature) => isStored(feature, schemas)) &&
+    (await hasMigrationNames(executor, recordedNames(external)))
+  );
+}
+
 /** Whether any migration was applied. */
 export function hasApplied({ internal, external, features = [] }: AppliedMigrations): boolean {
   return internal.length + external.length + features.length > 0;
@@ -132,7 +151,7 @@ async function applyInternal(
   return versions;
 }
 
-/** Every start runs this while it holds the cluster's write lock, so an unchanged feature costs no statement. */
+/** This holds the cluster's write lock, so an unchanged feature costs no statement. */
 async function applyFeatures(
   run: Run,
   features: readonly Feature[],
@@ -141,14 +160,20 @@ async function applyFeatures(
   const schemas = await new FeaturesTable(run.session).schemas();
   const applied = [];
   for (const feature of features) {
+    if (isStored(feature, schemas)) continue;
     const stored = schemas.find(({ name }) => name === feature.name);
-    const isUnchanged =
-      stored?.version === feature.migrations.length &&
-      stored.restore === feature.restore &&
-      isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup);
-    if (!isUnchanged) applied.push(...(await applyFeature(run, feature, stored)));
+    applied.push(...(await applyFeature(run, feature, stored)));
   }
   return applied;
+}
+
+function isStored(feature: Feature, schemas: readonly StoredFeature[]): boolean {
+  const stored = schemas.find(({ name }) => name === feature.name);
+  return (
+    stored?.version === feature.migrations.length &&
+    stored.restore === feature.restore &&
+    isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup)
+  );
 }
 
 /** Applies a feature's missing migrations, and records the tables that they create as the feature's. */
@@ -193,9 +218,7 @@ async function applyApplication(
   const { session } = run;
   const { external: applied } = await readSchemaVersions(session);
   const missing = await missingMigrations(run, APPLICATION, migrations, applied);
-  const names = migrations
-    .slice(0, applied + missing.length)
-    .map((migration) => (isMigrationClass(migration) ? migrationName(migration) : ''));
+  const names = recordedNames(migrations.slice(0, applied + missing.length));
   const misplaced = await findMisplacedMigration(session, names, applied);
   if (misplaced) {
     const { version, reason } = misplaced;
@@ -209,6 +232,12 @@ async function applyApplication(
   // If no migration was missing, record the whole list: the database may predate the table of migration names.
   await recordMigrationNames(session, names, missing.length === 0 ? 0 : applied);
   return missing.map(({ version }) => version);
+}
+
+function recordedNames(migrations: readonly ExternalUpdate[]): string[] {
+  return migrations.map((migration) =>
+    isMigrationClass(migration) ? migrationName(migration) : '',
+  );
 }
 
 interface PendingMigration {

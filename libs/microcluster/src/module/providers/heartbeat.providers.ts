@@ -1,5 +1,6 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
+import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
@@ -9,7 +10,6 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { isSmallCluster } from '../../cluster/peers/small-cluster.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';

@@ -5,10 +5,10 @@
  * In a small cluster, all members do. In a larger one, the first members by name do. Each further one takes over if no
  * such diagnosis has reached it for a while, and waits longer than those before it.
  */
+import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
-import { isSmallCluster } from '../../cluster/peers/small-cluster.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 
