@@ -4,7 +4,7 @@ import { dialTcp } from '../../transport/index.js';
 import type { Dial } from '../../values.js';
 import { STEADY, startCluster } from '../node.fixture.js';
 
-it('runs statements on a returned connection while a new one is being opened, and keeps that one', async () => {
+it('runs statements on a returned connection while a new one is being opened, and uses that one later', async () => {
   await using cluster = await startCluster(1, STEADY);
   let dials = 0;
   let handshake = Promise.resolve();
@@ -24,6 +24,8 @@ it('runs statements on a returned connection while a new one is being opened, an
   }
   finishHandshake();
 
-  await expect.poll(() => client.stats.idleConnections).toBe(2);
+  const leases = await Promise.all([client.acquire(), client.acquire()]);
+  for (const lease of leases) await lease.release();
+  expect(client.stats.idleConnections).toBe(2);
   expect(dials).toBe(2);
 });

@@ -15,60 +15,38 @@ export interface ConnectionWaiter {
 }
 
 export interface ConnectionWaitersOptions {
-  readonly connect: (deadline: Deadline) => Promise<DqliteConnection>;
+  /** @param left aborts when the waiter has got another connection */
+  readonly connect: (deadline: Deadline, left: AbortSignal) => Promise<DqliteConnection>;
   /** Receives a new connection whose waiter has got another one. */
   readonly keep: (connection: DqliteConnection) => void;
 }
 
 export class ConnectionWaiters {
   readonly #options: ConnectionWaitersOptions;
-  /** In the order of arrival. A waiter that opens no connection itself has a function that cancels its timeout. */
-  readonly #waiters = new Map<ConnectionWaiter, (() => void) | undefined>();
-  /** The connections that are being opened for waiters that have left. */
-  #unclaimed = 0;
+  /** In the order of arrival. */
+  readonly #waiters = new Map<ConnectionWaiter, AbortController>();
 
   constructor(options: ConnectionWaitersOptions) {
     this.#options = options;
   }
 
-  /** Opens a connection for the waiter, unless an unclaimed one is about to become available. */
   add(waiter: ConnectionWaiter): void {
-    const { deadline } = waiter;
-    if (this.#unclaimed > 0 && !deadline.isOver) {
-      this.#waiters.set(
-        waiter,
-        deadline.onOver(() => this.#retry(waiter)),
-      );
-      return;
-    }
-    this.#waiters.set(waiter, undefined);
-    this.#options.connect(deadline).then(
+    const left = new AbortController();
+    this.#waiters.set(waiter, left);
+    this.#options.connect(waiter.deadline, left.signal).then(
       (connection) =>
-        this.#waiters.delete(waiter) ? waiter.opened(connection) : this.#endUnclaimed(connection),
-      (error: unknown) =>
-        this.#waiters.delete(waiter) ? waiter.failed(error) : this.#endUnclaimed(),
+        this.#waiters.delete(waiter) ? waiter.opened(connection) : this.#options.keep(connection),
+      (error: unknown) => this.#waiters.delete(waiter) && waiter.failed(error),
     );
   }
 
   /** Call this when a connection has become idle. */
   offer(): void {
-    const [first] = this.#waiters.keys();
-    if (first !== undefined) this.#retry(first);
-  }
-
-  #retry(waiter: ConnectionWaiter): void {
-    if (!this.#waiters.has(waiter)) return;
-    const disarm = this.#waiters.get(waiter);
+    const [first] = this.#waiters;
+    if (first === undefined) return;
+    const [waiter, left] = first;
     this.#waiters.delete(waiter);
-    if (disarm === undefined) this.#unclaimed += 1;
-    else disarm();
+    left.abort(null);
     waiter.retry();
-  }
-
-  #endUnclaimed(connection?: DqliteConnection): void {
-    this.#unclaimed -= 1;
-    if (connection !== undefined) this.#options.keep(connection);
-    for (const [waiter, disarm] of Array.from(this.#waiters))
-      if (disarm !== undefined) this.#retry(waiter);
   }
 }

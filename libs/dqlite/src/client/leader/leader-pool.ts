@@ -86,7 +86,7 @@ export class LeaderPool {
   /** Connected, but still opening the database. */
   readonly #opening = new Set<DqliteConnection>();
   readonly #waiters = new ConnectionWaiters({
-    connect: (deadline) => this.#connect(deadline),
+    connect: (deadline, left) => this.#connect(deadline, left),
     keep: (connection) => this.#keep(connection),
   });
   readonly #watch: LeaderWatch;
@@ -252,10 +252,17 @@ export class LeaderPool {
     }
   }
 
-  async #connect(deadline: Deadline): Promise<DqliteConnection> {
+  /** @param left ends the search for the leader, but not the opening of the database */
+  async #connect(deadline: Deadline, left: AbortSignal): Promise<DqliteConnection> {
     const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
     const calledAt = deadline.at - deadline.ms;
-    const connection = await this.#connector.connect({ ...wait, joinsSearch: true, calledAt });
+    const signal = deadline.signal === undefined ? left : AbortSignal.any([deadline.signal, left]);
+    const connection = await this.#connector.connect({
+      ...wait,
+      signal,
+      joinsSearch: true,
+      calledAt,
+    });
     this.#opening.add(connection);
     this.#watch.wake();
     try {

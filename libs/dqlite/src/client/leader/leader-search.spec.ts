@@ -36,14 +36,19 @@ it('polls a server over one connection, however many callers wait and however lo
   expect(voter.requests()).toBe(10);
 });
 
-it('gives each caller its own connection', async () => {
+it('gives each caller its own connection, and opens one at a time', async () => {
   await using leader = await scriptedServer(() => response.server(1n, leader.address));
   const { search, dials } = searchAmong([{ address: leader.address, role: 'voter' }]);
 
-  const connections = await Promise.all([1, 2, 3].map(() => search.connect(patient())));
+  const dialsUntilConnected = [];
+  const connect = () =>
+    search.connect(patient()).finally(() => dialsUntilConnected.push(dials.length));
+  const connections = await Promise.all([1, 2, 3, 4].map(connect));
 
-  expect(new Set(connections).size).toBe(3);
-  expect(dials).toHaveLength(3);
+  expect(new Set(connections).size).toBe(4);
+  // The next dial may begin before the caller learns of its connection.
+  expect(dialsUntilConnected.filter((count, at) => count > at + 2)).toEqual([]);
+  expect(dialsUntilConnected.at(-1)).toBe(4);
   for (const connection of connections) connection.close();
 });
 

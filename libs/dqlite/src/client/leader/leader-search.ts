@@ -1,14 +1,14 @@
 /** Finds the leader for any number of callers. They share one search, and each keeps its own deadline. */
 import { DqliteError, toError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
+import { isSmallCluster } from '../../small-cluster.js';
 import { performance, sleep } from '../../timers.js';
 import type { Dial, NodeRole } from '../../values.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
-import { votersOf } from '../local/position-poll.js';
 import { IdleConnections } from './idle-connections.js';
 import { PollRound, type Confirmation, type PollResult } from './poll-round.js';
-import { PollSchedule, timingFor, type Candidate } from './poll-schedule.js';
+import { PollSchedule, timingFor, votersOf, type Candidate } from './poll-schedule.js';
 
 export interface LeaderSearchOptions {
   readonly dial: Dial;
@@ -46,7 +46,6 @@ const FIRST_BACKOFF_MS = 25;
  */
 const PAUSE_FRACTION = 1 / 10;
 const MAX_PAUSE_MS = 2000;
-const SMALL_CLUSTER = 7;
 /** An error names this many servers, the most likely leader first. */
 const NAMED_SERVERS = 5;
 const ROLE_ORDER = { voter: 0, 'stand-by': 1, spare: 2 } as const;
@@ -96,6 +95,9 @@ export class LeaderSearch {
   /**
    * A connection to a node that has reported itself as the leader on it since this call. The caller owns it.
    *
+   * Each round yields one connection. A busy leader therefore has at most one handshake per member waiting, and a caller
+   * that gives up does not waste it.
+   *
    * @param earlier if the client has been without a leader for about as long as `deadline` has left, the call waits for
    * only one round
    * @throws DqliteError NO_LEADER or ABORTED
@@ -104,11 +106,6 @@ export class LeaderSearch {
     for (;;) {
       const found = await this.#join(deadline, true, earlier);
       if (typeof found !== 'string') return found;
-      const timeout = deadline.toSignal();
-      const result = await this.#poll(found, timeout.signal)
-        .catch((error: unknown) => void (this.#failure = toError(error)))
-        .finally(timeout.dispose);
-      if (typeof result === 'object') return result.connection;
     }
   }
 
@@ -241,7 +238,7 @@ export class LeaderSearch {
     this.#stop();
     // A busy leader makes all members poll the other voters again, which in a large cluster must cost no handshakes.
     this.#idle.keepOnly(
-      candidates.length > SMALL_CLUSTER ? votersOf(candidates) : [connection.address],
+      isSmallCluster(candidates.length) ? [connection.address] : votersOf(candidates),
     );
     const waiters = [...this.#waiters];
     const owner = waiters.find((waiter) => waiter.needsConnection && waiter.joinedAt <= askedAt);

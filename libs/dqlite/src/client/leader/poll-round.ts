@@ -3,8 +3,7 @@ import { toError } from '../../errors/index.js';
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
-import { votersOf } from '../local/position-poll.js';
-import type { Candidate, PollSchedule } from './poll-schedule.js';
+import { votersOf, type Candidate, type PollSchedule } from './poll-schedule.js';
 
 /** A connection on which a server has reported itself as the leader. */
 export interface Confirmation {

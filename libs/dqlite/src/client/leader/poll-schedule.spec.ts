@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { votersOf } from '../local/position-poll.js';
-import { PollSchedule, type Candidate } from './poll-schedule.js';
+
+import { PollSchedule, votersOf, type Candidate } from './poll-schedule.js';
 
 /** The addresses that a member dials if no server responds, and it begins a round every 25 ms. */
 function dialsWithin(durationMs: number, members: number): string[] {

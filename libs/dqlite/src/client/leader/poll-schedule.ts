@@ -14,6 +14,10 @@ const NON_VOTERS_PER_TURN = 3;
 const TURN_FRACTION = 1 / 2;
 const TURN_PAUSE_MS_PER_MEMBER = { min: 100, max: 200 };
 
+export function votersOf(members: readonly Candidate[]): string[] {
+  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+}
+
 /** The timing of a search, in milliseconds. It grows with the cluster, because all members connect to the same voters. */
 export interface PollTiming {
   /** The pause between two attempts to connect to an unreachable server. */

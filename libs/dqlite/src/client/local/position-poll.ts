@@ -1,7 +1,10 @@
 /** Asks nodes for their positions, and finds the leader that a majority confirms. This is Raft's ReadIndex procedure. */
+import { timeLimit } from '../../time-limit.js';
+import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
 import { DqliteConnection } from '../connection/connection.js';
+import { timingFor, votersOf, type Candidate } from '../leader/poll-schedule.js';
 
 /** What one node reports at one instant. */
 export interface NodeReport {
@@ -12,10 +15,6 @@ export interface NodeReport {
 }
 
 export const POLL_TIMEOUT_MS = 2000;
-
-export function votersOf(members: readonly Pick<NodeInfo, 'address' | 'role'>[]): string[] {
-  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
-}
 
 /** The report of a leader whose term a majority of its voters has reported. */
 export function confirmedLeader(reports: readonly NodeReport[]): NodeReport | undefined {
@@ -39,24 +38,22 @@ interface Peer {
 
 export class PositionPoll {
   readonly #dial: Dial;
+  readonly #servers: () => readonly Candidate[];
   readonly #peers = new Map<string, Peer>();
   #isClosed = false;
 
-  constructor(dial: Dial) {
+  constructor(dial: Dial, servers: () => readonly Candidate[]) {
     this.#dial = dial;
+    this.#servers = servers;
   }
 
   /** Returns undefined if the node does not respond. */
   async ask(address: string): Promise<NodeReport | undefined> {
     if (this.#isClosed) return undefined;
-    const connection = await (this.#peers.get(address) ?? this.#connect(address)).connection;
-    return connection?.cluster({ deadlineMs: POLL_TIMEOUT_MS }).then(
-      (members) => {
-        if (!connection.isAwaitingResponse && !connection.isReusable) connection.close();
-        return { address, members, position: connection.position };
-      },
-      () => undefined,
-    );
+    const report = this.#request(address);
+    // The request may outlast its caller, because ending it would cost a busy node another handshake.
+    if (this.#timeoutMs() === POLL_TIMEOUT_MS) return report;
+    return (await untilAbort(report, timeLimit(POLL_TIMEOUT_MS))) ? report : undefined;
   }
 
   /** Asks the given nodes and the voters that they name. Resolves as soon as the reports confirm a leader. */
@@ -92,9 +89,24 @@ export class PositionPoll {
     this.keepOnly([]);
   }
 
+  async #request(address: string): Promise<NodeReport | undefined> {
+    const connection = await (this.#peers.get(address) ?? this.#connect(address)).connection;
+    return connection?.cluster({ deadlineMs: this.#timeoutMs() }).then(
+      (members) => {
+        if (!connection.isAwaitingResponse && !connection.isReusable) connection.close();
+        return { address, members, position: connection.position };
+      },
+      () => undefined,
+    );
+  }
+
+  #timeoutMs(): number {
+    return timingFor(this.#servers()).attemptTimeoutMs;
+  }
+
   #connect(address: string): Peer {
     const dialing = new AbortController();
-    const wait = { deadlineMs: POLL_TIMEOUT_MS, signal: dialing.signal };
+    const wait = { deadlineMs: this.#timeoutMs(), signal: dialing.signal };
     const connection = DqliteConnection.connect({ dial: this.#dial, address, ...wait }).then(
       (opened) => {
         opened.onClose(() => {

@@ -1,11 +1,13 @@
 /** What a member knows about its own copy of the databases (docs/internals/local-reads.md). Its clients share it. */
 import { inRootContext } from '../../root-context.js';
+import { isSmallCluster } from '../../small-cluster.js';
 import { performance } from '../../timers.js';
 import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
 import { FifoLock } from '../fifo-lock.js';
-import { confirmedLeader, PositionPoll, votersOf, type NodeReport } from './position-poll.js';
+import { votersOf } from '../leader/poll-schedule.js';
+import { confirmedLeader, PositionPoll, type NodeReport } from './position-poll.js';
 import type { LocalRead } from './read-options.js';
 import { ReadRequirements } from './read-requirements.js';
 
@@ -52,7 +54,7 @@ export class Replica {
   constructor({ address, dial, servers }: ReplicaOptions) {
     this.address = address;
     this.#servers = servers;
-    this.#poll = new PositionPoll(dial);
+    this.#poll = new PositionPoll(dial, servers);
   }
 
   /** Whether a read should try the local copy. The guarantees depend on the positions alone. */
@@ -123,8 +125,9 @@ export class Replica {
     this.#isNodeUsable = own.position !== undefined;
     if (own.position === undefined) return;
     this.#requirements.reached(own.position.index);
-    // A spare asks once, so that it has a confirmation from the moment of its promotion.
-    const shouldAsk = this.#replicates(own) || this.#askedAt === -Infinity;
+    // A spare of a small cluster asks once, so that it has a confirmation from the moment of its promotion.
+    const isFirst = this.#askedAt === -Infinity && isSmallCluster(this.#servers().length);
+    const shouldAsk = this.#replicates(own) || isFirst;
     // A node may never learn that it has become a spare, so the leader's report takes precedence.
     if (!shouldAsk || !(await this.#confirm())) this.#isReplicating = this.#replicates(own);
   }
