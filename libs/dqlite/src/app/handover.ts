@@ -13,6 +13,8 @@ import { stepDown } from './transfer.js';
 const WEIGHT_TIMEOUT_MS = 1_000;
 /** The interval between probes of the node that is being promoted. */
 const PROBE_INTERVAL_MS = 250;
+/** The leader tries the candidates in order, so it rarely gets beyond the first few of a large cluster's spares. */
+const WATCHED_CANDIDATES = 4;
 
 /**
  * Promotes a successor, transfers leadership, and demotes this node, as far as other members can take over. A node that
@@ -100,7 +102,9 @@ async function untilCandidateStops(
 ): Promise<void> {
   for (let areOnline = true; areOnline;) {
     await pause(PROBE_INTERVAL_MS, undefined, { signal });
-    areOnline = (await prober.probe(candidates, signal)).every(({ online }) => online);
+    areOnline = (await prober.probe(candidates.slice(0, WATCHED_CANDIDATES), signal)).every(
+      ({ online }) => online,
+    );
   }
 }
 

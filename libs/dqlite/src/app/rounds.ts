@@ -1,12 +1,19 @@
 /** The cluster maintenance that a member performs in each round of the background loop. */
 import { performance } from 'node:perf_hooks';
 import { isDqliteError } from '../errors/index.js';
+import { isSmallCluster } from '../small-cluster.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
 import type { ClusterView, LeaderSession } from './leader-session.js';
 import { declareWeight } from './local-node.js';
 import { callLeader, takeStep, type MemberContext } from './member-context.js';
-import { decideAdjust, decideAssume, hasVacancyFor, needsSecondVoter } from './roles/index.js';
+import {
+  decideAdjust,
+  decideAssume,
+  hasAllRoles,
+  hasVacancyFor,
+  needsSecondVoter,
+} from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
 import { untilAbort } from '../until-abort.js';
@@ -20,6 +27,8 @@ const CONFLICT_TIMEOUT_MS = 10_000;
 const CONFLICT_RETRY_MS = 100;
 /** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Go members"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
+/** How many spares of a large cluster the leader probes in one round, while all roles are filled. */
+const SPARES_PER_ROUND = 4;
 
 export interface RoundsOptions {
   readonly context: MemberContext;
@@ -36,6 +45,9 @@ export class Rounds {
   #absence: Absence;
   /** The members that were listed in the previous round. Any other member has just joined. */
   #settled: ReadonlySet<bigint> = new Set();
+
+  /** Counts the spares that have had their turn to be probed. */
+  #probedSpares = 0;
 
   constructor(options: RoundsOptions) {
     this.#options = options;
@@ -72,7 +84,9 @@ export class Rounds {
     await context.store.update(view.members);
     const listed = new Set(view.members.map(({ id }) => id));
     const isChanged = this.#isReady
-      ? view.leader.id === context.id && (await this.#adjust(session, signal))
+      ? view.leader.id === context.id &&
+        (await this.#mayNeedChange(session, view)) &&
+        (await this.#adjust(session, signal))
       : hasVacancyFor(view.members, context.id, context.options) &&
         (await this.#assume(session, signal));
     this.#settled = listed;
@@ -126,6 +140,23 @@ export class Rounds {
       // The leader's adjustment may be making the same change.
       await pause(CONFLICT_RETRY_MS, undefined, { signal });
     }
+  }
+
+  /**
+   * Each probe costs the leader a handshake. While all roles are filled, a spare matters only for its failure domain, so
+   * the spares of a large cluster take turns.
+   */
+  async #mayNeedChange(session: LeaderSession, { members }: ClusterView): Promise<boolean> {
+    if (isSmallCluster(members.length)) return true;
+    const { id: self, options } = this.#options.context;
+    const spares = members.filter(({ id, role }) => role === 'spare' && this.#settled.has(id));
+    const first = this.#probedSpares;
+    this.#probedSpares += SPARES_PER_ROUND;
+    const skipped = spares.filter((_, at) => (at + first) % spares.length >= SPARES_PER_ROUND);
+    const view = await session.states(({ id }) => !skipped.some((spare) => spare.id === id));
+    return (
+      !hasAllRoles(view.members, options) || decideAdjust(view.members, self, options) !== undefined
+    );
   }
 
   /** Adjusts roles, one change at a time, until they match the targets. Returns whether it changed anything. */

@@ -46,6 +46,14 @@ export function decideAdjust(
   );
 }
 
+/** Whether enough voters and stand-bys are online. */
+export function hasAllRoles(members: readonly MemberState[], targets: RoleTargets): boolean {
+  return (
+    onlineHolders(members, 'voter').length >= targets.voters &&
+    onlineHolders(members, 'stand-by').length >= targets.standBys
+  );
+}
+
 /** A cluster of two has one voter. With two voters, the loss of either member would stop the other. */
 function shrinkToLeader(members: readonly MemberState[], leaderId: bigint): RoleStep | undefined {
   const others = holders(members, 'voter').filter(({ id }) => id !== leaderId);

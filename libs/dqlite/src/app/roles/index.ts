@@ -1,5 +1,5 @@
 /** Role decisions. All are pure functions from the members' states to the next change. */
-export { decideAdjust } from './adjust.js';
+export { decideAdjust, hasAllRoles } from './adjust.js';
 export { decideAssume, hasVacancyFor, needsSecondVoter } from './assume.js';
 export {
   isLeaving,

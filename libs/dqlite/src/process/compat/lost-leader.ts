@@ -9,6 +9,7 @@ import { isDqliteError } from '../../errors/index.js';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
+import { isSmallCluster } from '../../small-cluster.js';
 import { timeLimit } from '../../time-limit.js';
 import { performance, sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';
@@ -108,6 +109,10 @@ export class LeaderMonitor {
     const first = this.#suspected.vote;
     const turn = candidatesFor(leader, members).indexOf(address);
     if (turn < 0) return;
+    // The leader of a large cluster pauses if it is busy with handshakes, and each probe would add one.
+    const isInContact =
+      this.#detector.isConnected(leader.address) && !this.#detector.isSilent(leader.address);
+    if (isInContact && !isSmallCluster(members.length)) return;
     let probe = await this.#probe(leader);
     const startedAt = performance.now();
     let before = await readVote(directory);
