@@ -10,6 +10,7 @@ import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
+import { askPaced } from '../peers/pacer.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';
@@ -186,8 +187,8 @@ export class HeartbeatService {
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
 
     const info = heartbeatInfoOf(decision, self.name, now);
-    const responders = await Promise.all(
-      decision.recipients.map((member) => this.sendTo(member, info, signal)),
+    const responders = await askPaced(decision.recipients, (member) =>
+      this.sendTo(member, info, signal),
     );
     signal.throwIfAborted();
     const responded = new Set([self.name, ...responders.flat()]);

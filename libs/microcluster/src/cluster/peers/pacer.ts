@@ -27,10 +27,10 @@ export class Pacer {
   }
 }
 
-/** A report makes its member query the leader, which could not respond to all members in time. */
+/** A report or a heartbeat makes its member query the leader, which could not respond to all members in time. */
 const SURVEY_PACE: Pace = { concurrency: 8, slowMs: 500 };
 
-/** Like `Promise.all(members.map(ask))`, for requests for the members' state. */
+/** Like `Promise.all(members.map(ask))`, for requests to all members. */
 export function askPaced<T, R>(
   members: readonly T[],
   ask: (member: T) => Promise<R>,

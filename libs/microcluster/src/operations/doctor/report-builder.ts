@@ -34,6 +34,8 @@ import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
+/** A query that times out closes its connection, and a busy leader would get new ones from all members. */
+const DATABASE_TIMEOUT_MS_PER_MEMBER = 400;
 const DATABASE_SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
 
 /** The parts of a report that depend on the leader. */
@@ -209,7 +211,9 @@ export class ReportBuilder {
   }
 
   private queryLimit(): AbortSignal {
-    return AbortSignal.any([this.deps.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
+    const scaledMs = DATABASE_TIMEOUT_MS_PER_MEMBER * this.deps.trust.list().length;
+    const limit = timeLimit(Math.max(DATABASE_TIMEOUT_MS, scaledMs));
+    return AbortSignal.any([this.deps.daemon.signal, limit]);
   }
 
   private databaseProcess(): Pick<MemberReport, 'database_process'> {
