@@ -1,5 +1,6 @@
 /** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
-import { randomUUID } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
+import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -39,6 +40,8 @@ const PAUSE_MS = 1_000;
 const PAUSE_AFTER_CHANGE_MS = 200;
 /** After a failed bootstrap or join, the pause doubles up to this many milliseconds. */
 const LONGEST_PAUSE_MS = 30_000;
+/** About this many members of a large cluster contact the founders per round, because each hello costs a TLS handshake. */
+const HELLOS_PER_ROUND = 5;
 
 export interface FormationDeps {
   readonly args: ParsedDaemonArgs;
@@ -66,6 +69,10 @@ export class Formation {
   private proposes = false;
   private failures = 0;
   private secretHolders: readonly string[] = [];
+  /** The founders' latest answers to this member. */
+  private contacts: readonly FounderContact[] = [];
+  /** Starts at a random value, so that the members' turns differ. */
+  private memberRounds = randomInt(1_000);
 
   private constructor(
     private readonly deps: FormationDeps,
@@ -240,7 +247,9 @@ export class Formation {
       const problem = `The state of the new cluster is unknown: ${view.message}`;
       status.setWaiting({ problem, repair: '' });
     }
-    const contacts = machine.secrets.length === 0 ? [] : await this.contactFounders(false);
+    if (machine.secrets.length === 0) this.contacts = [];
+    else if (this.takeTurn()) this.contacts = await this.contactFounders(false);
+    const { contacts } = this;
     if (life.name !== 'ready') return 0;
     status.setProblems([
       ...findingsAbout(machine.self, contacts),
@@ -254,6 +263,17 @@ export class Formation {
       describeIncomplete(machine.self, view.size, expected, missing),
     );
     return hasChanged ? PAUSE_AFTER_CHANGE_MS : PAUSE_MS;
+  }
+
+  /** Whether this member contacts the founders in this round. Once a cluster has formed, only the doctor needs that. */
+  private takeTurn(): boolean {
+    const members = this.deps.trust.list().length;
+    this.memberRounds += 1;
+    return (
+      isSmallCluster(members) ||
+      this.deps.status.waiting !== undefined ||
+      this.memberRounds % Math.ceil(members / HELLOS_PER_ROUND) === 0
+    );
   }
 
   private contactFounders(proposes: boolean): Promise<FounderContact[]> {
