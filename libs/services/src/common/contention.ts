@@ -1,21 +1,42 @@
 /** Spreads the members' attempts at work that only one of them can get, such as a job or a planned run. */
 import type { ClusterState } from '@microcluster/nest';
 
-/** Each member adds the duration of a claim to the range, so that few attempt it before the first has succeeded. */
-const MIN_CLAIM_MS = 10;
-const MAX_DELAY_MS = 20_000;
 /** Up to this many members, it costs little if all of them react to the same event. */
 export const SMALL_CLUSTER = 3;
+/** Far more than a write takes, even at a busy leader. */
+const DEFERRED_ATTEMPT_MS = 1_000;
+
+type Cluster = Pick<ClusterState, 'trustedMembers'>;
 
 /**
- * A random delay in milliseconds. Its range grows with the cluster, so the shortest of all members' delays does not.
- *
- * @param claimMs how long an attempt takes, if that is known
+ * A random delay in milliseconds. Each further member adds `attemptMs` to its range. The shortest of all members' delays
+ * therefore does not grow with the cluster, and few members begin an attempt before the first has succeeded.
  */
-export function contentionDelayMs(
-  { trustedMembers }: Pick<ClusterState, 'trustedMembers'>,
-  claimMs = 0,
-): number {
-  const further = Math.max(0, trustedMembers.length - SMALL_CLUSTER);
-  return Math.random() * Math.min(further * Math.max(claimMs, MIN_CLAIM_MS), MAX_DELAY_MS);
+export function contentionDelayMs({ trustedMembers }: Cluster, attemptMs: number): number {
+  return Math.random() * Math.max(0, trustedMembers.length - SMALL_CLUSTER) * attemptMs;
+}
+
+/**
+ * Defers a write that all members find due at the same time. Most would wait for the write lock only to learn that
+ * another member was faster. At a busy leader, leases expire behind that queue, which makes further writes due.
+ */
+export class Deferral {
+  private current: { readonly work: number; readonly until: number } | undefined;
+
+  constructor(private readonly cluster: Cluster) {}
+
+  /**
+   * @param work identifies the write. Other work gets a new delay, and so does a further attempt at the same work.
+   * @param now when the member has read that the work is not done, on the monotonic clock
+   * @param dueInMs how long after `now` the work is due
+   * @returns 0 if the member may attempt the work. Otherwise when to read again, in milliseconds after `now`.
+   */
+  remainingMs(work: number, now: number, dueInMs = 0): number {
+    const until =
+      this.current?.work === work
+        ? this.current.until
+        : now + dueInMs + contentionDelayMs(this.cluster, DEFERRED_ATTEMPT_MS);
+    this.current = until > now ? { work, until } : undefined;
+    return Math.max(dueInMs, until - now);
+  }
 }

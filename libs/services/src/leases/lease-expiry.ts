@@ -1,8 +1,9 @@
 /** Removes the leases that their holders have stopped renewing. Every member does this, and none needs to be leader. */
-import { ClusterBus } from '@microcluster/nest';
+import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { Deferral } from '../common/contention.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { decideExpiry, type Observations } from './decide-expiry.js';
@@ -16,6 +17,7 @@ export class LeaseExpiry {
   /** A failed read leaves these unchanged, so an election does not prolong a lease. */
   private observations: Observations = new Map();
   private readonly expiries: { inc(): void };
+  private readonly deferral: Deferral;
 
   constructor(
     private readonly table: LeaseTable,
@@ -24,7 +26,9 @@ export class LeaseExpiry {
     runtime: ServiceRuntime,
     loops: BackgroundLoops,
     metrics: ServiceMetrics,
+    cluster: ClusterState,
   ) {
+    this.deferral = new Deferral(cluster);
     this.expiries = metrics.counter({
       name: 'microcluster_leases_expired_total',
       help: 'Leases that this member has removed because their holder stopped renewing them.',
@@ -44,12 +48,11 @@ export class LeaseExpiry {
   /** Reads the table, and removes what has expired. @returns the milliseconds until the next check is useful */
   async check(): Promise<number> {
     const rows = await this.table.all();
-    const { observations, expired, nextReadMs } = decideExpiry(
-      this.observations,
-      rows,
-      performance.now(),
-    );
+    const now = performance.now();
+    const { observations, expired, nextReadMs } = decideExpiry(this.observations, rows, now);
     this.observations = observations;
+    const deferredMs = expired[0] ? this.deferral.remainingMs(expired[0].token, now) : 0;
+    if (deferredMs > 0) return Math.min(deferredMs, nextReadMs, POLL_INTERVAL_MS);
     await Promise.all(
       expired.map(async (row) => {
         if (!(await this.table.removeUnrenewed(row))) return;

@@ -15,6 +15,9 @@ import { LeaseNotices } from './lease-notices.js';
 import { LeaseTable, type LeaseRequest } from './lease-table.js';
 import { Lease } from './lease.js';
 
+/** @returns the token, or `undefined` if the key is taken */
+type Insert = (request: LeaseRequest, isRetry: boolean) => Promise<number | undefined>;
+
 const TAKEN = 'has expired or was broken, so another member may have taken over';
 
 @Injectable()
@@ -64,10 +67,10 @@ export class Leases implements OnApplicationShutdown {
     ttlMs: number,
     claim: (insert: () => Promise<number>) => Promise<void>,
   ): Promise<Lease | undefined> {
-    return this.acquireWithRandomKey(purpose, ttlMs, (request) =>
+    return this.acquireWithRandomKey(purpose, ttlMs, (request, isRetry) =>
       this.database.transaction(async () => {
         // An earlier attempt with an unknown outcome may have committed.
-        let token = await this.table.tokenOf(request);
+        let token = isRetry ? await this.table.tokenOf(request) : undefined;
         if (token !== undefined) return token;
         await claim(async () => {
           token = await this.table.insert(request);
@@ -86,7 +89,10 @@ export class Leases implements OnApplicationShutdown {
     // `gap` then reveals a crash of this member before the next poll.
     const isSilent =
       this.anonymous.has(lease) && this.cluster.trustedMembers.length > SMALL_CLUSTER;
-    return this.removeInBackground(lease.key, () => this.table.remove(lease.token), isSilent);
+    return this.removeInBackground(lease.key, async () => {
+      await this.table.remove(lease.token);
+      return !isSilent;
+    });
   }
 
   /**
@@ -113,7 +119,7 @@ export class Leases implements OnApplicationShutdown {
   private async acquireWithRandomKey(
     purpose: string,
     ttlMs: number,
-    insert: (request: LeaseRequest) => Promise<number | undefined>,
+    insert: Insert,
   ): Promise<Lease | undefined> {
     const lease = await this.acquire(`${purpose}:${randomUUID()}`, ttlMs, undefined, insert);
     if (lease !== undefined) this.anonymous.add(lease);
@@ -124,7 +130,7 @@ export class Leases implements OnApplicationShutdown {
     key: string,
     ttlMs: number,
     signal: AbortSignal | undefined,
-    insert: (request: LeaseRequest) => Promise<number | undefined>,
+    insert: Insert,
   ): Promise<Lease | undefined> {
     const owner = randomUUID();
     let sentAt: number | undefined;
@@ -135,7 +141,8 @@ export class Leases implements OnApplicationShutdown {
       // Before the bootstrap, the member does not have its name yet.
       const request = { key, ttlMs, owner, member: this.cluster.name, process: this.process };
       const token =
-        (await insert(request)) ?? (isRetry ? await this.table.tokenOf(request) : undefined);
+        (await insert(request, isRetry)) ??
+        (isRetry ? await this.table.tokenOf(request) : undefined);
       if (token === undefined) return undefined;
       // After a slow response, the lease may be about to expire, or gone already.
       while (performance.now() - sentAt > ttlMs / 2) {
@@ -190,17 +197,14 @@ export class Leases implements OnApplicationShutdown {
     return 0;
   }
 
-  private removeInBackground(
-    key: string,
-    remove: () => Promise<boolean>,
-    isSilent = false,
-  ): Promise<void> {
+  /** @param remove returns whether to tell the other members */
+  private removeInBackground(key: string, remove: () => Promise<boolean>): Promise<void> {
     const { database } = this;
     const attempt = () => database.bounded(() => database.idempotent(remove));
     // The caller's context is needed during startup, but may have an expired deadline or an aborted signal.
     const removal: Promise<void> = attempt()
       .catch(() => inRootContext(attempt))
-      .then(() => (isSilent ? undefined : this.notices.announce({ key, reason: 'released' })))
+      .then((isNews) => (isNews ? this.notices.announce({ key, reason: 'released' }) : undefined))
       .catch(() => undefined)
       .finally(() => this.releases.delete(removal));
     this.releases.add(removal);

@@ -28,6 +28,9 @@ import { RunningJobs } from './running-jobs.js';
 const IDLE_LEASE_MS = 2_000;
 /** How often a worker with running jobs stores their progress, and checks for a restore or a missed cancellation. */
 const BUSY_POLL_MS = 500;
+/** A claim with its lease takes about as long as this many reads, and at least `MIN_CLAIM_MS`. */
+const READS_PER_CLAIM = 5;
+const MIN_CLAIM_MS = 10;
 
 @Injectable()
 export class QueueWorker {
@@ -35,6 +38,8 @@ export class QueueWorker {
   /** Covers all jobs that this member has claimed. */
   private lease: Lease | undefined;
   private lastBusyAt = 0;
+  /** How long the last read of the backlog has taken. */
+  private readMs = 0;
   /** The jobs whose attempts the previous step has recorded. */
   private recorded: string[] = [];
 
@@ -53,11 +58,10 @@ export class QueueWorker {
     loops: BackgroundLoops,
   ) {
     this.loop = loops.create(() => this.step());
-    notices.onChange(
-      () => runner.handlers.size > 0 && this.loop.wakeAfter(contentionDelayMs(cluster)),
-    );
+    const wake = () => this.loop.wakeAfter(this.reactionMs());
+    notices.onChange(() => runner.handlers.size > 0 && wake());
     // A member without handlers still recovers jobs, because the crashed member may have been the only worker.
-    notices.onMemberLost(() => this.loop.wake());
+    notices.onMemberLost(wake);
     runtime.register((session) => this.work(session));
   }
 
@@ -75,10 +79,12 @@ export class QueueWorker {
   }
 
   private async step(): Promise<number> {
+    const sentAt = performance.now();
     const [backlog] = await allOrFirstError([
       this.backlog.read(this.runner.names),
       this.startClaimed(),
     ]);
+    this.readMs = performance.now() - sentAt;
     this.abortRevoked(backlog);
     // A waiter that registers after this read finds the finished job by itself.
     if (backlog.hasWaiters && this.recorded.length > 0) this.notices.announceEnded(this.recorded);
@@ -94,8 +100,13 @@ export class QueueWorker {
     if (recorded.length > 0 || hasAdvanced || hasClaimed) return 0;
     const nextCheckMs =
       this.running.unrecorded.length > 0 ? BUSY_POLL_MS : await this.releaseIfIdle();
-    const dueMs = (backlog.nextDelayMs ?? Infinity) + contentionDelayMs(this.cluster);
+    const dueMs = (backlog.nextDelayMs ?? Infinity) + this.reactionMs();
     return Math.min(dueMs, nextCheckMs, POLL_INTERVAL_MS);
+  }
+
+  /** How long to wait before reacting to something that all workers learn at the same time. */
+  private reactionMs(): number {
+    return contentionDelayMs(this.cluster, Math.max(MIN_CLAIM_MS, READS_PER_CLAIM * this.readMs));
   }
 
   /**

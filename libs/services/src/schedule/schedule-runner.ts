@@ -41,16 +41,12 @@ export class ScheduleRunner {
     });
   }
 
-  /**
-   * Claims a planned time and starts its run, unless another member is faster. The history changes in the same commit.
-   *
-   * @returns whether this member has claimed it
-   */
+  /** Claims a planned time and starts its run, unless another member is faster. The history changes in the same commit. */
   async claim(
     job: ScheduledJob,
     mark: number,
     { time, shouldRun, missed }: TickDecision & { kind: 'claim' },
-  ): Promise<boolean> {
+  ): Promise<void> {
     const { name } = job;
     const member = this.cluster.name;
     let isClaimed = false;
@@ -81,7 +77,6 @@ export class ScheduleRunner {
       this.report(name, 'missed', `has missed ${describeMissed(missed)}`, missed.count);
     if (lease !== undefined) this.start(job, time, lease);
     else if (isClaimed && shouldRun) this.runs.inc({ name, outcome: 'skipped' });
-    return isClaimed;
   }
 
   /** Starts an extra run, which does not affect the planned times. @throws ServiceError `CONFLICT` if it would overlap */

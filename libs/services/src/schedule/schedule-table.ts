@@ -28,14 +28,16 @@ export interface ScheduleRow {
   readonly expression: string;
   readonly mark: number;
   readonly paused: boolean;
+  /** The member that has added the job's newest history entry. */
+  readonly lastMember: string | null;
 }
 
 export interface ScheduleState {
   /** The leader's clock. */
   readonly now: number;
   readonly rows: readonly ScheduleRow[];
-  /** Whether a run's lease no longer exists. */
-  readonly hasAbandoned: boolean;
+  /** The id of a run whose lease no longer exists, if there is one. */
+  readonly abandonedId: number | null;
 }
 
 export interface NewRun {
@@ -78,6 +80,8 @@ const BATCH_ROWS = 1_000;
 
 const LEASES = '(SELECT token FROM cluster_leases)';
 const ABANDONED = `outcome = 'running' AND lease NOT IN ${LEASES}`;
+const LAST_MEMBER =
+  'SELECT member FROM cluster_schedule_runs WHERE name = job.name ORDER BY id DESC LIMIT 1';
 
 type RunRow = Pick<RunInfo, 'outcome' | 'member' | 'detail'> &
   Record<'scheduledFor' | 'manual', number> &
@@ -91,21 +95,27 @@ export class ScheduleTable {
   constructor(private readonly database: ServiceDatabase) {}
 
   async read(): Promise<ScheduleState> {
-    const [row] = await this.database.query<{ now: number; rows: string; hasAbandoned: number }>(
+    const [row] = await this.database.query<{
+      now: number;
+      rows: string;
+      abandonedId: number | null;
+    }>(
       `SELECT ${NOW} AS now,
-         (SELECT json_group_array(json_array(name, expression, mark, paused)) FROM cluster_schedules) AS rows,
-         EXISTS (SELECT 1 FROM cluster_schedule_runs WHERE ${ABANDONED}) AS hasAbandoned`,
+         (SELECT json_group_array(json_array(name, expression, mark, paused, (${LAST_MEMBER})))
+            FROM cluster_schedules AS job) AS rows,
+         (SELECT id FROM cluster_schedule_runs WHERE ${ABANDONED}) AS abandonedId`,
     );
-    const rows: [string, string, number, number][] = JSON.parse(row?.rows ?? '[]');
+    const rows: [string, string, number, number, string | null][] = JSON.parse(row?.rows ?? '[]');
     return {
       now: Number(row?.now),
-      rows: rows.map(([name, expression, mark, paused]) => ({
+      rows: rows.map(([name, expression, mark, paused, lastMember]) => ({
         name,
         expression,
         mark,
         paused: paused === 1,
+        lastMember,
       })),
-      hasAbandoned: row?.hasAbandoned === 1,
+      abandonedId: row?.abandonedId ?? null,
     };
   }
 

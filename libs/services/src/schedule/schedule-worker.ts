@@ -7,7 +7,7 @@ import {
   POLL_INTERVAL_MS,
   type BackgroundLoop,
 } from '../common/background-loop.js';
-import { contentionDelayMs } from '../common/contention.js';
+import { Deferral } from '../common/contention.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { decideTick } from './decide-tick.js';
@@ -30,8 +30,8 @@ export class ScheduleWorker {
   private readonly registered = new Set<string>();
   /** For each job, the mark that this member is waiting for another member to advance. */
   private readonly watched = new Map<string, { readonly mark: number; readonly since: number }>();
-  /** For each job whose last claim this member has not won, when it may try again, on the monotonic clock. */
-  private readonly retryAt = new Map<string, number>();
+  private readonly deferredClaims = new Map<string, Deferral>();
+  private readonly deferredAbandoned: Deferral;
   /** On the monotonic clock. */
   private startedAt = 0;
 
@@ -45,6 +45,7 @@ export class ScheduleWorker {
     bus: ClusterBus,
     leases: LeaseNotices,
   ) {
+    this.deferredAbandoned = new Deferral(cluster);
     this.loop = loops.create(() => this.step());
     bus.on(SCHEDULE_CHANGED, () => this.loop.wake());
     leases.onEnded(({ reason }) => reason !== 'released' && this.loop.wake());
@@ -62,17 +63,20 @@ export class ScheduleWorker {
 
   private async step(): Promise<number> {
     if (this.runtime.session === undefined) return Infinity;
-    const { now, rows, hasAbandoned } = await this.table.read();
+    const { now, rows, abandonedId } = await this.table.read();
     const readAt = performance.now();
     // Before the claims, because the next run of a job that has crashed a member may crash this one too.
-    if (hasAbandoned) await this.runner.markAbandoned();
+    if (abandonedId !== null) {
+      const isFirst = rows.some((row) => this.hasRunLast(row));
+      const deferredMs = isFirst ? 0 : this.deferredAbandoned.remainingMs(abandonedId, readAt);
+      if (deferredMs > 0) return Math.min(deferredMs, POLL_INTERVAL_MS);
+      await this.runner.markAbandoned();
+    }
     let nextMs = POLL_INTERVAL_MS;
-    const delayMs = contentionDelayMs(this.cluster);
     for (const job of this.jobs.byName.values()) {
       if (this.runtime.session === undefined) break;
       const row = rows.find(({ name }) => name === job.name);
-      const dueMs = await this.advance(job, row, now, readAt - this.startedAt);
-      nextMs = Math.min(nextMs, dueMs > 0 ? dueMs + delayMs : 0);
+      nextMs = Math.min(nextMs, await this.advance(job, row, now, readAt));
     }
     return nextMs - (performance.now() - readAt);
   }
@@ -82,9 +86,10 @@ export class ScheduleWorker {
     job: ScheduledJob,
     row: ScheduleRow | undefined,
     now: number,
-    uptimeMs: number,
+    readAt: number,
   ): Promise<number> {
     const { name, timetable, maxLateMs } = job;
+    const uptimeMs = readAt - this.startedAt;
     if (job.isDisabled) return Infinity;
     const activeMs = uptimeMs - job.initialDelayMs;
     if (activeMs < 0) return -activeMs;
@@ -100,24 +105,26 @@ export class ScheduleWorker {
     // Runs that must not overlap cannot catch up, because each would be skipped for the one before it.
     const catchUpFrom = Math.ceil(now - (job.overlap ? Math.min(CATCH_UP_MS, activeMs) : 0));
     const decision = decideTick({ timetable, mark: row.mark, now, catchUpFrom, maxLateMs });
-    if (decision.kind === 'wait') return decision.until - now;
+    if (decision.kind === 'wait') return this.untilTurnMs(row, readAt, decision.until - now);
     const othersCouldCatchUp =
       job.overlap && (decision.missed?.first ?? -Infinity) >= now - CATCH_UP_MS;
     const yieldMs = othersCouldCatchUp ? this.remainingYieldMs(row, uptimeMs) : 0;
     if (yieldMs > 0) return yieldMs;
-    const startedAt = performance.now();
-    const pauseMs = (this.retryAt.get(name) ?? 0) - startedAt;
-    if (pauseMs > 0) return pauseMs;
-    let isClaimed = false;
-    try {
-      isClaimed = await this.runner.claim(job, row.mark, decision);
-    } finally {
-      // Each claim holds the write lock. If they are slow, those of all members would hold it permanently.
-      const endedAt = performance.now();
-      const delayMs = isClaimed ? 0 : contentionDelayMs(this.cluster, endedAt - startedAt);
-      this.retryAt.set(name, endedAt + delayMs);
-    }
-    return 0;
+    const turnMs = this.untilTurnMs(row, readAt, 0);
+    if (turnMs === 0) await this.runner.claim(job, row.mark, decision);
+    return turnMs;
+  }
+
+  /** The member that has run a job last claims its next time first. The others follow only if it does not. */
+  private untilTurnMs(row: ScheduleRow, readAt: number, dueInMs: number): number {
+    if (this.hasRunLast(row)) return dueInMs;
+    const deferral = this.deferredClaims.get(row.name) ?? new Deferral(this.cluster);
+    this.deferredClaims.set(row.name, deferral);
+    return deferral.remainingMs(row.mark, readAt, dueInMs);
+  }
+
+  private hasRunLast({ lastMember }: ScheduleRow): boolean {
+    return lastMember === this.cluster.name;
   }
 
   private warnAboutTimes({ name, timetable, needsZone }: ScheduledJob, mark: number): void {
