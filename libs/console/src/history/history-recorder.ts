@@ -25,6 +25,8 @@ const ROUND_START_MS = SLOT_MS / 2 + 100;
 /** Ends the probes within their slot. */
 const REQUEST_TIMEOUT_MS = 2_000;
 const SLOW_REQUEST_MS_PER_MEMBER = 400;
+/** While no console shows its history, a member that is not a collector copies only in every so many rounds. */
+const UNWATCHED_ROUNDS = 6;
 
 @Injectable()
 export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
@@ -44,6 +46,8 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   private recoverAfter: number | undefined;
   /** The merged series since the latest round, which all open consoles share. */
   private readonly merged = new Map<HistoryRange, History>();
+  /** The rounds since the history was last requested. */
+  private unwatchedRounds = Infinity;
   private isSaveFailing = false;
 
   constructor(
@@ -85,6 +89,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   }
 
   history(range: HistoryRange): History {
+    this.unwatchedRounds = 0;
     const history = this.merged.get(range) ?? this.merge(range);
     if (this.lastSlot !== undefined) this.merged.set(range, history);
     return history;
@@ -143,8 +148,9 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   }
 
   /** Runs one round. @returns the newest slot of which it has copied all samples */
-  private async exchange(buffer: HistoryBuffer, round: number): Promise<number> {
+  private async exchange(buffer: HistoryBuffer, round: number): Promise<number | undefined> {
     const slot = buffer.advance();
+    this.unwatchedRounds += 1;
     const names = this.cluster.trustedMembers.map(({ name }) => name);
     const position = names.indexOf(this.cluster.name);
     const collectors = this.collectors.beginRound(
@@ -158,6 +164,9 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
       await this.copyFrom(relays[round % relays.length], buffer);
       return slot - 1;
     }
+    const isDue =
+      this.unwatchedRounds <= UNWATCHED_ROUNDS || (round + position) % UNWATCHED_ROUNDS === 0;
+    if (!isDue && collectors.length > 0) return this.lastSlot;
     if (!(await this.copyFrom(collectors[position % collectors.length], buffer, true))) {
       buffer.recordUnknown(names);
     }
