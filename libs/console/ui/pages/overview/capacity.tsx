@@ -13,6 +13,7 @@ import { Panel } from '../../components/panel.js';
 import { Progress } from '../../components/progress.js';
 import { Loaded } from '../../components/states.js';
 import { formatBytes, formatTime } from '../../format.js';
+import { membersWithMeters } from './notable-members.js';
 
 /** Measuring the tables reads the whole database, so a larger one is measured only after a click. */
 const MAX_AUTOMATIC_BYTES = 64 * 1024 * 1024;
@@ -22,6 +23,7 @@ const MEASURE_TIMEOUT_MS = 35_000;
 export function Capacity(): JSX.Element | null {
   const { data } = useOverview();
   if (data?.initialized !== true) return null;
+  const shown = membersWithMeters(data);
   return (
     <Panel title="Capacity">
       <div class="capacity columns padded">
@@ -29,9 +31,12 @@ export function Capacity(): JSX.Element | null {
           <h3>Database</h3>
           <DatabaseSize database={data.database} />
           <h3>Memory</h3>
-          {data.members.map((member) => (
+          {shown.map((member) => (
             <Memory key={member.name} member={member} />
           ))}
+          {shown.length < data.members.length && (
+            <p class="muted">These members have the least available memory.</p>
+          )}
         </div>
         {can('data:read') && <LargestTables databaseBytes={data.database?.size ?? Infinity} />}
       </div>

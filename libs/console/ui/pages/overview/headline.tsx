@@ -1,16 +1,19 @@
-/** The state of the cluster in large type, and one tile per member. */
+/** The state of the cluster in large type, and the members' tiles. */
 import type { Overview, OverviewMember } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
 import { Command } from '../../components/command.js';
 import { TONE_ICONS } from '../../components/notice.js';
-import { capitalize, microctl } from '../../format.js';
+import { capitalize, count, microctl } from '../../format.js';
+import { href } from '../../shell/router.js';
+import { membersWithTiles } from './notable-members.js';
 import { describeMember, failuresTolerated, isForming, summarize } from './summary.js';
 
 export function Headline({ overview }: { readonly overview: Overview }): JSX.Element {
   const { initialized, leader, members, quorum } = overview;
   const summary = summarize(overview);
+  const shown = membersWithTiles(overview);
   const tone = isDisconnected.value ? 'neutral' : summary.tone;
   const Icon = TONE_ICONS[tone];
   return (
@@ -39,9 +42,15 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
       </div>
       {initialized ? (
         <ul class="tiles" aria-label="Members">
-          {members.map((member) => (
+          {shown.map((member) => (
             <Tile key={member.name} member={member} overview={overview} />
           ))}
+          {shown.length < members.length && (
+            <li>
+              <a href={href('members')}>{count(members.length - shown.length, 'more spare')}</a>
+              <p class="muted">Online</p>
+            </li>
+          )}
         </ul>
       ) : (
         !isForming(overview) && (

@@ -4,12 +4,9 @@ import { certificateLabel } from './check-certificates.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
-import { formatList, microctl, reportersOf } from './fact-queries.js';
+import { abbreviatedList, microctl, reportersOf } from './fact-queries.js';
 
 type Exposed = MemberReport['exposed_keys'][number];
-
-/** The list of removed members grows without bound, so a finding names only this many. */
-const MAX_LISTED_NAMES = 5;
 
 /** An exposed key is reported until it is rotated, even if its file has since been secured. */
 export function checkExposedKeys(facts: Facts): Finding[] {
@@ -95,11 +92,6 @@ function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[]
     found.push({ ...finding, severity: 'info', problem, repair });
   }
   return found;
-}
-
-function abbreviatedList(names: readonly string[]): string {
-  const more = names.length - MAX_LISTED_NAMES;
-  return formatList(more > 0 ? [...names.slice(0, MAX_LISTED_NAMES), `${more} more`] : names);
 }
 
 function rotationCommand(facts: Facts, name: string, member: string): string {

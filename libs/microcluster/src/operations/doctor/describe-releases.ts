@@ -1,6 +1,6 @@
 /** Words the state of the releases once, for the status, the doctor, the console and `rolloutz`. Pure. */
 import type { OverviewReleases, OverviewSchema } from '../../protocol/overview.js';
-import { formatList } from './fact-queries.js';
+import { abbreviatedList, formatList } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import {
   newestVersion,
@@ -43,7 +43,7 @@ export function describeReleases(state: ReleaseState): OverviewReleases {
 
 export function describePhase({ phase, schemas, members }: ReleaseState): string {
   const names = (matches: (member: ReleaseMember) => boolean): string =>
-    formatList(members.filter(matches).map(({ name }) => name));
+    abbreviatedList(members.filter(matches).map(({ name }) => name));
   const behind = names(({ isBehind }) => isBehind);
   switch (phase) {
     case 'current':
@@ -95,7 +95,7 @@ function describeMembers({ schemas, members }: ReleaseState): string {
     ].join(', ');
     groups.set(release, [...(groups.get(release) ?? []), name]);
   }
-  return [...groups].map(([release, names]) => `${formatList(names)} (${release})`).join('; ');
+  return [...groups].map(([release, names]) => `${abbreviatedList(names)} (${release})`).join('; ');
 }
 
 function describePending(schemas: readonly OverviewSchema[]): string {

@@ -108,6 +108,12 @@ export function byName(a: { readonly name: string }, b: { readonly name: string 
   return a.name.localeCompare(b.name, 'en', { numeric: true });
 }
 
+/** Like {@link formatList}, but counts the names after the first five. */
+export function abbreviatedList(names: readonly string[]): string {
+  const [listed, more] = [names.slice(0, 5), names.slice(5)];
+  return formatList(more.length > 0 ? [...listed, `${more.length} more`] : names);
+}
+
 /** Formats names as `a, b and c`. */
 export function formatList(names: readonly string[]): string {
   const [last = '', ...rest] = names.toReversed();

@@ -24,6 +24,16 @@ it('makes no claim if no member has read the database', () => {
   expect(releasesOf(healthy())).toBeNull();
 });
 
+it('names only the first members of a release', () => {
+  const numbers = Array.from({ length: 50 }, (_, at) => at + 1);
+  const versions = numbers.map(() => 1);
+  const first = member(1, versions);
+  const members = numbers.map((number) => ({ ...first, name: `c${number}` }));
+  expect(releasesOf(healthy({ members })).details[1].text).toBe(
+    'c1, c2, c3, c4, c5 and 45 more (1.0.0, 1 migration)',
+  );
+});
+
 it('uses the latest report if a contract runs between two reports', () => {
   const members = [
     member(1, [2, 2, 2], { pending: [CONTRACT] }, { contract_failure: 'earlier' }),
