@@ -3,8 +3,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
+import { ForwardingConnection } from '@microcluster/dqlite/internal';
 import { ConsoleLogger } from '@nestjs/common';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
@@ -105,13 +106,16 @@ describe("a member whose release matches the database's schema", () => {
 
   it('passes again without the write lock', async () => {
     await prepare();
+    const begin = vi.spyOn(ForwardingConnection.prototype, 'begin');
+    onTestFinished(() => begin.mockRestore());
+    const modes = () => new Set(begin.mock.calls.map(([mode]) => mode));
     await passAs([firstUpdate]);
-    const acquire = vi.spyOn(engine, 'acquire');
+    expect(modes()).toContain('immediate');
+    begin.mockClear();
 
     await passAs([firstUpdate]);
 
-    expect(acquire).toHaveBeenCalled();
-    expect(acquire).not.toHaveBeenCalledWith(expect.objectContaining({ write: true }));
+    expect(modes()).toEqual(new Set(['deferred']));
   });
 
   it('passes after an upgrade was killed at any statement, and the upgrade then completes', async () => {
