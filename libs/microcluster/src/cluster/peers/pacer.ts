@@ -30,11 +30,16 @@ export class Pacer {
 /** A report or a heartbeat makes its member query the leader, which could not respond to all members in time. */
 const SURVEY_PACE: Pace = { concurrency: 8, slowMs: 500 };
 
+/** Returns a function like `ask`, whose calls take turns. The timeout of each must begin inside `ask`. */
+export function paced<T, R>(ask: (member: T) => Promise<R>): (member: T) => Promise<R> {
+  const pacer = new Pacer(SURVEY_PACE);
+  return (member) => pacer.run(() => ask(member));
+}
+
 /** Like `Promise.all(members.map(ask))`, for requests to all members. */
 export function askPaced<T, R>(
   members: readonly T[],
   ask: (member: T) => Promise<R>,
 ): Promise<R[]> {
-  const pacer = new Pacer(SURVEY_PACE);
-  return Promise.all(members.map((member) => pacer.run(() => ask(member))));
+  return Promise.all(members.map(paced(ask)));
 }
