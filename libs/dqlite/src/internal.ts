@@ -89,6 +89,10 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export * from './client/sql/create-table.js';
+export * from './client/sql/sql-names.js';
+export * from './client/sql/sql-tree.js';
+export { statementHead } from './client/sql/statement-head.js';
 export { isSmallCluster } from './small-cluster.js';
 export { RoundLoop } from './app/round-loop.js';
 export { reuseWhile } from './client/connection/reuse.js';

@@ -1,6 +1,7 @@
 /** Runs an INSERT and reads its rows back, with the fewest statements that identify each row for certain. */
 import { type EntityMetadata, QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { quoteAlways } from '../client/sql/sql-names.js';
 import { isDqliteError } from '../errors/index.js';
 import { disableLocalReads } from './compat/schema-query-runner.js';
 import {
@@ -14,7 +15,6 @@ import {
   type EntityRows,
   LAST_ROWID,
   queryAll,
-  quoted,
   selectRows,
   toEntityRows,
 } from './read-back.js';
@@ -132,7 +132,7 @@ async function insertRowByRow(
 /** For rows without a key. If the server lacks RETURNING, the rows are stored but their entities are not completed. */
 async function insertReturning(runner: QueryRunner, insert: BuiltInsert): Promise<Inserted> {
   if (!insert.hasReturning) {
-    const names = insert.columns.map(({ databaseName }) => quoted(databaseName));
+    const names = insert.columns.map(({ databaseName }) => quoteAlways(databaseName));
     const query = insert.bind(`${insert.sqlFor(insert.rows)} RETURNING ${names.join(', ')}`);
     try {
       return { write: await runner.query(...query, true), rows: [] };

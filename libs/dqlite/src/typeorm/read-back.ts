@@ -1,6 +1,7 @@
 /** Reads the rows that a query builder has written, in the transaction of the write and without RETURNING. */
 import type { ObjectLiteral, QueryResult, QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { quoteAlways } from '../client/sql/sql-names.js';
 import { classify } from '../client/sql/statement.js';
 import type { SqlRow } from '../engine/engine.js';
 
@@ -33,9 +34,11 @@ export interface RowSelection {
  * apply. The unary `+` removes a column's declared type, which dqlite's protocol would use to convert its values.
  */
 export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
-  const selected = columns.map(({ databaseName }, at) => `+t.${quoted(databaseName)} AS c${at}`);
+  const selected = columns.map(
+    ({ databaseName }, at) => `+t.${quoteAlways(databaseName)} AS c${at}`,
+  );
   const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);
-  const matches = keyNames.map((name, at) => `t.${quoted(name)} = +k.column${at + 2}`);
+  const matches = keyNames.map((name, at) => `t.${quoteAlways(name)} = +k.column${at + 2}`);
   return (
     `SELECT k.column1 AS entity, ${selected.join(', ')} FROM (VALUES ${rows.join(', ')}) k ` +
     `CROSS JOIN ${table} t ON ${matches.join(' AND ')}`
@@ -82,8 +85,4 @@ export async function queryAll(
     results.push(await runner.query(text, parameters, true));
   }
   return [first, ...results];
-}
-
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
 }

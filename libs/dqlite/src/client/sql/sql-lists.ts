@@ -24,8 +24,3 @@ export function outsideParentheses(all: readonly Token[]): Token[] {
     return isOutside;
   });
 }
-
-/** The value of a string literal. */
-export function unquoteString(literal: string): string {
-  return literal.slice(1, -1).replaceAll("''", "'");
-}

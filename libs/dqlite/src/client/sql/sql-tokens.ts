@@ -86,6 +86,21 @@ function unquote(raw: string): string {
   return quote === '[' ? inner : inner.replaceAll(quote + quote, quote);
 }
 
+/**
+ * A token as written, without quotes. SQLite also accepts a string as a name.
+ *
+ * @param offset the position at which `sql` starts in the tokenized text
+ */
+export function spelledName({ kind, text, start, end }: Token, sql: string, offset = 0): string {
+  if (kind === 'word') return sql.slice(start - offset, end - offset);
+  return kind === 'string' ? unquoteString(text) : text;
+}
+
+/** The value of a string literal. */
+export function unquoteString(literal: string): string {
+  return literal.slice(1, -1).replaceAll("''", "'");
+}
+
 /** Whether `token` is the keyword `text` (upper case). */
 export function isWord(token: Token | undefined, text: string): boolean {
   return token?.kind === 'word' && token.text === text;

@@ -4,6 +4,7 @@ import { parameterNumber, withSqliteNumbering } from './numbered-parameters.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
+import { statementHead } from './statement-head.js';
 import { findUnsafe } from './unsafe-statements.js';
 
 export type StatementKind =
@@ -44,8 +45,15 @@ export interface Statement {
   readonly savepoint?: { readonly action: 'open' | 'release' | 'rollback'; readonly name: string };
 }
 
+/** `Statement` is released, so new fields go here. */
+export interface ClassifiedStatement extends Statement {
+  /** Such as `INSERT`, also after WITH. */
+  readonly verb: string;
+  /** The table of a write, or the object of a schema statement or a pragma. */
+  readonly target: { readonly name: string; readonly schema?: string } | undefined;
+}
+
 const WRITE_VERBS = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
-const MAIN_VERBS = new Set([...WRITE_VERBS, 'SELECT', 'VALUES']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
 const COLUMN_LIST_KEYWORDS = new Set(['SELECT', 'DISTINCT', 'ALL', 'RETURNING']);
 
@@ -81,7 +89,7 @@ const PERSISTENT_SETTERS = new Set(['USER_VERSION', 'APPLICATION_ID', 'SCHEMA_VE
 /** Limits of the classification cache: the number of entries, and the total length of their SQL. */
 const CACHE_ENTRIES = 1000;
 const CACHE_CHARACTERS = 8_000_000;
-const cache = new Map<string, readonly Statement[]>();
+const cache = new Map<string, readonly ClassifiedStatement[]>();
 let cachedCharacters = 0;
 
 /**
@@ -89,7 +97,7 @@ let cachedCharacters = 0;
  *
  * @throws DqliteError STATEMENT_REFUSED if the statement is unsafe on dqlite, or if there is not exactly one
  */
-export function classify(sql: string): Statement {
+export function classify(sql: string): ClassifiedStatement {
   const statements = classifyAll(sql);
   const [only] = statements;
   if (only === undefined || statements.length > 1) {
@@ -108,7 +116,7 @@ export function classify(sql: string): Statement {
  *
  * @throws DqliteError STATEMENT_REFUSED if one of the statements is unsafe on dqlite
  */
-export function classifyAll(sql: string): readonly Statement[] {
+export function classifyAll(sql: string): readonly ClassifiedStatement[] {
   const cached = cache.get(sql);
   if (cached !== undefined) return cached;
   if (sql.includes('\0')) {
@@ -122,7 +130,7 @@ export function classifyAll(sql: string): readonly Statement[] {
   return statements;
 }
 
-function addToCache(sql: string, statements: readonly Statement[]): void {
+function addToCache(sql: string, statements: readonly ClassifiedStatement[]): void {
   // A script is classified only once, and may have as many statements as a dump has rows.
   if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
   cache.set(sql, statements);
@@ -134,11 +142,13 @@ function addToCache(sql: string, statements: readonly Statement[]): void {
   }
 }
 
-function describe({ sql, tokens }: StatementText): Statement {
+function describe({ sql, tokens }: StatementText): ClassifiedStatement {
   const unsafe = findUnsafe(tokens);
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
-  const verb = mainVerb(tokens);
-  const base: Statement = {
+  const { verb, target } = statementHead({ sql, tokens });
+  const base: ClassifiedStatement = {
+    verb,
+    target,
     sql: withSqliteNumbering(sql),
     kind: 'write',
     returning: false,
@@ -163,14 +173,14 @@ function describe({ sql, tokens }: StatementText): Statement {
     return { ...base, kind: 'ddl', taints: isAboutTempSchema(tokens) };
   }
   if (verb === 'PRAGMA') return describePragma(base, tokens);
-  return describeTransactionControl(base, verb, tokens);
+  return describeTransactionControl(base, tokens);
 }
 
 function describeTransactionControl(
-  base: Statement,
-  verb: string,
+  base: ClassifiedStatement,
   tokens: readonly Token[],
-): Statement {
+): ClassifiedStatement {
+  const { verb } = base;
   switch (verb) {
     case 'BEGIN': {
       const mode = tokens[1];
@@ -200,7 +210,7 @@ function describeTransactionControl(
   }
 }
 
-function describePragma(base: Statement, tokens: readonly Token[]): Statement {
+function describePragma(base: ClassifiedStatement, tokens: readonly Token[]): ClassifiedStatement {
   const { name, argument } = pragmaOf(tokens);
   const reads = argument === 'none' || (argument === 'call' && READING_CALLS.has(name));
   const writesDatabase = WRITING_PRAGMAS.has(name);
@@ -212,22 +222,6 @@ function describePragma(base: Statement, tokens: readonly Token[]): Statement {
     needsTransaction: writesDatabase,
     taints: !reads && !PERSISTENT_SETTERS.has(name) && !writesDatabase,
   };
-}
-
-/** The first word of a statement. If that is WITH, the verb after the last common table expression. */
-function mainVerb(tokens: readonly Token[]): string {
-  const first = tokens[0];
-  if (first?.kind !== 'word') return isPunctuation(first, '(') ? 'SELECT' : '';
-  if (first.text !== 'WITH') return first.text;
-  let depth = 0;
-  for (const [i, token] of tokens.entries()) {
-    if (isPunctuation(token, '(')) depth++;
-    else if (isPunctuation(token, ')')) depth--;
-    else if (depth === 0 && token.kind === 'word' && MAIN_VERBS.has(token.text)) {
-      if (isPunctuation(tokens[i - 1], ')')) return token.text;
-    }
-  }
-  return '';
 }
 
 /** Whether a DDL statement has TEMP after its verb, or names an object in the `temp` schema. */

@@ -7,7 +7,8 @@
  * result column.
  */
 import { splitAtCommas } from '../../client/sql/sql-lists.js';
-import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
+import { quoteAlways, strictName } from '../../client/sql/sql-names.js';
+import { isPunctuation, isWord, tokens } from '../../client/sql/sql-tokens.js';
 import { isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
@@ -91,26 +92,16 @@ export class StoredValues {
 }
 
 async function findColumns(statement: BoundStatement, run: Run): Promise<readonly string[]> {
-  const { sql, returning } = statement.parsed;
+  const { sql, returning, target } = statement.parsed;
   if (!returning) {
     return (
       columnAliases(sql) ??
       (await run(statement.with(`SELECT * FROM (\n${sql}\n) LIMIT 0`))).columns
     );
   }
-  const table = targetTable(sql);
-  if (table === undefined) return [];
+  if (target === undefined) return [];
+  const table = `${target.schema === undefined ? '' : `${quoteAlways(target.schema)}.`}${quoteAlways(target.name)}`;
   return (await run(new BoundStatement(`SELECT * FROM ${table} LIMIT 0`))).columns;
-}
-
-/** The table that a write modifies, as written in the SQL. Undefined after WITH, which may name other tables first. */
-function targetTable(sql: string): string | undefined {
-  const all: readonly Token[] = [...tokens(sql)];
-  if (isWord(all[0], 'WITH')) return undefined;
-  const verb = all.findIndex((token) => ['INTO', 'UPDATE', 'FROM'].some((it) => isWord(token, it)));
-  const at = verb + (isWord(all[verb + 1], 'OR') ? 3 : 1);
-  const last = isPunctuation(all[at + 1], '.') ? at + 2 : at;
-  return sql.slice(all[at]?.start, all[last]?.end);
 }
 
 /** Whether a result contains converted values, which means that another client changed the schema after the lookup. */
@@ -149,7 +140,7 @@ function wrapByName(sql: string, columns: readonly string[]): string {
 
 function wrapByPosition(sql: string, columns: readonly string[]): string {
   const names = columns.map((_, at) => `c${at}`);
-  const selected = columns.map((column, at) => `+c${at} AS ${quoted(column)}`);
+  const selected = columns.map((column, at) => `+c${at} AS ${quoteAlways(column)}`);
   return `WITH ${RESULT}(${names.join()}) AS (\n${sql}\n) SELECT ${selected.join()} FROM ${RESULT}`;
 }
 
@@ -172,9 +163,5 @@ function rewriteReturning(sql: string, columns: readonly string[]): string {
 
 /** SQLite would read a dropped column in double quotes as a string. */
 function asExpression(column: string): string {
-  return `+\`${column.replaceAll('`', '``')}\` AS ${quoted(column)}`;
-}
-
-function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
+  return `+${strictName(column)} AS ${quoteAlways(column)}`;
 }

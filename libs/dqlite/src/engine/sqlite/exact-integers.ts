@@ -1,4 +1,5 @@
 /** Reads integers beyond 2^53 exactly. sqlite3 returns them as rounded numbers. */
+import { quoteAlways } from '../../client/sql/sql-names.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlRow } from '../engine.js';
 import type { Sqlite3Row } from './binding.js';
@@ -42,17 +43,17 @@ export function returningExactIntegers(
  */
 export function withExactIntegers(sql: string, columns: readonly string[]): string {
   // A subquery spells a column as the statement does, whereas a result spells it as the table does.
-  const named = columns.map((column) => `${quote(column)} AS ${quote(column)}`);
+  const named = columns.map((column) => `${quoteAlways(column)} AS ${quoteAlways(column)}`);
   const all = [...named, ...digitsOf(columns)].join(', ');
   return `SELECT ${all} FROM (${sql.replace(/(?<![\s;])[\s;]+$/, '')}\n)`;
 }
 
 function digitsOf(columns: readonly string[]): string[] {
   return columns.map((column) => {
-    const name = quote(column);
+    const name = quoteAlways(column);
     return (
       `CASE WHEN typeof(${name}) = 'integer' AND ${name} NOT BETWEEN ${-MAX} AND ${MAX}` +
-      ` THEN CAST(${name} AS TEXT) END AS ${quote(column + SUFFIX)}`
+      ` THEN CAST(${name} AS TEXT) END AS ${quoteAlways(column + SUFFIX)}`
     );
   });
 }
@@ -65,8 +66,4 @@ export function toExactRow(row: Sqlite3Row, columns: readonly string[]): SqlRow 
     exact[name] = typeof digits === 'string' ? BigInt(digits) : (row[name] ?? null);
   }
   return exact;
-}
-
-function quote(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
 }

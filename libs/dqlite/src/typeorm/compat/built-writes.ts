@@ -7,8 +7,11 @@
  * either.
  */
 import type { EntityMetadata } from 'typeorm';
+import { splitStatements } from '../../client/sql/split-statements.js';
 import { outsideParentheses } from '../../client/sql/sql-lists.js';
-import { isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
+import { strictName } from '../../client/sql/sql-names.js';
+import { isWord, type Token } from '../../client/sql/sql-tokens.js';
+import { type StatementHead, statementHead } from '../../client/sql/statement-head.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 
@@ -37,16 +40,19 @@ const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, Enti
 export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
   if (!MAY_NAME_COLUMNS.test(built)) return built;
   const sql = built.replace(TYPEORM_NOW, NOW);
-  const all = [...tokens(sql)];
+  const [statement] = splitStatements(sql);
+  if (statement === undefined) return sql;
+  const all = statement.tokens;
   const outer = outsideParentheses(all);
-  const target = findTarget(outer);
-  const table = target && tablesOf(entities).get(target.table);
-  if (target === undefined || table === undefined) return sql;
-  const set = outer.find((token) => token.start > target.scopeStart && isWord(token, 'SET'));
+  const head = statementHead(statement);
+  const table = head.target && tablesOf(entities).get(head.target.name);
+  const scopeStart = scopeStartOf(head, outer);
+  if (scopeStart === undefined || table === undefined) return sql;
+  const set = outer.find((token) => token.start > scopeStart && isWord(token, 'SET'));
   let text = '';
   let copied = 0;
   for (const token of all) {
-    if (token.start < target.scopeStart) continue;
+    if (token.start < scopeStart) continue;
     if (token === set) {
       // SQLite uses the last of several assignments to a column, so an explicit value wins.
       const assignments = [...table.setOnUpdate].map((name) => ` ${strictName(name)} = ${NOW},`);
@@ -60,24 +66,14 @@ export function adjustWrite(built: string, entities: readonly EntityMetadata[]):
   return text + sql.slice(copied);
 }
 
-/** Quotes a name so that SQLite never reads it as a string. */
-export function strictName(name: string): string {
-  return `\`${name.replaceAll('`', '``')}\``;
-}
-
-/** The table that the statement writes to, and the offset from which expressions can refer to its columns. */
-function findTarget(outer: readonly Token[]): { table: string; scopeStart: number } | undefined {
-  const at = outer.findIndex(
-    ({ kind, text }) => kind === 'word' && /^(?:SELECT|INSERT|UPDATE|DELETE)$/.test(text),
-  );
-  const verb = outer[at]?.text;
-  const table = outer[at + (verb === 'UPDATE' ? 1 : 2)];
-  if (verb === undefined || verb === 'SELECT' || table?.kind !== 'quoted') return undefined;
-  const scopeStart =
-    verb === 'INSERT'
-      ? outer.find((token) => isWord(token, 'CONFLICT') || isWord(token, 'RETURNING'))?.end
-      : table.end;
-  return scopeStart === undefined ? undefined : { table: table.text, scopeStart };
+/** The offset from which a write's expressions can refer to the columns of its table. */
+function scopeStartOf(
+  { verb, target }: StatementHead,
+  outer: readonly Token[],
+): number | undefined {
+  if (verb === 'UPDATE' || verb === 'DELETE') return target?.token.end;
+  if (verb !== 'INSERT') return undefined;
+  return outer.find((token) => isWord(token, 'CONFLICT') || isWord(token, 'RETURNING'))?.end;
 }
 
 function tablesOf(entities: readonly EntityMetadata[]): Map<string, EntityTable> {

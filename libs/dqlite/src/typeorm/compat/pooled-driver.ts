@@ -12,6 +12,7 @@ import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSql
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
+import { tokens } from '../../client/sql/sql-tokens.js';
 import { DqliteError } from '../../errors/index.js';
 import { adjustWrite } from './built-writes.js';
 import {
@@ -43,7 +44,6 @@ import { portedFrom } from '../ported/ported-from.js';
 import { currentOptions } from '../query-options.js';
 import { ambientLevel } from '../transaction-scope.js';
 import { displaySql } from './display-sql.js';
-import { isSameSql } from '../table-definition.js';
 
 /** TypeORM's default for its date columns, which has only seconds. */
 const TYPEORM_NOW_DEFAULT = "datetime('now')";
@@ -243,6 +243,16 @@ export class PooledDriver extends AbstractSqliteDriver {
     }
     return map;
   }
+}
+
+/** Whether both are SQL and differ only in whitespace, which `migration:generate --pretty` changes. */
+function isSameSql(first: unknown, second: unknown): boolean {
+  if (typeof first !== 'string' || typeof second !== 'string') return false;
+  return spacedTokens(first) === spacedTokens(second);
+}
+
+function spacedTokens(sql: string): string {
+  return Array.from(tokens(sql), ({ start, end }) => sql.slice(start, end)).join(' ');
 }
 
 function isIncremented(column: object): boolean {

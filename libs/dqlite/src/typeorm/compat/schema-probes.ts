@@ -5,10 +5,21 @@
  * unchanged, because SQLite stores their text and TypeORM parses it. Instead, a query that names the same columns in
  * backticks runs first, and fails with "no such column".
  */
-import { splitAtCommas } from '../../client/sql/sql-lists.js';
-import { isPunctuation, isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
-import { strictName } from './built-writes.js';
-import { parenthesized, tableDefinitions } from '../table-definition.js';
+import {
+  parseCreateTable,
+  type ParsedConstraint,
+  type ParsedTable,
+} from '../../client/sql/create-table.js';
+import { strictName } from '../../client/sql/sql-names.js';
+import {
+  flatten,
+  is,
+  keyword,
+  nameOf,
+  type Nodes,
+  parseSql,
+  type SqlNode,
+} from '../../client/sql/sql-tree.js';
 
 const NAME = '"(?:[^"]|"")+"';
 /** `migration:generate --pretty` breaks lines within the statements. */
@@ -31,7 +42,7 @@ const KEYWORD =
 /** A query that fails if `sql` names a missing column, or undefined if `sql` needs no such check. */
 export function columnProbe(sql: string): string | undefined {
   if (!MAY_MATCH.test(sql)) return undefined;
-  if (CREATE_TABLE.test(sql)) return tableProbe(tableDefinitions(sql));
+  if (CREATE_TABLE.test(sql)) return tableProbe(parseCreateTable(sql));
   const {
     into,
     table,
@@ -41,7 +52,7 @@ export function columnProbe(sql: string): string | undefined {
   if (table === undefined || columns === undefined) return undefined;
   if (into !== undefined && into !== temporary(table) && table !== temporary(into))
     return undefined;
-  const names = [...quotedNames([...tokens(columns)]), ...certainColumns([...tokens(where)])];
+  const names = [...quotedNames(parseSql(columns)), ...certainColumns(parseSql(where))];
   return probe(names, ` FROM ${table}`);
 }
 
@@ -49,25 +60,22 @@ function temporary(table: string): string {
   return `"temporary_${table.slice(1)}`;
 }
 
-function tableProbe(definitions: readonly (readonly Token[])[]): string | undefined {
-  const declared = definitions.map(([name]) => name?.text.toLowerCase());
+function tableProbe({ columns, constraints }: ParsedTable): string | undefined {
+  const declared = columns.map(({ name }) => name.toLowerCase());
   const known = new Set([...declared, 'rowid', '_rowid_', 'oid']);
-  const missing = definitions
+  const missing = constraints
     .flatMap(referencedColumns)
     .filter((it) => !known.has(it.toLowerCase()));
   return missing.length === 0 ? undefined : probe(missing, '');
 }
 
-/** The columns that the definition of a constraint or of a computed column refers to. */
-function referencedColumns(definition: readonly Token[]): string[] {
-  return definition.flatMap((token, at) => {
-    if (!isPunctuation(definition[at + 1], '(')) return [];
-    const inner = parenthesized(definition, at);
-    if (isWord(token, 'UNIQUE') || isWord(token, 'KEY')) {
-      return splitAtCommas(inner).flatMap((item) => quotedNames(item.slice(0, 1)));
-    }
-    return isWord(token, 'CHECK') || isWord(token, 'AS') ? certainColumns(inner) : [];
-  });
+/** The columns that a constraint or the expression of a computed column refers to. */
+function referencedColumns(constraint: ParsedConstraint): readonly string[] {
+  const { kind } = constraint;
+  if (kind === 'foreign key') return constraint.columns;
+  if (kind === 'check' || kind === 'expression') return certainColumns(constraint.value);
+  if (kind !== 'unique' && kind !== 'primary key') return [];
+  return constraint.parts.flatMap((part) => quotedNames(part.slice(0, 1)));
 }
 
 /**
@@ -75,30 +83,32 @@ function referencedColumns(definition: readonly Token[]): string[] {
  * a string, as in `"state" = "open"`. But a condition with only one name would be constant unless that name is a
  * column.
  */
-function certainColumns(expression: readonly Token[]): string[] {
-  return splitConditions(expression).flatMap((condition) => {
+function certainColumns(expression: Nodes): string[] {
+  return splitConditions(flatten(expression)).flatMap((condition) => {
     const names = condition.filter(
-      ({ kind, text }, at) =>
-        kind === 'quoted' ||
-        (kind === 'word' && !KEYWORD.test(text) && !isPunctuation(condition[at + 1], '(')),
+      (node, at) =>
+        node.kind === 'quoted' ||
+        (node.kind === 'word' && !KEYWORD.test(node.text) && condition[at + 1]?.kind !== 'group'),
     );
-    return new Set(names.map(({ text }) => text)).size === 1 ? quotedNames(names) : [];
+    return new Set(names.map((it) => keyword(it) || nameOf(it))).size === 1
+      ? quotedNames(names)
+      : [];
   });
 }
 
-function splitConditions(expression: readonly Token[]): Token[][] {
-  const conditions: Token[][] = [[]];
+function splitConditions(expression: Nodes): Nodes[] {
+  const conditions: SqlNode[][] = [[]];
   let isRange = false;
-  for (const token of expression) {
-    if (isWord(token, 'OR') || (isWord(token, 'AND') && !isRange)) conditions.push([]);
-    else conditions.at(-1)?.push(token);
-    if (isWord(token, 'BETWEEN') || isWord(token, 'AND')) isRange = token.text === 'BETWEEN';
+  for (const node of expression) {
+    if (is(node, 'OR') || (is(node, 'AND') && !isRange)) conditions.push([]);
+    else conditions.at(-1)?.push(node);
+    if (is(node, 'BETWEEN', 'AND')) isRange = is(node, 'BETWEEN');
   }
   return conditions;
 }
 
-function quotedNames(list: readonly Token[]): string[] {
-  return list.filter(({ kind }) => kind === 'quoted').map(({ text }) => text);
+function quotedNames(list: Nodes): string[] {
+  return list.filter(({ kind }) => kind === 'quoted').map(nameOf);
 }
 
 function probe(names: readonly string[], from: string): string {

@@ -3,16 +3,12 @@ import type { QueryRunner, ReplicationMode, Table, TableColumn } from 'typeorm';
 import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { isWord, type Token } from '../../client/sql/sql-tokens.js';
+import { parseCreateTable, type ParsedConstraint } from '../../client/sql/create-table.js';
+import { foldName } from '../../client/sql/sql-names.js';
+import { flatten, keyword, nameOf } from '../../client/sql/sql-tree.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
-import {
-  checkedStrings,
-  declaredCollation,
-  foreignKeyName,
-  tableDefinitions,
-} from '../table-definition.js';
 
 /** The parts of `PooledDriver` that its query runners use. */
 export interface EngineDriver extends AbstractSqliteDriver {
@@ -65,14 +61,16 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
     );
     for (const { name, columns, foreignKeys } of tables) {
       const entity = this.dataSource.entityMetadatas.find(({ tableName }) => tableName === name);
-      const definitions = tableDefinitions(
+      const { constraints } = parseCreateTable(
         String(stored.find((it) => it['name'] === name)?.['sql']),
       );
       for (const column of columns) {
-        const lowerName = column.name.toLowerCase();
-        const definition = definitions.find(([first]) => first?.text.toLowerCase() === lowerName);
-        if (definition !== undefined) completeColumn(column, definition);
-        const keyName = foreignKeyName(definition ?? []);
+        const own = constraints.filter(
+          ({ owner }) => owner !== undefined && foldName(owner) === foldName(column.name),
+        );
+        for (const constraint of own) completeColumn(column, constraint);
+        // ADD COLUMN puts a foreign key into the column's definition, where TypeORM does not find its name.
+        const keyName = own.find(({ kind }) => kind === 'foreign key')?.name;
         const key = foreignKeys.find(({ columnNames }) => columnNames.join() === column.name);
         if (key !== undefined && keyName !== undefined) key.name ??= keyName;
         this.driver.describeColumn(column, entity?.findColumnWithDatabaseName(column.name));
@@ -99,14 +97,15 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   }
 }
 
-function completeColumn(column: TableColumn, definition: readonly Token[]): void {
+function completeColumn(column: TableColumn, constraint: ParsedConstraint): void {
   // TypeORM finds AUTOINCREMENT only after a name in double quotes.
-  if (definition.some((token) => isWord(token, 'AUTOINCREMENT'))) {
+  if (constraint.kind === 'primary key' && constraint.isAutoincrement) {
     column.isGenerated = true;
     column.generationStrategy = 'increment';
+  } else if (constraint.kind === 'collation') {
+    column.collation = keyword(constraint.value[0]) || nameOf(constraint.value[0]);
+  } else if (constraint.kind === 'check' && column.type === ENUM_TYPE) {
+    const members = flatten(constraint.value).filter(({ kind }) => kind === 'string');
+    if (members.length > 0) column.enum = members.map(nameOf);
   }
-  const collation = declaredCollation(definition);
-  if (collation !== undefined) column.collation = collation;
-  const members = column.type === ENUM_TYPE ? checkedStrings(definition) : undefined;
-  if (members !== undefined) column.enum = members;
 }

@@ -1,7 +1,6 @@
 /** Translates the `default` and `onUpdate` options of PostgreSQL and MySQL columns into SQLite expressions. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { unquoteString } from '../../client/sql/sql-lists.js';
-import { isPunctuation, tokens } from '../../client/sql/sql-tokens.js';
+import { isPunctuation, tokens, unquoteString } from '../../client/sql/sql-tokens.js';
 import { toLiteral } from '../../engine/rewrites/literals.js';
 import { NOW, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';

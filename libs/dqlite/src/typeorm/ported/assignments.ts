@@ -1,8 +1,9 @@
 /** Converts the values that SQL expressions assign to columns, as in `increment()`. */
+import type { Nodes } from '../../client/sql/sql-tree.js';
 import type { Column, Columns } from './scope.js';
 import { selectedItems } from './select-list.js';
 import type { StatementEditor } from './statement-editor.js';
-import { branchesOf, clausesOf, type Nodes } from './syntax.js';
+import { branchesOf, clausesOf } from './syntax.js';
 import type { ValueType } from './value-type.js';
 
 /** The driver has converted the parameters that TypeORM creates, and an upsert assigns the values of its INSERT. */

@@ -2,7 +2,8 @@
 import type { QueryRunner } from 'typeorm';
 import { DqliteError } from '../../errors/index.js';
 import { toQueryFailedError } from '../compat/query-events.js';
-import { type BuiltQuery, queryAll, quoted } from '../read-back.js';
+import { quoteAlways } from '../../client/sql/sql-names.js';
+import { type BuiltQuery, queryAll } from '../read-back.js';
 import { withDriverFields } from './driver-errors.js';
 import type { PortedFrom } from './ported-from.js';
 
@@ -53,5 +54,5 @@ async function enforcesForeignKeys(runner: QueryRunner): Promise<boolean> {
 }
 
 function deleteAll(table: string): BuiltQuery {
-  return [`DELETE FROM ${quoted(table)}`, []];
+  return [`DELETE FROM ${quoteAlways(table)}`, []];
 }

@@ -1,19 +1,12 @@
 /** Converts the values that a statement compares directly with a column. */
+import { itemsOf, keyword, type Nodes, type SqlNode } from '../../client/sql/sql-tree.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from './expression-types.js';
 import { EXACT_DIGITS } from './numbers.js';
 import { requireOrdered } from './ordering.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import {
-  branchesOf,
-  isSubquery,
-  itemsOf,
-  keyword,
-  type Nodes,
-  partsOfCase,
-  type SqlNode,
-} from './syntax.js';
+import { branchesOf, isSubquery, partsOfCase } from './syntax.js';
 import type { ValueType } from './value-type.js';
 
 const COMPARISON = /^(?:==?|!=|<>|[<>]=?|IS|IN|BETWEEN|LIKE)$/;

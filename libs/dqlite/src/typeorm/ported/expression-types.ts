@@ -1,10 +1,11 @@
 /** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
+import { keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { DqliteError } from '../../errors/index.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
 import type { PortedFrom } from './ported-from.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
-import { branchesOf, identifier, keyword, type Nodes, split } from './syntax.js';
+import { branchesOf, identifier } from './syntax.js';
 import { dateType } from './times.js';
 import { type ValueType, valueType } from './value-type.js';
 

@@ -5,7 +5,7 @@ import { DqliteError } from '../../errors/index.js';
 import { sqliteCollation } from '../dialects/types.js';
 import { valueTypeOf } from '../dialects/values.js';
 import { InvalidValue } from '../parameters.js';
-import { quoted } from '../read-back.js';
+import { quoteAlways } from '../../client/sql/sql-names.js';
 import { type Folding, likeToGlob, MAX_PATTERN_BYTES, textToGlob } from './patterns.js';
 import type { PortedFrom } from './ported-from.js';
 
@@ -124,8 +124,8 @@ function equalIgnoringCase(operands: readonly unknown[], subject: Subject): Oper
     if (!fits(glob)) return [];
     if (!isUnique(column)) return [`${path} GLOB ${bind(glob)}`];
     // The constraint admits both 'É' and 'é', but a unique value must never select two rows.
-    const name = `"same".${quoted(column.databaseName)}`;
-    const select = `SELECT ${name} FROM ${quoted(column.entityMetadata.tablePath)} "same" WHERE ${name}`;
+    const name = `"same".${quoteAlways(column.databaseName)}`;
+    const select = `SELECT ${name} FROM ${quoteAlways(column.entityMetadata.tablePath)} "same" WHERE ${name}`;
     const text = bind(operand);
     return [`${path} = coalesce((${select} = ${text}), (${select} GLOB ${bind(glob)}), ${text})`];
   });

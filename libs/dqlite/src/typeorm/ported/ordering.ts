@@ -1,9 +1,10 @@
 /** Makes ORDER BY sort NULL and enums as the original database does. */
+import { keyword, type Nodes } from '../../client/sql/sql-tree.js';
 import { DqliteError } from '../../errors/index.js';
 import { resolve } from './expression-types.js';
 import { type Column, columnNamed, type Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import { identifier, keyword, type Nodes } from './syntax.js';
+import { identifier } from './syntax.js';
 import type { ValueType } from './value-type.js';
 
 /** @param term one item of an ORDER BY clause */

@@ -3,12 +3,13 @@
  * also covers subqueries, and the queries that TypeORM builds for pagination and relations.
  */
 import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
+import { keyword } from '../../client/sql/sql-tree.js';
 import { entityScope } from './entity-scope.js';
 import { portedFrom } from './ported-from.js';
 import type { Columns, Scope } from './scope.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
-import { keyword, parseNodes } from './syntax.js';
+import { parseNodes } from './syntax.js';
 
 /** Replaces the stored values in a row with those that the original database's driver returns. */
 export type RowConversion = (row: Record<string, unknown>) => void;

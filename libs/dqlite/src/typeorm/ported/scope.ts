@@ -1,6 +1,6 @@
 /** Resolves the names in a statement to the entities' columns. */
+import type { SqlNode } from '../../client/sql/sql-tree.js';
 import type { PortedFrom } from './ported-from.js';
-import type { SqlNode } from './syntax.js';
 import type { ValueType } from './value-type.js';
 
 /** A column of a table or of a result. */

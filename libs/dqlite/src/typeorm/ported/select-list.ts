@@ -1,10 +1,11 @@
 /** Determines the names and types of the columns that a query returns. */
-import { unquoteString } from '../../client/sql/sql-lists.js';
-import { quoted } from '../read-back.js';
+import { keyword, type Nodes, split, type SqlNode } from '../../client/sql/sql-tree.js';
+import { unquoteString } from '../../client/sql/sql-tokens.js';
+import { quoteAlways } from '../../client/sql/sql-names.js';
 import { resolve } from './expression-types.js';
 import { type Columns, type Scope, UNKNOWN } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import { identifier, keyword, type Nodes, split, type SqlNode } from './syntax.js';
+import { identifier } from './syntax.js';
 
 /** A word that is followed by an operand, and therefore not by an alias. */
 const OPERATOR = /^(?:AND|OR|NOT|IS|IN|LIKE|GLOB|MATCH|ESCAPE|FROM|COLLATE|OVER|INTERVAL)$/;
@@ -58,6 +59,6 @@ function nameCall(item: Nodes, { database }: Scope, editor: StatementEditor): st
   // A parameter would be replaced within the name too.
   if (database === 'mysql' && text.includes(':')) return text;
   const name = database === 'postgres' ? call.text.toLowerCase() : text.replaceAll('"', '`');
-  editor.wrap(item, '', ` AS ${quoted(name)}`);
+  editor.wrap(item, '', ` AS ${quoteAlways(name)}`);
   return name;
 }

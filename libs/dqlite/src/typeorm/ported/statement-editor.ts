@@ -1,8 +1,8 @@
 /** Collects the changes to the SQL and the parameters of one statement. */
 import type { ObjectLiteral } from 'typeorm';
-import { unquoteString } from '../../client/sql/sql-lists.js';
+import type { Nodes, SqlNode } from '../../client/sql/sql-tree.js';
+import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
-import type { Nodes, SqlNode } from './syntax.js';
 
 /** Computes an added parameter from the parameters of the query builder. */
 export type Derivation = (parameters: ObjectLiteral) => unknown;

@@ -1,4 +1,5 @@
 /** Finds the places where a statement compares, assigns, sorts or returns a column. */
+import { type Group, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { DqliteError } from '../../errors/index.js';
 import { exactTotalSql } from './aggregates.js';
 import { convertAssignment, convertInsertedRows, convertSelectedValues } from './assignments.js';
@@ -8,16 +9,7 @@ import { adjustOrder, requireOrdered } from './ordering.js';
 import { columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
 import { selectedColumns } from './select-list.js';
 import type { StatementEditor } from './statement-editor.js';
-import {
-  clausesOf,
-  type Group,
-  identifier,
-  isSubquery,
-  itemsOf,
-  keyword,
-  type Nodes,
-  split,
-} from './syntax.js';
+import { clausesOf, identifier, isSubquery } from './syntax.js';
 
 const NOT_AN_ALIAS = /^(?:ON|USING|INNER|LEFT|RIGHT|FULL|CROSS|NATURAL|DEFAULT)$/;
 

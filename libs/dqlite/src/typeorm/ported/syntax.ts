@@ -1,83 +1,39 @@
-/** Nests the tokens of a query builder's statement by parentheses and CASE. It does not parse expressions. */
-import { type Token, tokens } from '../../client/sql/sql-tokens.js';
+/** Finds the CASE expressions and the clauses in a query builder's statement. */
+import {
+  type Group,
+  itemsOf,
+  keyword,
+  type Nodes,
+  parseSql,
+  split,
+  type SqlNode,
+} from '../../client/sql/sql-tree.js';
 
-export interface Group {
-  readonly kind: 'group';
-  readonly nodes: SqlNode[];
-  readonly start: number;
-  end: number;
+/** Parameters such as `:...ids` become single tokens. A CASE expression is a group that contains CASE, but not END. */
+export function parseNodes(sql: string): Nodes {
+  return nestCases(parseSql(sql.replaceAll(/:\w*\.[\w.]*/g, (name) => name.replaceAll('.', '_'))));
 }
 
-export type SqlNode = Token | Group;
-export type Nodes = readonly SqlNode[];
-
-const OPERATOR = /^(?:[<>!=]=|<>|<<|>>|->>?)$/;
-
-/**
- * Operators of several characters, and parameters such as `:...ids`, become single tokens. The group of a CASE
- * expression contains CASE, but not END.
- */
-export function parseNodes(sql: string): Nodes {
-  const root: SqlNode[] = [];
-  const open: Group[] = [];
-  for (const token of tokens(
-    sql.replaceAll(/:\w*\.[\w.]*/g, (name) => name.replaceAll('.', '_')),
-  )) {
-    const { kind, text, start, end } = token;
-    const nodes = open.at(-1)?.nodes ?? root;
-    const last = nodes.at(-1);
-    const word = keyword(token);
-    if (kind === 'word' && keyword(last) === '.') {
-      // A column may be named like a keyword, as in `i.end`.
-      nodes.push({ ...token, kind: 'quoted' });
-    } else if (word === '(' || word === 'CASE') {
-      const group: Group = {
-        kind: 'group',
-        nodes: word === '(' ? [] : [token],
-        start,
-        end: sql.length,
-      };
-      nodes.push(group);
-      open.push(group);
-    } else if (word === ')' || (word === 'END' && keyword(nodes[0]) === 'CASE')) {
-      const group = open.pop();
-      if (group !== undefined) group.end = end;
-    } else if (
-      kind === 'punctuation' &&
-      last?.kind === kind &&
-      last.end === start &&
-      OPERATOR.test(last.text + text)
-    ) {
-      nodes[nodes.length - 1] = { ...last, text: last.text + text, end };
+function nestCases(nodes: Nodes): Nodes {
+  const nested: SqlNode[] = [];
+  const starts: number[] = [];
+  for (const node of nodes) {
+    if (keyword(node) === 'CASE') starts.push(nested.length);
+    const start = keyword(node) === 'END' ? starts.pop() : undefined;
+    if (start === undefined) {
+      nested.push(node.kind === 'group' ? { ...node, nodes: nestCases(node.nodes) } : node);
     } else {
-      nodes.push(token);
+      const inner = nested.splice(start);
+      const { source, end } = node;
+      nested.push({ kind: 'group', nodes: inner, source, start: inner[0]?.start ?? end, end });
     }
   }
-  return root;
-}
-
-/** The upper-case text of a word or an operator, and '' for any other node. */
-export function keyword(node: SqlNode | undefined): string {
-  return node?.kind === 'word' || node?.kind === 'punctuation' ? node.text : '';
+  return nested;
 }
 
 /** The identifier in lower case, because SQLite ignores its case. */
 export function identifier(node: SqlNode | undefined): string | undefined {
   return node?.kind === 'word' || node?.kind === 'quoted' ? node.text.toLowerCase() : undefined;
-}
-
-export function split(nodes: Nodes, separator = /^,$/): Nodes[] {
-  const parts: SqlNode[][] = [[]];
-  for (const node of nodes) {
-    if (separator.test(keyword(node))) parts.push([]);
-    else parts.at(-1)?.push(node);
-  }
-  return parts;
-}
-
-/** The items of a list in parentheses, and none for any other node. */
-export function itemsOf(node: SqlNode | undefined): Nodes[] {
-  return node?.kind === 'group' ? split(node.nodes) : [];
 }
 
 export function isSubquery({ nodes }: Group): boolean {

@@ -4,7 +4,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
-import { quoted } from '../read-back.js';
+import { quoteAlways } from '../../client/sql/sql-names.js';
 import { primaryKeyName } from './violations.js';
 
 /** The arguments of `orUpdate()`. */
@@ -22,7 +22,7 @@ export function mysqlConflictClause({ overwrite = [] }: Upsert, entity?: EntityM
   const changed = isChanged(overwrite, ' COLLATE BINARY');
   const dates = otherColumns(entity, overwrite)
     .filter((column) => column.isUpdateDate || isSetOnUpdate(column))
-    .map(({ databaseName }) => quoted(databaseName))
+    .map(({ databaseName }) => quoteAlways(databaseName))
     .map((name) => `${name} = CASE WHEN ${changed} THEN ${NOW} ELSE ${name} END`);
   return `ON CONFLICT DO UPDATE SET ${[...overwrite.map(assignment), ...dates].join(', ')}`;
 }
@@ -34,13 +34,13 @@ export function postgresConflictClause(
   condition: string,
 ): string {
   const { overwrite = [], indexPredicate, skipUpdateIfNoValuesChanged } = upsert;
-  const target = conflictColumns(upsert, entity).map(quoted).join(', ');
+  const target = conflictColumns(upsert, entity).map(quoteAlways).join(', ');
   const predicate = indexPredicate ? ` WHERE (${indexPredicate})` : '';
   const onConflict = target ? `ON CONFLICT (${target})${predicate}` : 'ON CONFLICT';
   if (overwrite.length === 0) return `${onConflict} DO NOTHING`;
   const dates = otherColumns(entity, overwrite)
     .filter(({ isUpdateDate }) => isUpdateDate)
-    .map(({ databaseName }) => `${quoted(databaseName)} = ${NOW}`);
+    .map(({ databaseName }) => `${quoteAlways(databaseName)} = ${NOW}`);
   const where = [condition, skipUpdateIfNoValuesChanged && `(${isChanged(overwrite)})`]
     .filter(Boolean)
     .join(' AND ');
@@ -77,9 +77,11 @@ function otherColumns(
 }
 
 function assignment(name: string): string {
-  return `${quoted(name)} = EXCLUDED.${quoted(name)}`;
+  return `${quoteAlways(name)} = EXCLUDED.${quoteAlways(name)}`;
 }
 
 function isChanged(names: readonly string[], collation = ''): string {
-  return names.map((it) => `${quoted(it)} IS NOT EXCLUDED.${quoted(it)}${collation}`).join(' OR ');
+  return names
+    .map((it) => `${quoteAlways(it)} IS NOT EXCLUDED.${quoteAlways(it)}${collation}`)
+    .join(' OR ');
 }

@@ -1,6 +1,17 @@
 /** Reads the table and the values of a failed write from its SQL, because SQLite's errors omit them. */
-import { outsideParentheses, splitAtCommas, unquoteString } from '../../client/sql/sql-lists.js';
-import { isPunctuation, isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
+import {
+  following,
+  is,
+  itemsOf,
+  type Nodes,
+  parseSql,
+  split,
+  type SqlNode,
+  nameOf,
+  textOf,
+} from '../../client/sql/sql-tree.js';
+import { splitStatements } from '../../client/sql/split-statements.js';
+import { statementHead } from '../../client/sql/statement-head.js';
 import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
 
 /** A value as text, `null` for the keyword NULL, or undefined for anything else, such as an expression. */
@@ -14,59 +25,42 @@ export interface Write {
   readonly rows: readonly ReadonlyMap<string, WrittenValue>[];
 }
 
-type Row = (readonly [column: Token | undefined, value: readonly Token[]])[];
+type Row = (readonly [column: SqlNode | undefined, value: Nodes])[];
 
 /** @returns undefined if the statement is not an INSERT, UPDATE or DELETE */
 export function parseWrite(sql: string, parameters: readonly unknown[]): Write | undefined {
-  const all = [...tokens(sql)];
-  const outer = outsideParentheses(all);
-  const find = (words: RegExp, from = 0): Token | undefined =>
-    outer.find(({ kind, text, start }) => kind === 'word' && start >= from && words.test(text));
-  const between = (first: Token, last: Token | undefined): Token[] =>
-    all.slice(all.indexOf(first) + 1, last && all.indexOf(last));
-
-  const verb = find(/^(?:INSERT|UPDATE|DELETE)$/);
-  if (verb === undefined) return undefined;
-  const beforeTable = isWord(verb, 'UPDATE') ? verb : (find(/^(?:INTO|FROM)$/) ?? verb);
-  const table = outer[outer.indexOf(beforeTable) + 1];
-  if (table === undefined) return undefined;
-
-  const keyword = find(isWord(verb, 'UPDATE') ? /^SET$/ : /^VALUES$/);
-  let rows: Row[] = [];
-  if (keyword !== undefined) {
-    const end = find(/^(?:FROM|WHERE|ON|RETURNING)$/, keyword.end);
-    const items = splitAtCommas(between(keyword, end));
-    const columns = parenthesized(between(table, keyword));
-    if (isWord(keyword, 'SET')) rows = [items.map((item) => [item[0], item.slice(2)])];
-    else if (columns.length > 0)
-      rows = items.map((row) => parenthesized(row).map((value, at) => [columns[at]?.[0], value]));
-  }
+  const { verb, target } = splitStatements(sql).map(statementHead)[0] ?? { verb: '' };
+  if (target === undefined || !/^(?:INSERT|UPDATE|DELETE)$/.test(verb)) return undefined;
+  const rest = parseSql(sql).filter(({ start }) => start > target.token.start);
   const bound = new Map(findPlaceholders(sql).map((it) => [it.start, parameters[it.index]]));
   return {
-    verb: nameOf(verb),
-    table: nameOf(table),
-    rows: rows.map((row) => new Map(row.map(([name, it]) => [nameOf(name), valueOf(it, bound)]))),
+    verb: verb.toLowerCase(),
+    table: target.name.toLowerCase(),
+    rows: rowsOf(verb, rest).map(
+      (row) => new Map(row.map(([name, it]) => [nameOf(name).toLowerCase(), valueOf(it, bound)])),
+    ),
   };
 }
 
-function parenthesized(list: readonly Token[]): Token[][] {
-  const opening = list.findIndex((token) => isPunctuation(token, '('));
-  return opening === -1 ? [] : splitAtCommas(list.slice(opening + 1, -1));
-}
-
-function nameOf(token: Token | undefined): string {
-  return token?.text.toLowerCase() ?? '';
+/** @param nodes those after the table */
+function rowsOf(verb: string, nodes: Nodes): Row[] {
+  const itemsAfter = (word: string): Nodes[] =>
+    split(split(following(nodes, word), /^(?:FROM|WHERE|ON|RETURNING)$/)[0] ?? []);
+  if (verb === 'UPDATE') return [itemsAfter('SET').map((item) => [item[0], item.slice(2)])];
+  const columns = itemsOf(nodes.find((_, at) => is(nodes[at + 1], 'VALUES')));
+  if (columns.length === 0) return [];
+  return itemsAfter('VALUES').map(([row]) => itemsOf(row).map((it, at) => [columns[at]?.[0], it]));
 }
 
 /** @param bound the parameters, by the offset of their placeholder */
-function valueOf(value: readonly Token[], bound: ReadonlyMap<number, unknown>): WrittenValue {
-  if (value.every((it, at) => it.kind === 'number' || (at === 0 && isPunctuation(it, '-')))) {
-    return value.map(({ text }) => text).join('');
+function valueOf(value: Nodes, bound: ReadonlyMap<number, unknown>): WrittenValue {
+  if (value.every((it, at) => it.kind === 'number' || (at === 0 && is(it, '-')))) {
+    return value.map(nameOf).join('');
   }
-  const [token] = value;
-  if (token === undefined || value.length > 1) return undefined;
-  if (isWord(token, 'NULL')) return null;
-  if (token.text.startsWith("'")) return unquoteString(token.text);
-  const parameter = bound.get(token.start);
+  const [node] = value;
+  if (node === undefined || value.length > 1) return undefined;
+  if (is(node, 'NULL')) return null;
+  if (textOf(value).startsWith("'")) return nameOf(node);
+  const parameter = bound.get(node.start);
   return parameter === undefined || typeof parameter === 'object' ? undefined : String(parameter);
 }

@@ -1,5 +1,6 @@
 /** Finds the differences between the entities and the database that make statements fail. */
 import type { EntityMetadata } from 'typeorm';
+import { foldName } from '../sql/sql-literals.js';
 
 export interface EntityMismatch {
   readonly problem: string;
@@ -42,12 +43,12 @@ async function mismatchesOf(
   entities: readonly EntityMetadata[],
   query: Query,
 ): Promise<EntityMismatch[]> {
-  const tables = [...new Set(entities.map(({ tableName }) => foldCase(tableName)))];
+  const tables = [...new Set(entities.map(({ tableName }) => foldName(tableName)))];
   if (tables.length === 0) return [];
   const rows = await query(COLUMNS, [JSON.stringify(tables)]);
   return tables.flatMap((table) =>
     compare(
-      entities.filter(({ tableName }) => foldCase(tableName) === table),
+      entities.filter(({ tableName }) => foldName(tableName) === table),
       rows
         .filter(([owner]) => owner === table)
         .map(([, name, isRequired]) => ({ name: String(name), isRequired: Boolean(isRequired) })),
@@ -92,13 +93,8 @@ function compare(
 }
 
 function without(names: readonly string[], others: readonly string[]): string[] {
-  const excluded = new Set(others.map(foldCase));
-  return [...new Set(names)].filter((name) => !excluded.has(foldCase(name)));
-}
-
-/** SQLite ignores the case of ASCII letters only. */
-function foldCase(name: string): string {
-  return name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const excluded = new Set(others.map(foldName));
+  return [...new Set(names)].filter((name) => !excluded.has(foldName(name)));
 }
 
 function describeColumns(names: readonly string[]): string {

@@ -1,8 +1,9 @@
 /** Checks the claim of `expand()`: that the previous release works on the migrated schema. */
+import { flatten, is, isName } from '@microcluster/dqlite/internal';
+import { keyOf, mentions, normalize } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
 import { foreignKeyChanges } from './foreign-key-changes.js';
 import { indexKey, type Definition, type SchemaSnapshot } from './schema-snapshot.js';
-import { flatten, is, isName, keyOf, mentions, normalize } from './sql-terms.js';
 import { describeColumn, tableChanges } from './table-changes.js';
 import { eventOf, firesOn, isSafeIndex, triggerRisk } from './writes.js';
 
@@ -37,7 +38,7 @@ function describe({ type, name }: Definition): string {
 }
 
 function identify(definition: Definition): string {
-  if (definition.type !== 'index') return normalize(definition.terms);
+  if (definition.type !== 'index') return normalize(definition.nodes);
   const { parts, where } = indexKey(definition);
   return JSON.stringify([definition.table, definition.isUnique, [...parts, where].map(normalize)]);
 }
@@ -70,37 +71,37 @@ function* conflictingColumns(
   after: SchemaSnapshot,
 ): Generator<string> {
   if (definition.type !== 'view' && definition.type !== 'trigger') return;
-  const terms = flatten(definition.terms);
-  const selectsAll = terms.some(
-    (term, at) =>
-      is(term, '*') &&
-      is(terms[at - 1], 'select', 'distinct', 'all', ',', '.') &&
-      !is(terms[at - 3], 'exists'),
+  const nodes = flatten(definition.nodes);
+  const selectsAll = nodes.some(
+    (node, at) =>
+      is(node, '*') &&
+      is(nodes[at - 1], 'SELECT', 'DISTINCT', 'ALL', ',', '.') &&
+      !is(nodes[at - 3], 'EXISTS'),
   );
   const hasFixedWidth =
     definition.type === 'trigger' ||
-    terms[0]?.kind === 'group' ||
-    terms.some((term) => is(term, 'union', 'intersect', 'except'));
-  const isNaturalJoin = terms.some((term) => is(term, 'natural'));
+    nodes[0]?.kind === 'group' ||
+    nodes.some((node) => is(node, 'UNION', 'INTERSECT', 'EXCEPT'));
+  const isNaturalJoin = nodes.some((node) => is(node, 'NATURAL'));
 
   for (const [key, table] of after.tables) {
     const old = before.tables.get(key);
-    if (old === undefined || !mentions(definition.terms, key)) continue;
+    if (old === undefined || !mentions(definition.nodes, key)) continue;
     const usesAfter = (...keywords: string[]): number[] =>
-      [...terms.keys()].filter((at) => keyOf(terms[at]) === key && is(terms[at - 1], ...keywords));
-    const isRead = usesAfter('from', 'join', ',', '.').length > 0;
+      [...nodes.keys()].filter((at) => keyOf(nodes[at]) === key && is(nodes[at - 1], ...keywords));
+    const isRead = usesAfter('FROM', 'JOIN', ',', '.').length > 0;
     const countsColumns =
       (isRead && (isNaturalJoin || (selectsAll && hasFixedWidth))) ||
-      usesAfter('into').some((at) => terms[at + 1]?.kind !== 'group');
+      usesAfter('INTO').some((at) => nodes[at + 1]?.kind !== 'group');
     for (const [name, column] of table.columns) {
       if (old.columns.has(name)) continue;
-      const isUnqualified = terms.some(
-        (term, at) =>
-          isName(term) &&
-          term.text === name &&
-          !is(terms[at - 1], '.', 'as', 'from', 'join') &&
-          !is(terms[at + 1], '.') &&
-          terms[at + 1]?.kind !== 'group',
+      const isUnqualified = nodes.some(
+        (node, at) =>
+          isName(node) &&
+          keyOf(node) === name &&
+          !is(nodes[at - 1], '.', 'AS', 'FROM', 'JOIN') &&
+          !is(nodes[at + 1], '.') &&
+          nodes[at + 1]?.kind !== 'group',
       );
       if (countsColumns || (isRead && isUnqualified)) {
         yield `adds ${describeColumn(table, column)}, which can break ${describe(definition)} because it does not name and qualify its columns`;

@@ -1,10 +1,22 @@
 /** What can be proven about an SQL expression without running it. Each function returns false if in doubt. */
-import type { Column } from './parse-table.js';
+import {
+  type Nodes,
+  contentsOf,
+  flatten,
+  is,
+  isName,
+  itemsOf,
+  nameOf,
+  split,
+  textOf,
+  unwrap,
+} from '@microcluster/dqlite/internal';
+import { keyOf, normalize } from '../sql/sql-comparison.js';
+import type { Column } from './table-definition.js';
 import type { Table } from './schema-snapshot.js';
-import { flatten, is, isName, keyOf, normalize, split, unwrap, type Terms } from './sql-terms.js';
 
-const CONSTANTS = ['true', 'false', 'current_time', 'current_date', 'current_timestamp'];
-const KEYWORDS = 'and or not is in between null isnull notnull case when then else end as collate';
+const CONSTANTS = ['TRUE', 'FALSE', 'CURRENT_TIME', 'CURRENT_DATE', 'CURRENT_TIMESTAMP'];
+const KEYWORDS = 'AND OR NOT IS IN BETWEEN NULL ISNULL NOTNULL CASE WHEN THEN ELSE END AS COLLATE';
 /** These raise no error, and return NULL only for a NULL argument. The numbers are the allowed argument counts. */
 const TOTAL_FUNCTIONS =
   /^((cast|hex|length|lower|upper|typeof|quote|randomblob) 1|([lr]?trim|round) [12]|(ifnull|instr) 2|substr(ing)? [23]|(replace|iif) 3|(coalesce|min|max) [2-9]|random 0)$/;
@@ -20,74 +32,78 @@ export interface Scope {
 }
 
 /** Whether the expression raises no error for any row. SQLite does not resolve a trigger's names until it fires. */
-export function cannotFail(terms: Terms, scope: Scope): boolean {
-  return terms.every((term, at) => {
-    const [previous, next] = [terms[at - 1], terms[at + 1]];
-    if (term.kind === 'group') return cannotFail(term.terms, scope);
+export function cannotFail(nodes: Nodes, scope: Scope): boolean {
+  return nodes.every((node, at) => {
+    const [previous, next] = [nodes[at - 1], nodes[at + 1]];
+    if (node.kind === 'group') return cannotFail(node.nodes, scope);
     // The JSON operators fail for malformed JSON.
-    if (!isName(term)) return !(is(term, '-') && is(next, '>'));
-    if (is(term, ...KEYWORDS.split(' '), ...CONSTANTS) || is(previous, 'as')) return true;
-    if (is(previous, 'collate')) return ['binary', 'nocase', 'rtrim'].includes(term.text);
-    if (is(term, 'like', 'glob')) return next?.kind === 'string';
-    if (is(next, '.')) return scope.qualifiers.includes(term.text);
+    if (!isName(node)) return !is(node, '->', '->>');
+    if (is(node, ...KEYWORDS.split(' '), ...CONSTANTS) || is(previous, 'AS')) return true;
+    if (is(previous, 'COLLATE')) return ['binary', 'nocase', 'rtrim'].includes(keyOf(node));
+    if (is(node, 'LIKE', 'GLOB')) return next?.kind === 'string';
+    if (is(next, '.')) return scope.qualifiers.includes(keyOf(node));
     if (next?.kind === 'group') {
-      if (TIME_FUNCTIONS.includes(term.text)) return scope.allowsTime === true;
-      const count = next.terms.length === 0 ? 0 : split(next.terms, ',').length;
-      return TOTAL_FUNCTIONS.test(`${term.text} ${count}`);
+      if (TIME_FUNCTIONS.includes(keyOf(node))) return scope.allowsTime === true;
+      const count = next.nodes.length === 0 ? 0 : split(next.nodes, ',').length;
+      return TOTAL_FUNCTIONS.test(`${keyOf(node)} ${count}`);
     }
     const { columns, options } = scope.table;
-    const isRowid = term.text === 'rowid' && !options.includes('WITHOUT ROWID');
+    const isRowid = keyOf(node) === 'rowid' && !options.includes('WITHOUT ROWID');
     const isInScope = is(previous, '.') || scope.qualifiers.includes('');
-    return isInScope && (isRowid || columns.has(term.text));
+    return isInScope && (isRowid || columns.has(keyOf(node)));
   });
 }
 
-/** @param terms an expression that cannot fail */
-export function isNeverNull(terms: Terms, table: Table): boolean {
-  return terms.every((term, at) => {
-    const [previous, next] = [terms[at - 1], terms[at + 1]];
-    if (term.kind === 'group') {
-      const list = split(term.terms, ',');
-      if (is(previous, 'coalesce', 'ifnull')) return list.some((it) => isNeverNull(it, table));
-      if (is(previous, ...TIME_FUNCTIONS) && list[0]?.length !== 0) {
+/** @param nodes an expression that cannot fail */
+export function isNeverNull(nodes: Nodes, table: Table): boolean {
+  return nodes.every((node, at) => {
+    const [previous, next] = [nodes[at - 1], nodes[at + 1]];
+    if (node.kind === 'group') {
+      const list = split(node.nodes, ',');
+      if (is(previous, 'COALESCE', 'IFNULL')) return list.some((it) => isNeverNull(it, table));
+      if (
+        previous?.kind === 'word' &&
+        TIME_FUNCTIONS.includes(keyOf(previous)) &&
+        list[0]?.length !== 0
+      ) {
         return list.some(([time]) => keyOf(time) === 'now');
       }
-      return isNeverNull(term.terms, table);
+      return isNeverNull(node.nodes, table);
     }
-    if (is(term, '/', '%')) return Number(next?.text) >= 1;
-    if (is(term, 'null', 'case')) return false;
+    if (is(node, '/', '%')) return Number(nameOf(next)) >= 1;
+    if (is(node, 'NULL', 'CASE')) return false;
     const isColumn =
-      isName(term) && next?.kind !== 'group' && !is(next, '.') && !is(previous, 'as');
-    const column = isColumn ? table.columns.get(term.text) : undefined;
-    return column === undefined || column.notNull !== undefined || table.rowid === term.text;
+      isName(node) && next?.kind !== 'group' && !is(next, '.') && !is(previous, 'AS');
+    const column = isColumn ? table.columns.get(keyOf(node)) : undefined;
+    return column === undefined || column.notNull !== undefined || table.rowid === keyOf(node);
   });
 }
 
 /** The column and the literals of `column IN (literals)`, which is how TypeORM declares an enum. */
-export function enumOf(check: Terms): { column: string; values: string[] } | undefined {
+export function enumOf(check: Nodes): { column: string; values: string[] } | undefined {
   const [column, operator, list, ...rest] = check;
-  if (!isName(column) || !is(operator, 'in') || list === undefined || rest.length > 0) {
+  if (!isName(column) || !is(operator, 'IN') || list === undefined || rest.length > 0) {
     return undefined;
   }
-  if (list.terms.length === 0 || flatten(list.terms).some(isName)) return undefined;
-  return { column: keyOf(column), values: split(list.terms, ',').map(normalize) };
+  if (contentsOf(list).length === 0 || flatten([list]).some(isName)) return undefined;
+  return { column: keyOf(column), values: itemsOf(list).map(normalize) };
 }
 
 /** Whether a CHECK constraint that mentions no other column accepts the column's default. */
-export function acceptsDefault(check: Terms, column: Column): boolean {
-  const terms = unwrap(check);
-  if (terms.some((term) => is(term, 'case'))) return false;
-  const alternatives = split(terms, 'or');
+export function acceptsDefault(check: Nodes, column: Column): boolean {
+  const nodes = unwrap(check);
+  if (nodes.some((node) => is(node, 'CASE'))) return false;
+  const alternatives = split(nodes, 'OR');
   if (alternatives.length > 1) return alternatives.some((it) => acceptsDefault(it, column));
-  const conditions = split(terms, 'and');
-  if (conditions.length > 1 && !terms.some((term) => is(term, 'between'))) {
+  const conditions = split(nodes, 'AND');
+  if (conditions.length > 1 && !nodes.some((node) => is(node, 'BETWEEN'))) {
     return conditions.every((it) => acceptsDefault(it, column));
   }
 
-  const isLength = is(terms[0], 'length') && terms[1]?.terms.length === 1;
-  if (!isName(isLength ? terms[1]?.terms[0] : terms[0])) return false;
-  const test = normalize(terms.slice(isLength ? 2 : 1)).replaceAll('- ', '-');
-  const values = enumOf(terms)?.values;
+  const isLength = is(nodes[0], 'LENGTH') && contentsOf(nodes[1]).length === 1;
+  if (!isName(isLength ? contentsOf(nodes[1])[0] : nodes[0])) return false;
+  const test = normalize(nodes.slice(isLength ? 2 : 1)).replaceAll('- ', '-');
+  const values = enumOf(nodes)?.values;
   const range = /^between (-?[\d.]+) and (-?[\d.]+)$/.exec(test);
   const comparison = /^([<>]=?|<>|!=|==?) (-?[\d.]+|'[^']*')$/.exec(test);
   // A comparison with NULL gives NULL, which satisfies a constraint.
@@ -103,9 +119,9 @@ export function acceptsDefault(check: Terms, column: Column): boolean {
   return relation !== undefined && (comparison?.[1] ?? '').replace('!=', '<>').includes(relation);
 }
 
-function defaultLength({ type, default: [value, ...rest] }: Column): number {
-  const isText = affinity(type) === 'text' && value?.text.startsWith("'") && rest.length === 0;
-  return isText === true ? Array.from(value?.name ?? '').length : NaN;
+function defaultLength({ type, default: value }: Column): number {
+  const isText = affinity(type) === 'text' && value.length === 1 && textOf(value).startsWith("'");
+  return isText ? Array.from(nameOf(value[0])).length : NaN;
 }
 
 function defaultNumber({ type, default: value }: Column): number {

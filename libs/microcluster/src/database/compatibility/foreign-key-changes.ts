@@ -1,8 +1,8 @@
 /** Judges the foreign keys that a migration adds or drops. A new key restricts both its table and its parent. */
+import { keyOf, mentions, normalize } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
-import type { ForeignKey } from './parse-table.js';
+import type { ForeignKey } from './table-definition.js';
 import type { SchemaSnapshot, Table } from './schema-snapshot.js';
-import { keyOf, mentions, normalize } from './sql-terms.js';
 import { staysNull } from './table-changes.js';
 import { firesOn, triggerRisk } from './writes.js';
 
@@ -45,26 +45,26 @@ function riskOf(key: Reference, before: SchemaSnapshot, after: SchemaSnapshot): 
   if (oldParent === undefined) return undefined;
 
   const parent = quoteAlways(oldParent.name);
-  if (key.onDelete !== 'cascade' && key.onDelete !== 'set null') {
+  if (key.onDelete !== 'CASCADE' && key.onDelete !== 'SET NULL') {
     return `blocks deletes from ${parent} without ON DELETE CASCADE or SET NULL`;
   }
   if (!allowsDelete(key, [...referencesOf(after).values()], new Set())) {
     return `can block deletes from ${parent} through a constraint or trigger of ${quoteAlways(key.table.name)}`;
   }
   // TypeORM declares every relation ON UPDATE NO ACTION, and save() never changes a primary key.
-  if (target.isPrimary || key.onUpdate === 'cascade') return undefined;
+  if (target.isPrimary || key.onUpdate === 'CASCADE') return undefined;
   return `blocks updates of ${parent} without ON UPDATE CASCADE`;
 }
 
 /** Whether the key's ON DELETE action succeeds, including everything that the action causes. */
 function allowsDelete(key: Reference, all: readonly Reference[], seen: Set<Table>): boolean {
   const { table, columns, onDelete } = key;
-  const event = onDelete === 'cascade' ? 'delete' : columns;
+  const event = onDelete === 'CASCADE' ? 'delete' : columns;
   if (table.triggers.some((it) => firesOn(it, event) && triggerRisk(table, it) !== undefined)) {
     return false;
   }
   const children = all.filter(({ parent }) => parent === table.key);
-  if (onDelete === 'cascade') {
+  if (onDelete === 'CASCADE') {
     if (seen.has(table)) return true;
     seen.add(table);
     return children.every((child) => allowsDelete(child, all, seen));
@@ -74,7 +74,7 @@ function allowsDelete(key: Reference, all: readonly Reference[], seen: Set<Table
     !primaryKeyOf(table).includes(column) &&
     !table.checks.some((check) => mentions(check, column)) &&
     !children.some(({ parentColumns }) => parentColumns.includes(column));
-  return onDelete === 'set null' && columns.every(acceptsNull);
+  return onDelete === 'SET NULL' && columns.every(acceptsNull);
 }
 
 /** All foreign keys of a schema with their parent columns, by a text that is the same for equivalent keys. */

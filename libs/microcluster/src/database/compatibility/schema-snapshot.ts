@@ -1,11 +1,16 @@
 /** The schema of a database at one moment, in the form that `breakingChanges()` compares. */
+import { type Nodes, following, is, itemsOf, parseSql } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import { foldName } from '../sql/sql-literals.js';
-import { keyParts, parseTable, type TableDefinition, type UniqueKey } from './parse-table.js';
-import { following, is, parseTerms, type Terms } from './sql-terms.js';
+import {
+  keyParts,
+  tableDefinition,
+  type TableDefinition,
+  type UniqueKey,
+} from './table-definition.js';
 
 /** A schema object other than an ordinary table. */
 export interface Definition {
@@ -15,7 +20,7 @@ export interface Definition {
   readonly table: string;
   readonly isUnique: boolean;
   /** The CREATE statement after the object's name. */
-  readonly terms: Terms;
+  readonly nodes: Nodes;
 }
 
 export interface Table extends TableDefinition {
@@ -59,8 +64,8 @@ export async function readSchemaSnapshot(
 }
 
 /** The indexed columns or expressions, and the condition of a partial index. */
-export function indexKey({ terms }: Definition): Pick<UniqueKey, 'parts' | 'where'> {
-  return { parts: keyParts(terms[2]?.terms ?? []), where: following(terms, 'where') };
+export function indexKey({ nodes }: Definition): Pick<UniqueKey, 'parts' | 'where'> {
+  return { parts: keyParts(itemsOf(nodes[2])), where: following(nodes, 'WHERE') };
 }
 
 function isOrdinaryTable(object: SchemaObject): boolean {
@@ -69,24 +74,24 @@ function isOrdinaryTable(object: SchemaObject): boolean {
 
 function toDefinition({ type, name, table, sql }: SchemaObject): Definition {
   // SQLite stores the statement without IF NOT EXISTS and without the name of the database.
-  const terms = parseTerms(sql);
+  const nodes = parseSql(sql);
   return {
     type: type === 'table' ? 'virtual table' : type,
     name,
     table: foldName(table),
-    isUnique: is(terms[1], 'unique'),
-    terms: following(terms, type).slice(1),
+    isUnique: is(nodes[1], 'UNIQUE'),
+    nodes: following(nodes, type.toUpperCase()).slice(1),
   };
 }
 
 function toTable({ name, sql }: SchemaObject, definitions: readonly Definition[]): Table {
   const key = foldName(name);
-  const parsed = parseTable(parseTerms(sql));
+  const parsed = tableDefinition(sql);
   const own = definitions.filter(({ table }) => table === key);
   const indexes = own.filter(({ type }) => type === 'index');
   const uniqueIndexes = indexes
     .filter(({ isUnique }) => isUnique)
-    .map((it) => ({ ...indexKey(it), onConflict: 'abort', isPrimary: false, index: it.name }));
+    .map((it) => ({ ...indexKey(it), onConflict: 'ABORT', isPrimary: false, index: it.name }));
   return {
     ...parsed,
     name,

@@ -1,9 +1,10 @@
 /** Judges the changes to the columns, unique keys and checks of a table that the previous release knows. */
+import { type Nodes, nameOf } from '@microcluster/dqlite/internal';
+import { mentions, normalize } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
 import { acceptsDefault, affinity, cannotFail, enumOf, isNeverNull } from './expressions.js';
-import type { Column, UniqueKey } from './parse-table.js';
+import type { Column, UniqueKey } from './table-definition.js';
 import type { Table } from './schema-snapshot.js';
-import { mentions, normalize, type Terms } from './sql-terms.js';
 import { fitsType, isConstrained } from './writes.js';
 
 export function* tableChanges(before: Table, after: Table): Generator<string> {
@@ -55,7 +56,7 @@ function* columnChanges(key: string, old: Column, table: Table): Generator<strin
   if (old.notNull === undefined) {
     // SQLite replaces NULL in the rowid with a generated value.
     if (column.notNull !== undefined && table.rowid !== key) yield `makes ${subject} NOT NULL`;
-  } else if (old.notNull !== (column.notNull ?? 'abort')) {
+  } else if (old.notNull !== (column.notNull ?? 'ABORT')) {
     yield `changes the ON CONFLICT clause of ${subject}`;
   }
   if (normalize(old.default) === normalize(column.default)) return;
@@ -101,7 +102,7 @@ function* uniqueKeyChanges(before: Table, after: Table): Generator<string> {
   if (primaryKey(before) !== primaryKey(after)) yield `changes the primary key of ${table}`;
 
   const describe = ({ index, parts }: UniqueKey): string => {
-    const columns = parts.map(([name]) => quoteAlways(name?.name ?? '')).join(', ');
+    const columns = parts.map(([name]) => quoteAlways(nameOf(name))).join(', ');
     return index === undefined
       ? `the unique constraint ${table} (${columns})`
       : `the unique index ${quoteAlways(index)} on ${table}`;
@@ -124,7 +125,7 @@ function identify({ parts, where, onConflict }: UniqueKey): string {
 }
 
 function* checkChanges(before: Table, after: Table): Generator<string> {
-  const describe = (check: Terms): string =>
+  const describe = (check: Nodes): string =>
     `the constraint CHECK (${normalize(check)}) of ${quoteAlways(before.name)}`;
   for (const old of missing(before.checks, after.checks, normalize)) {
     if (!after.checks.some((check) => extendsEnum(old, check))) yield `drops ${describe(old)}`;
@@ -142,13 +143,13 @@ function* checkChanges(before: Table, after: Table): Generator<string> {
   }
 }
 
-function extendsEnum(before: Terms, after: Terms): boolean {
+function extendsEnum(before: Nodes, after: Nodes): boolean {
   const [old, current] = [enumOf(before), enumOf(after)];
   if (old === undefined || old.column !== current?.column) return false;
   return old.values.every((value) => current.values.includes(value));
 }
 
-function columnsIn(table: Table, expression: Terms): string[] {
+function columnsIn(table: Table, expression: Nodes): string[] {
   return [...table.columns.keys(), 'rowid'].filter((key) => mentions(expression, key));
 }
 

@@ -1,7 +1,8 @@
 /** Decides whether a write can fail that the schema adds to a statement, through a trigger or a foreign key. */
+import { type Nodes, following, is, itemsOf, split } from '@microcluster/dqlite/internal';
+import { keyOf, mentions, normalize } from '../sql/sql-comparison.js';
 import { cannotFail, isNeverNull } from './expressions.js';
 import { indexKey, type Definition, type Table } from './schema-snapshot.js';
-import { following, is, keyOf, mentions, split, type Terms } from './sql-terms.js';
 
 /** Whether anything other than NOT NULL and the column's type can reject a value of the column. */
 export function isConstrained(table: Table, column: string): boolean {
@@ -9,10 +10,10 @@ export function isConstrained(table: Table, column: string): boolean {
     ...table.checks,
     ...table.uniqueKeys.flatMap(({ parts, where }) => [...parts, where]),
     ...[...table.columns.values()].map(({ generated }) => generated),
-    ...table.indexes.filter((index) => !isSafeIndex(table, index)).map(({ terms }) => terms),
+    ...table.indexes.filter((index) => !isSafeIndex(table, index)).map(({ nodes }) => nodes),
   ];
   return (
-    expressions.some((terms) => mentions(terms, column)) ||
+    expressions.some((nodes) => mentions(nodes, column)) ||
     table.foreignKeys.some(({ columns }) => columns.includes(column))
   );
 }
@@ -25,15 +26,15 @@ export function isSafeIndex(table: Table, index: Definition): boolean {
 
 /** Whether the trigger fires when a row is deleted, or when one of `columns` is updated. */
 export function firesOn(trigger: Definition, event: 'delete' | readonly string[]): boolean {
-  const [head = []] = split(trigger.terms, 'on');
+  const [head = []] = split(trigger.nodes, 'ON');
   if (event === 'delete') return eventOf(trigger) === 'delete';
-  const listed = following(following(head, 'update'), 'of').map(keyOf);
+  const listed = following(following(head, 'UPDATE'), 'OF').map(keyOf);
   const isListed = listed.length === 0 || event.some((column) => listed.includes(column));
   return eventOf(trigger) === 'update' && isListed;
 }
 
-export function eventOf({ terms }: Definition): string | undefined {
-  return terms.find((term) => is(term, 'insert', 'update', 'delete'))?.text;
+export function eventOf({ nodes }: Definition): string {
+  return keyOf(nodes.find((node) => is(node, 'INSERT', 'UPDATE', 'DELETE')));
 }
 
 /**
@@ -52,16 +53,16 @@ export function triggerRisk(
   const event = eventOf(trigger);
   const rows = [...(event === 'delete' ? [] : ['new']), ...(event === 'insert' ? [] : ['old'])];
   const scope = { table, qualifiers: [...rows, '', table.key], allowsTime: true };
-  const [head = []] = split(trigger.terms, 'begin');
+  const [head = []] = split(trigger.nodes, 'BEGIN');
   // The last part is END.
-  const statements = split(following(trigger.terms, 'begin'), ';').slice(0, -1);
-  const isOwnUpdate = ([verb, target, set]: Terms): boolean =>
-    is(verb, 'update') && keyOf(target) === table.key && is(set, 'set');
-  if (!is(head[0], 'after') || !statements.every(isOwnUpdate)) {
+  const statements = split(following(trigger.nodes, 'BEGIN'), ';').slice(0, -1);
+  const isOwnUpdate = ([verb, target, set]: Nodes): boolean =>
+    is(verb, 'UPDATE') && keyOf(target) === table.key && is(set, 'SET');
+  if (!is(head[0], 'AFTER') || !statements.every(isOwnUpdate)) {
     return 'it is not an AFTER trigger that only updates its own table';
   }
 
-  const updates = statements.map((statement) => split(statement.slice(3), 'where'));
+  const updates = statements.map((statement) => split(statement.slice(3), 'WHERE'));
   const assignments = updates
     .flatMap(([list = []]) => split(list, ','))
     .map(([column, , ...value]) => ({ column: keyOf(column), value }));
@@ -70,8 +71,8 @@ export function triggerRisk(
     ...assignments.map(({ value }) => value),
   ];
   if (
-    !cannotFail(following(head, 'when'), { ...scope, qualifiers: rows }) ||
-    !expressions.every((terms) => cannotFail(terms, scope))
+    !cannotFail(following(head, 'WHEN'), { ...scope, qualifiers: rows }) ||
+    !expressions.every((nodes) => cannotFail(nodes, scope))
   ) {
     return 'it uses an unknown column, a subquery or a function that can fail';
   }
@@ -87,7 +88,7 @@ export function triggerRisk(
   return fired && `it fires the trigger "${fired.name}"`;
 }
 
-function accepts(table: Table, key: string, value: Terms): boolean {
+function accepts(table: Table, key: string, value: Nodes): boolean {
   const column = table.columns.get(key);
   if (column === undefined || column.generated.length > 0 || isConstrained(table, key)) {
     return false;
@@ -96,14 +97,14 @@ function accepts(table: Table, key: string, value: Terms): boolean {
 }
 
 /** Whether a column of this type can store the value. Only a STRICT table rejects any. */
-export function fitsType(table: Table, type: string, value: Terms): boolean {
+export function fitsType(table: Table, type: string, value: Nodes): boolean {
   if (!table.options.includes('STRICT') || type === 'any') return true;
   const [first, second, third] = value;
-  if (value.length === 2 && is(first, 'coalesce', 'ifnull')) {
-    return split(second?.terms ?? [], ',').every((it) => fitsType(table, type, it));
+  if (value.length === 2 && is(first, 'COALESCE', 'IFNULL')) {
+    return itemsOf(second).every((it) => fitsType(table, type, it));
   }
   if (value.length === 3 && is(second, '.')) return table.columns.get(keyOf(third))?.type === type;
-  const literal = value.map(({ text }) => text).join('');
+  const literal = value.map((it) => (it.kind === 'group' ? '' : normalize([it]))).join('');
   if (type === 'text') return /^('|current_|(date|time|datetime|strftime)$)/.test(literal);
   if (type === 'blob') return /^x'\w*'$/i.test(literal);
   return (type === 'real' ? /^-?[\d.]+$/ : /^(-?\d+|true|false)$/).test(literal);

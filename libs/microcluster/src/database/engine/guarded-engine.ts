@@ -110,15 +110,13 @@ function isWrite(sql: string): boolean {
   return kind === 'write' || kind === 'ddl' || (kind === 'begin' && writes);
 }
 
-const INSERTING = /\b(?:INSERT|REPLACE)\b(?:\s+OR\s+\w+)?\s+INTO\s+["'`[]?(\w+)/i;
-
 /**
  * Whether the statement inserts into an application table. The cluster's tables are exempt: they are small, and a
  * member with more memory must be able to join.
  */
 function addsRows(sql: string, exemptTables: readonly string[] = []): boolean {
-  if (classify(sql).kind !== 'write') return false;
-  const table = INSERTING.exec(sql)?.[1];
+  const { verb, target } = classify(sql);
+  const table = verb === 'INSERT' || verb === 'REPLACE' ? target?.name : undefined;
   if (table === undefined || TABLE_REGISTRY.isFrameworkTable(table)) return false;
   return !exemptTables.some((exempt) => foldName(exempt) === foldName(table));
 }

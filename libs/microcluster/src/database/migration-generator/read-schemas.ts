@@ -1,10 +1,10 @@
 /** Reads the schema that a database has, and the one that the entities declare. */
+import { following, nameOf, parseSql } from '@microcluster/dqlite/internal';
 import { Table, TableForeignKey, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { z } from 'zod';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { quoteAlways } from '../sql/sql-literals.js';
-import { parseTable, termsAfter, termsOf, textOf } from './parse-table.js';
 import {
   clauseOf,
   ENTITY_MARK,
@@ -15,6 +15,7 @@ import {
   type SchemaModel,
   type TableModel,
 } from './schema-model.js';
+import { tableModel } from './table-model.js';
 
 const objectRows = z.array(
   z.object({
@@ -52,7 +53,7 @@ export async function readStoredSchema(
       type === 'view'
         ? named(entityViews, name) !== undefined
         : GENERATED_NAME.test(name) || sql.includes(ENTITY_MARK);
-    if (type === 'table') tables.push(parseTable(sql));
+    if (type === 'table') tables.push(tableModel(sql));
     else objects.push({ type, name, table, sql, isFromEntity });
   }
   return { tables, objects };
@@ -112,7 +113,7 @@ async function createStatements(runner: QueryRunner, work: () => Promise<void>):
 }
 
 function declaredTable(sql: string): TableModel {
-  const table = parseTable(sql);
+  const table = tableModel(sql);
   const clauses = table.clauses.map((it) =>
     it.isFromEntity ? it : { ...it, sql: `${ENTITY_MARK} ${it.sql}`, isFromEntity: true },
   );
@@ -120,11 +121,11 @@ function declaredTable(sql: string): TableModel {
 }
 
 function declaredIndex(statement: string, table: string): DependentObject {
-  const terms = termsOf(statement);
-  const name = termsAfter(terms, 'INDEX')[0]?.value ?? '';
+  const [nameNode] = following(parseSql(statement), 'INDEX');
+  const name = nameOf(nameNode);
   // SQLite stores only the comments that follow the name.
-  const marked = terms.map((it) => (it.word === 'ON' ? { ...it, gap: ` ${ENTITY_MARK} ` } : it));
-  const sql = GENERATED_NAME.test(name) ? statement : textOf(marked);
+  const marked = `${statement.slice(0, nameNode?.end)} ${ENTITY_MARK}${statement.slice(nameNode?.end)}`;
+  const sql = GENERATED_NAME.test(name) ? statement : marked;
   return { type: 'index', name, table, sql, isFromEntity: true };
 }
 

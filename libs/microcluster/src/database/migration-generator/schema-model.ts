@@ -1,5 +1,6 @@
 /** A schema as pieces of SQL. A piece that does not change keeps its text, so a rebuild loses nothing. */
-import { sqlTokens, type SqlToken } from '@microcluster/dqlite/internal';
+import { is, parseSql, type Nodes, type ParsedForeignKey } from '@microcluster/dqlite/internal';
+import { mentions as hasName, normalize } from '../sql/sql-comparison.js';
 import { foldName } from '../sql/sql-literals.js';
 
 /** Marks an index or a constraint that an entity declared, where its name does not show that. */
@@ -26,8 +27,10 @@ export interface Clause {
   readonly owner: string | undefined;
   /** The columns of its own table that it uses. */
   readonly columns: readonly string[];
-  /** The columns that a foreign key names in the parent table. */
-  readonly parentColumns: readonly string[];
+  /** The expression of a check, a default or a computed column. */
+  readonly value: Nodes;
+  /** What a foreign key refers to. */
+  readonly reference: ParsedForeignKey | undefined;
   /** Equal for clauses that differ only in spelling, name and position. */
   readonly meaning: string;
   readonly sql: string;
@@ -114,16 +117,14 @@ export function isRequired(table: TableModel, { name }: Column): boolean {
 
 /** SQL without the differences of whitespace, comments, case and quoting. */
 export function normalized(sql: string): string {
-  return Array.from(sqlTokens(sql), (it) => (isName(it) ? it.text.toUpperCase() : it.text))
-    .filter((text) => text !== ';')
-    .join(' ');
+  return normalize(parseSql(sql).filter((node) => !is(node, ';')));
 }
 
 export function mentions(sql: string, name: string): boolean {
-  const wanted = name.toUpperCase();
-  return [...sqlTokens(sql)].some((it) => isName(it) && it.text.toUpperCase() === wanted);
+  return hasName(parseSql(sql), name);
 }
 
-function isName({ kind }: SqlToken): boolean {
-  return kind === 'word' || kind === 'quoted';
+/** The query in a CREATE VIEW statement, with its comments. */
+export function viewQuery(sql: string): string {
+  return sql.slice(parseSql(sql).find((node) => is(node, 'AS'))?.end).trim();
 }

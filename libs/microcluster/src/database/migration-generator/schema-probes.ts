@@ -1,12 +1,17 @@
 /** Asks SQLite about the dependencies in a schema, because only SQLite resolves names reliably. */
-import { sqlTokens } from '@microcluster/dqlite/internal';
+import { sqlTokens, strictName } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { errorMessage } from '../../errors/causes.js';
 import { label } from './describe-changes.js';
-import { viewQuery } from './parse-table.js';
 import { storedObjects } from './read-schemas.js';
 import type { DroppedColumn } from './renames.js';
-import { clauseOf, isSameName, type DependentObject, type SchemaModel } from './schema-model.js';
+import {
+  clauseOf,
+  isSameName,
+  viewQuery,
+  type DependentObject,
+  type SchemaModel,
+} from './schema-model.js';
 import { dropStatement } from './schema-statements.js';
 
 const PROBE = 'microcluster_dropped_column';
@@ -87,8 +92,7 @@ function withStrictNames(query: string): string {
   return tokens
     .filter(({ kind }) => kind === 'quoted')
     .reduceRight(
-      (sql, { start, end, text }) =>
-        `${sql.slice(0, start)}\`${text.replaceAll('`', '``')}\`${sql.slice(end)}`,
+      (sql, { start, end, text }) => sql.slice(0, start) + strictName(text) + sql.slice(end),
       query.slice(0, tokens.at(-1)?.end),
     );
 }

@@ -1,6 +1,6 @@
 /** Writes the statements that turn one schema into another. */
+import { textOf } from '@microcluster/dqlite/internal';
 import { quoteAlways, quoteText } from '../sql/sql-literals.js';
-import { defaultValue, enclosed, termsOf, viewQuery } from './parse-table.js';
 import {
   clauseOf,
   columnsOnlyIn,
@@ -10,6 +10,7 @@ import {
   mentions,
   named,
   rowidColumn,
+  viewQuery,
   without,
   type Clause,
   type Column,
@@ -117,8 +118,8 @@ function asColumnClause(clause: Clause): Clause {
   return { ...clause, owner: clause.columns[0], sql };
 }
 
-function writesEveryRow({ kind, sql }: Clause): boolean {
-  if (kind === 'default') return !LITERAL.test(defaultValue(sql));
+function writesEveryRow({ kind, sql, value }: Clause): boolean {
+  if (kind === 'default') return !LITERAL.test(textOf(value));
   return kind === 'expression' && sql.endsWith('STORED');
 }
 
@@ -152,7 +153,7 @@ function copiedValue(from: TableModel, to: TableModel, column: string): string {
   const [was, is] = [from, to].map((table) => clauseOf(table, column, 'NOT NULL constraint'));
   const fallback = is && !was ? clauseOf(to, column, 'default') : undefined;
   const value = quoteAlways(column);
-  return fallback === undefined ? value : `coalesce(${value}, ${defaultValue(fallback.sql)})`;
+  return fallback === undefined ? value : `coalesce(${value}, ${textOf(fallback.value)})`;
 }
 
 function metadataStatements(from: SchemaModel, to: SchemaModel, table: string): string[] {
@@ -184,9 +185,9 @@ function metadataRows({ tables, objects }: SchemaModel): Map<string, string> {
     rows.set(`'VIEW', NULL, ${quoteText(name)}`, viewQuery(sql));
   }
   for (const { name, clauses } of tables) {
-    for (const { owner = '', sql } of clauses.filter(({ kind }) => kind === 'expression')) {
+    for (const { owner = '', value } of clauses.filter(({ kind }) => kind === 'expression')) {
       const key = `'GENERATED_COLUMN', ${quoteText(name)}, ${quoteText(owner)}`;
-      rows.set(key, enclosed(termsOf(sql)));
+      rows.set(key, textOf(value));
     }
   }
   return rows;

@@ -103,12 +103,14 @@ function targetTable(stored: TableModel, declared: TableModel): TableModel {
 
 /** A handwritten constraint needs neither TypeORM's name nor the parent's columns. */
 function satisfies(stored: Clause, declared: Clause): boolean {
-  const { name = declared.name, parentColumns } = stored;
+  const { name = declared.name, reference } = stored;
   const needsName = stored.isFromEntity && declared.name !== undefined;
   return (
     stored.meaning === declared.meaning &&
     (!needsName || name === declared.name) &&
-    parentColumns.every((column, at) => isSameName(column, declared.parentColumns[at]))
+    (reference?.parentColumns ?? []).every((column, at) =>
+      isSameName(column, declared.reference?.parentColumns[at]),
+    )
   );
 }
 

@@ -1,5 +1,7 @@
 /** Formats values and names as SQL that loads back unchanged. */
-import { sqlTokens } from '@microcluster/dqlite/internal';
+import { foldName, quoteAlways, sqlTokens } from '@microcluster/dqlite/internal';
+
+export { foldName, quoteAlways };
 
 /** Names that must be quoted. */
 const SQL_KEYWORDS: ReadonlySet<string> = new Set(
@@ -24,16 +26,6 @@ export function quoteText(text: string): string {
 export function quoteName(name: string): string {
   const isPlain = /^[A-Za-z_]\w*$/.test(name) && !SQL_KEYWORDS.has(name.toUpperCase());
   return isPlain ? name : quoteAlways(name);
-}
-
-/** A name in the form in which SQLite compares names: only ASCII letters are case-insensitive. */
-export function foldName(name: string): string {
-  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
-}
-
-/** Double-quotes a name. */
-export function quoteAlways(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
 }
 
 /** 2^300. Multiplying and dividing by it is exact, and every SQLite version parses this literal exactly. */

@@ -127,3 +127,9 @@ describe('SQL written by an operator', () => {
 it('scans a comment of a million hyphens once', () => {
   expect(splitOperatorSql(`${'-'.repeat(1e6)}\nSELECT 'a\rb'`)).toHaveLength(1);
 });
+
+it('finds the query after a common table expression that is named like a verb', () => {
+  expect(splitStatements('WITH replace AS (SELECT 1 AS a) SELECT a FROM replace')).toMatchObject([
+    { returnsRows: true, isQuery: true },
+  ]);
+});

@@ -2,6 +2,7 @@
 import {
   splitStatements as split,
   sqlTokens,
+  statementHead,
   type SqlToken,
   type StatementText,
 } from '@microcluster/dqlite/internal';
@@ -28,12 +29,12 @@ export function splitStatements(text: string): SqlStatement[] {
 }
 
 export function describeStatement({ sql, tokens }: StatementText): SqlStatement {
-  const words = outermostWords(tokens);
-  const verb = verbOf(words);
+  const { verb } = statementHead({ sql, tokens });
+  const isReturning = tokens.some(({ kind, text }) => kind === 'word' && text === 'RETURNING');
   return {
     sql,
     opening: openingOf(tokens),
-    returnsRows: READING.has(verb) || (WRITING.has(verb) && words.includes('RETURNING')),
+    returnsRows: READING.has(verb) || (WRITING.has(verb) && isReturning),
     isQuery: verb === 'SELECT' || verb === 'VALUES',
   };
 }
@@ -83,24 +84,3 @@ function openingOf(tokens: readonly SqlToken[]): string[] {
 
 const READING = new Set(['SELECT', 'VALUES', 'EXPLAIN', 'PRAGMA']);
 const WRITING = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
-
-function verbOf(words: readonly string[]): string {
-  const verb =
-    words[0] === 'WITH' ? words.find((word) => READING.has(word) || WRITING.has(word)) : words[0];
-  return verb ?? '';
-}
-
-function outermostWords(tokens: readonly SqlToken[]): string[] {
-  const words: string[] = [];
-  let depth = 0;
-  for (const token of tokens) {
-    if (isPunctuation(token, '(')) depth += 1;
-    else if (isPunctuation(token, ')')) depth -= 1;
-    else if (token.kind === 'word' && depth === 0) words.push(token.text);
-  }
-  return words;
-}
-
-function isPunctuation({ kind, text }: SqlToken, wanted: string): boolean {
-  return kind === 'punctuation' && text === wanted;
-}
