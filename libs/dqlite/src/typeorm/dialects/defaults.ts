@@ -49,7 +49,11 @@ export function translateDefault(column: ColumnMetadata, sql: string): string {
     const now = currentTime(column, given) ?? currentTime(column, sql);
     if (now !== undefined) return now;
   }
-  // TypeORM puts a string in quotes without escaping it, so applications double their quotes.
+  // TypeORM puts a string in quotes without escaping it, so applications double their quotes. An undoubled one
+  // would be a syntax error.
+  if (typeof given === 'string' && !WHOLE_STRING.test(sql)) {
+    return toStoredLiteral(column, given) ?? toLiteral(given);
+  }
   const isQuoted = typeof given === 'string' && valueTypeOf(column) !== undefined;
   return toStoredLiteral(column, isQuoted ? unquoteString(sql) : given) ?? sql;
 }
