@@ -23,7 +23,7 @@ const COLUMNS = `SELECT t.value, c.name,
   WHERE EXISTS (SELECT 1 FROM sqlite_master)`;
 const IMPLICIT_COLUMNS = ['rowid', 'oid', '_rowid_'];
 const GENERATE = 'To generate it in the project, run: npm run migration:generate -- NAME';
-const ADD_MIGRATION = `Install a release that has the missing migration. ${GENERATE}`;
+const ADD_MIGRATION = `This version of the application lacks a migration. ${GENERATE}`;
 
 /** Runs at most two queries, which read no rows of the tables. */
 export async function findEntityMismatches(
