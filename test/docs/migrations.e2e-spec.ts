@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { GeneratedProject } from '../package/generated-project.js';
-import { blocksOf } from './document.js';
+import { blocksBelow, blocksOf } from './document.js';
 
 const GUIDE = 'docs/how-to/add-a-migration.md';
 const ENTITY = 'src/notes/note.entity.ts';
@@ -52,8 +52,11 @@ it('fails the check after the entity has changed', async () => {
 
 it('generates the migration with the commands and the output of the guide', async () => {
   const [expected = ''] = await blocksOf(GUIDE, 'text');
+  const commands = (await blocksBelow(GUIDE, '## Generate a migration')).filter(
+    ({ language }) => language === 'sh',
+  );
 
-  const { code, output } = await project.run((await blocksOf(GUIDE, 'sh')).join('\n'));
+  const { code, output } = await project.run(commands.map(({ text }) => text).join('\n'));
 
   expect(code, output).toBe(0);
   expect(withoutTimestamps(output)).toContain(withoutTimestamps(expected));
@@ -93,6 +96,32 @@ it('writes one migration for two concurrent commands, and warns that it follows 
   expect(output.match(/^Wrote/gm), output).toHaveLength(1);
   expect(output).toContain('The entities and the migrations match');
   expect(output).toContain('The new expand() follows contract(DeadlineContract');
+});
+
+it('writes a migration that only accepts a drop', async () => {
+  await project.edit(
+    ENTITY,
+    'text: string;',
+    'text: string; @Column({ nullable: true }) due: Date;',
+  );
+  expect(await rejected(`${GENERATE} due`)).toContain('--accept-drop notes.due');
+  await project.write(
+    'src/migrations/due.ts',
+    `export async function addDue(db: import('@microcluster/nest').SqlExecutor): Promise<void> {
+      await db.execute('ALTER TABLE notes ADD due datetime(+3)');
+    }`,
+  );
+  await project.edit(LIST, '];', "addDue];\nimport { addDue } from './due.js';");
+  expect(await rejected('npm run migration:check')).toContain(
+    '(addDue) adds it again without its data',
+  );
+
+  const { code, output } = await project.run(
+    `${GENERATE} due --accept-drop notes.due\nnpm run migration:check`,
+  );
+
+  expect(code, output).toBe(0);
+  expect(output).toContain('- accept the drop of notes.due');
 });
 
 it('finds auto-loaded entities and a false claim without runDaemon, and does not open the state directory', async () => {

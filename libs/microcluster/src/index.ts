@@ -133,6 +133,8 @@ export type {
 export type { FeatureOptions } from './settings/features.js';
 export { DATABASE_EPOCH_SQL } from './database/tables/database-epoch.js';
 export type { ExternalUpdate, SchemaUpdate, SqlExecutor } from './settings/schema-update.js';
+export { expectSchema } from './database/migration-checks/expect-schema.js';
+export { verifyValues } from './database/migration-checks/verify-values.js';
 export { contract, expand } from './settings/migration-marks.js';
 export { applicationTables, type ApplicationTable } from './database/schema/application-tables.js';
 export { parsePreview, previewSql } from './database/sql/value-preview.js';

@@ -44,11 +44,20 @@ export function createProgram(): Command {
       collect,
     )
     .option('--drop <table.column>', 'drop a column that looks renamed (repeatable)', collect)
+    .option(
+      '--accept-drop <table.column>',
+      'accept a reported drop of a column, table, index or trigger (repeatable)',
+      collect,
+    )
+    .option(
+      '--accept-constraints',
+      'change foreign keys and unique constraints without a pause, although writes can then fail',
+    )
     .action(async (name, flags) => (await import('./commands/migration.js')).generate(name, flags));
 
   migration
     .command('check')
-    .description('Fail if a migration is missing, or is wrongly marked with expand()')
+    .description('Fail if a migration is missing, loses data, or is wrongly marked with expand()')
     .option('--no-build', 'do not run "npm run build" first')
     .action(async (flags) => (await import('./commands/migration.js')).check(flags));
 

@@ -21,6 +21,8 @@ const requestSchema = z.object({
   transfer: z.looseObject({}).optional(),
   rename: z.array(z.string()).default([]),
   drop: z.array(z.string()).default([]),
+  acceptDrop: z.array(z.string()).default([]),
+  acceptConstraints: z.boolean().default(false),
 });
 
 /** Reads `request.json` in `directory`, writes `response.json` there, and exits. The tool deletes the directory. */

@@ -12,20 +12,27 @@ const EFFECTS = {
 
 /** What makes `microcluster migration check` fail. */
 export function describeProblems(plan: MigrationPlan, { manifest }: Project): string[] {
-  if (plan.differences.length === 0) return plan.falseClaims;
+  const faults = [...plan.falseClaims, ...plan.problems];
+  if (plan.differences.length === 0) return faults;
   const command = manifest.scripts['migration:generate']?.includes('microcluster')
     ? 'npm run migration:generate -- NAME'
     : 'npx microcluster migration generate NAME';
   return [
-    ...plan.falseClaims,
+    ...faults,
     'The entities and the migrations differ. A migration has to:',
     ...bullets(plan.differences),
     `To generate it, run "${command}".`,
   ];
 }
 
-export function describeFile({ path, changes, kind, reasons }: MigrationFile): string[] {
-  return [`Wrote ${path}`, ...bullets(changes), `  ${EFFECTS[kind]}`, ...bullets(reasons)];
+export function describeFile({ path, changes, kind, reasons, offer }: MigrationFile): string[] {
+  const lines = [`Wrote ${path}`, ...bullets(changes), `  ${EFFECTS[kind]}`, ...bullets(reasons)];
+  if (offer.length === 0) return lines;
+  return [
+    ...lines,
+    '  To upgrade without a pause, delete this migration and generate it with --accept-constraints. During the upgrade:',
+    ...bullets(offer),
+  ];
 }
 
 export function describeWarnings(plan: MigrationPlan): string[] {

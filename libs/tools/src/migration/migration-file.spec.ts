@@ -2,7 +2,14 @@ import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { migrationFiles, parseName } from './migration-file.js';
 
-const expand = { kind: 'expand' as const, statements: [], changes: [], reasons: [] };
+const expand = {
+  kind: 'expand' as const,
+  statements: [],
+  declarations: {},
+  changes: [],
+  reasons: [],
+  offer: [],
+};
 
 it.each(['add-due-date', 'AddDueDate', 'add_due date'])('accepts the name %j', (name) => {
   expect(parseName(name)).toEqual(['add', 'due', 'date']);

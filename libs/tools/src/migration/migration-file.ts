@@ -1,6 +1,7 @@
-/** The names and the source code of generated migrations. */
+/** The names of generated migrations. */
 import { join } from 'node:path';
 import { ToolError } from '../tool-error.js';
+import { migrationSource } from './migration-source.js';
 import type { MigrationPlan, PlannedMigration } from './request-plan.js';
 
 export interface MigrationFile extends PlannedMigration {
@@ -35,25 +36,6 @@ export function migrationFiles(
     const title = words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('');
     const className = `${title}${first + at}`;
     const path = join(folder, `${first + at}-${words.join('-')}.ts`);
-    return { ...migration, path, className, source: sourceOf(className, migration.statements) };
+    return { ...migration, path, className, source: migrationSource(className, migration) };
   });
-}
-
-function sourceOf(className: string, statements: readonly string[]): string {
-  return `import type { MigrationInterface, QueryRunner } from 'typeorm';
-
-export class ${className} implements MigrationInterface {
-  async up(db: QueryRunner): Promise<void> {
-${statements.map((sql) => `    await db.query(${templateLiteral(sql)});`).join('\n')}
-  }
-
-  async down(): Promise<void> {
-    throw new Error('To revert this migration, append another one');
-  }
-}
-`;
-}
-
-function templateLiteral(text: string): string {
-  return `\`${text.replaceAll(/[\\`]|\$\{/g, '\\$&').replaceAll('\r', '\\r')}\``;
 }

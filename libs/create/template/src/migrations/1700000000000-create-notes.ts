@@ -1,6 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 export class CreateNotes1700000000000 implements MigrationInterface {
+  static readonly columnFormats = { notes: { text: 'text' } };
+
   async up(db: QueryRunner): Promise<void> {
     await db.query(`
       CREATE TABLE "notes" (

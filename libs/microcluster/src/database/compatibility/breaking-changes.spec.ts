@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { splitStatements } from '@microcluster/dqlite/internal';
 import { openFixtureSession } from '../sql/sqlite-session.fixture.js';
 import { breakingChanges } from './breaking-changes.js';
+import { describeChange } from './constraint-changes.js';
 import { readSchemaSnapshot } from './schema-snapshot.js';
 
 async function open(schema: string) {
@@ -14,9 +15,13 @@ async function open(schema: string) {
   return { run, snapshot: await readSchemaSnapshot(session) };
 }
 
-async function compare(before: string, after: string) {
+async function compare(before: string, after: string, accepted?: string[]) {
   const [old, current] = [await open(before), await open(after)];
-  return { old, current, changes: breakingChanges(old.snapshot, current.snapshot) };
+  return {
+    old,
+    current,
+    changes: breakingChanges(old.snapshot, current.snapshot, accepted).map(describeChange),
+  };
 }
 
 /** The table `t` with these columns after its key. */
@@ -76,6 +81,8 @@ describe('a compatible change', () => {
     [t("a CHECK (a IN ('p')) DEFAULT 'p'"), t("a CHECK (a IN ('q', 'p')) DEFAULT 'q'")],
     [t('a REFERENCES t'), t('a, FOREIGN KEY (a) REFERENCES "t" ("id") ON DELETE NO ACTION')],
     [A + view, AB + view],
+    [`${A} CREATE INDEX i ON t (a)`, A],
+    [`${A} CREATE INDEX i ON t (a)`, `${A} CREATE INDEX i ON t (id, a) WHERE a > ''`],
   ])('passes: %s to %s', async (before, after) => {
     expect((await compare(before, after)).changes).toEqual([]);
   });
@@ -193,13 +200,37 @@ describe('a change that removes behavior', () => {
     ],
     [A.replace('KEY', 'KEY AUTOINCREMENT'), A, 'removes AUTOINCREMENT from the table "t"'],
     [AB + COPY, AB, 'drops the trigger "g"'],
-    [index, A, 'drops the index "i"'],
+    [A, t('a text array'), 'changes the type of the column "t"."a" from text to text array'],
     [index, '', 'drops the table "t"'],
-    [index.replace('INDEX', 'UNIQUE INDEX'), index, 'changes the index "i"'],
+    [index.replace('INDEX', 'UNIQUE INDEX'), index, 'drops the unique index "i" on "t"'],
     ["CREATE VIEW v AS SELECT 'a'", "CREATE VIEW v AS SELECT 'A'", 'changes the view "v"'],
     [fts('a'), fts('b'), 'changes the virtual table "f"'],
     [fts('a'), '', 'drops the virtual table "f"'],
   ])('is reported: %s to %s', async (before, after, message) => {
     expect((await compare(before, after)).changes).toEqual([message]);
+  });
+});
+
+describe('an accepted constraint', () => {
+  const accepted = ['unique t(a)', 'FOREIGN KEY "t" ("b")'];
+
+  it.each([
+    [AB, t('a text UNIQUE, b text REFERENCES t')],
+    [A, `${AB} CREATE UNIQUE INDEX i ON t (a)`],
+    [t('a text UNIQUE, b REFERENCES t'), t('a text, b REFERENCES t ON DELETE CASCADE')],
+  ])('passes: %s to %s', async (before, after) => {
+    expect((await compare(before, after)).changes).not.toEqual([]);
+    expect((await compare(before, after, accepted)).changes).toEqual([]);
+  });
+
+  it.each([
+    [t('a text, b text UNIQUE'), 'adds the unique constraint "t" ("b")'],
+    [t('a text, b text REFERENCES missing'), 'does not refer to a unique key'],
+    [t('a text NOT NULL UNIQUE, b text'), 'NOT NULL'],
+    [`${AB} CREATE UNIQUE INDEX i ON t (a) WHERE json(a)`, 'does not accept every value'],
+  ])('hides no other change: %s', async (after, message) => {
+    expect((await compare(AB, after, accepted)).changes).toEqual([
+      expect.stringContaining(message),
+    ]);
   });
 });

@@ -1,18 +1,25 @@
 /** Checks the claim of `expand()`: that the previous release works on the migrated schema. */
 import { flatten, is, isName } from '@microcluster/dqlite/internal';
-import { keyOf, mentions, normalize } from '../sql/sql-comparison.js';
+import { keyOf, mentions } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
+import { isAccepted, type BreakingChange } from './constraint-changes.js';
 import { foreignKeyChanges } from './foreign-key-changes.js';
-import { indexKey, type Definition, type SchemaSnapshot } from './schema-snapshot.js';
+import { isSameDefinition, type Definition, type SchemaSnapshot } from './schema-snapshot.js';
 import { describeColumn, tableChanges } from './table-changes.js';
 import { eventOf, firesOn, isSafeIndex, triggerRisk } from './writes.js';
 
 /**
- * The changes that can make a statement fail on `after` that worked on `before`, or that remove behavior. Each is a
- * clause that names the object, such as `drops the column "notes"."text"`. A rename is reported as a drop.
+ * The changes that can make a statement fail on `after` that worked on `before`, or that remove behavior. A rename is
+ * reported as a drop.
+ *
+ * @param accepted the migration's `acceptedConstraints`
  */
-export function breakingChanges(before: SchemaSnapshot, after: SchemaSnapshot): string[] {
-  const changes: string[] = [];
+export function breakingChanges(
+  before: SchemaSnapshot,
+  after: SchemaSnapshot,
+  accepted: readonly string[] = [],
+): BreakingChange[] {
+  const changes: BreakingChange[] = [];
   for (const [key, old] of before.tables) {
     const table = after.tables.get(key);
     if (table === undefined) changes.push(`drops the table ${quoteAlways(old.name)}`);
@@ -20,27 +27,25 @@ export function breakingChanges(before: SchemaSnapshot, after: SchemaSnapshot): 
   }
   changes.push(...foreignKeyChanges(before, after));
   for (const [id, old] of before.definitions) {
+    // An index affects only the speed. A unique one is also a key of its table.
+    if (old.type === 'index') continue;
     if (before.tables.has(old.table) && !after.tables.has(old.table)) continue;
     const current = after.definitions.get(id);
     if (current === undefined) changes.push(`drops ${describe(old)}`);
-    else if (identify(old) !== identify(current)) changes.push(`changes ${describe(old)}`);
+    else if (!isSameDefinition(old, current)) changes.push(`changes ${describe(old)}`);
     else changes.push(...conflictingColumns(old, before, after));
   }
   for (const [id, added] of after.definitions) {
-    const risk = before.definitions.has(id) ? undefined : riskOf(added, before, after);
+    const old = before.definitions.get(id);
+    const isNew = old === undefined || (old.type === 'index' && !isSameDefinition(old, added));
+    const risk = isNew ? riskOf(added, before, after) : undefined;
     if (risk !== undefined) changes.push(`adds ${describe(added)}, which may fail because ${risk}`);
   }
-  return changes;
+  return changes.filter((change) => !isAccepted(change, accepted));
 }
 
 function describe({ type, name }: Definition): string {
   return `the ${type} ${quoteAlways(name)}`;
-}
-
-function identify(definition: Definition): string {
-  if (definition.type !== 'index') return normalize(definition.nodes);
-  const { parts, where } = indexKey(definition);
-  return JSON.stringify([definition.table, definition.isUnique, [...parts, where].map(normalize)]);
 }
 
 /** Why a new index or trigger may make a write of the previous release fail. */

@@ -1,7 +1,8 @@
 /** Judges the foreign keys that a migration adds or drops. A new key restricts both its table and its parent. */
 import { keyOf, mentions, normalize } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
-import type { ForeignKey } from './table-definition.js';
+import { foreignKeyId, type BreakingChange } from './constraint-changes.js';
+import type { ForeignKey, UniqueKey } from './table-definition.js';
 import type { SchemaSnapshot, Table } from './schema-snapshot.js';
 import { staysNull } from './table-changes.js';
 import { firesOn, triggerRisk } from './writes.js';
@@ -13,47 +14,74 @@ interface Reference extends ForeignKey {
 export function* foreignKeyChanges(
   before: SchemaSnapshot,
   after: SchemaSnapshot,
-): Generator<string> {
+): Generator<BreakingChange> {
   const [old, current] = [referencesOf(before), referencesOf(after)];
   for (const [id, key] of old) {
     const table = after.tables.get(key.table.key);
     if (!current.has(id) && key.columns.every((column) => table?.columns.has(column))) {
-      yield `drops or changes ${describe(key)}`;
+      const effect = `ON DELETE ${key.onDelete} of ${describe(key)} no longer applies`;
+      yield {
+        change: `drops or changes ${describe(key)}`,
+        constraint: idOf(key),
+        effects: [effect],
+      };
     }
   }
   for (const [id, key] of current) {
-    const risk = old.has(id) ? undefined : riskOf(key, before, after);
-    if (risk !== undefined) yield `adds ${describe(key)}, which ${risk}`;
+    if (old.has(id) || !(before.tables.has(key.table.key) || before.tables.has(key.parent)))
+      continue;
+    if (parentKeyOf(key, after) === undefined) {
+      yield `adds ${describe(key)}, which does not refer to a unique key`;
+      continue;
+    }
+    const risks = [...risksOf(key, before, after)];
+    if (risks[0] === undefined) continue;
+    const change = `adds ${describe(key)}, which ${risks[0].reason}`;
+    yield { change, constraint: idOf(key), effects: risks.map(({ effect }) => effect) };
   }
 }
 
-function riskOf(key: Reference, before: SchemaSnapshot, after: SchemaSnapshot): string | undefined {
-  const oldChild = before.tables.get(key.table.key);
-  const oldParent = before.tables.get(key.parent);
-  if (oldChild === undefined && oldParent === undefined) return undefined;
-  const target = after.tables
+function parentKeyOf(key: Reference, { tables }: SchemaSnapshot): UniqueKey | undefined {
+  return tables
     .get(key.parent)
     ?.uniqueKeys.find(
       ({ parts, where }) =>
         where.length === 0 &&
         parts.map(normalize).toSorted().join() === key.parentColumns.toSorted().join(),
     );
-  if (target === undefined) return 'does not refer to a unique key';
-  if (oldChild !== undefined && !staysNull(oldChild, key.table, key.columns)) {
-    return `can reject writes to ${quoteAlways(oldChild.name)}`;
-  }
-  if (oldParent === undefined) return undefined;
+}
 
-  const parent = quoteAlways(oldParent.name);
-  if (key.onDelete !== 'CASCADE' && key.onDelete !== 'SET NULL') {
-    return `blocks deletes from ${parent} without ON DELETE CASCADE or SET NULL`;
+function* risksOf(
+  key: Reference,
+  before: SchemaSnapshot,
+  after: SchemaSnapshot,
+): Generator<{ readonly reason: string; readonly effect: string }> {
+  const child = quoteAlways(key.table.name);
+  const parent = quoteAlways(after.tables.get(key.parent)?.name ?? key.parent);
+  const oldChild = before.tables.get(key.table.key);
+  if (oldChild !== undefined && !staysNull(oldChild, key.table, key.columns)) {
+    const effect = `a write to ${child} fails if it refers to a missing row of ${parent}`;
+    yield { reason: `can reject writes to ${child}`, effect };
   }
-  if (!allowsDelete(key, [...referencesOf(after).values()], new Set())) {
-    return `can block deletes from ${parent} through a constraint or trigger of ${quoteAlways(key.table.name)}`;
+  if (!before.tables.has(key.parent)) return;
+  if (key.onDelete !== 'CASCADE' && key.onDelete !== 'SET NULL') {
+    yield {
+      reason: `blocks deletes from ${parent} without ON DELETE CASCADE or SET NULL`,
+      effect: `a delete from ${parent} fails if a row of ${child} refers to the row`,
+    };
+  } else if (!allowsDelete(key, [...referencesOf(after).values()], new Set())) {
+    yield {
+      reason: `can block deletes from ${parent} through a constraint or trigger of ${child}`,
+      effect: `a delete from ${parent} can fail if a row of ${child} refers to the row`,
+    };
   }
   // TypeORM declares every relation ON UPDATE NO ACTION, and save() never changes a primary key.
-  if (target.isPrimary || key.onUpdate === 'CASCADE') return undefined;
-  return `blocks updates of ${parent} without ON UPDATE CASCADE`;
+  if (parentKeyOf(key, after)?.isPrimary !== true && key.onUpdate !== 'CASCADE') {
+    yield {
+      reason: `blocks updates of ${parent} without ON UPDATE CASCADE`,
+      effect: `an update of ${parent} fails if it changes a key that a row of ${child} refers to`,
+    };
+  }
 }
 
 /** Whether the key's ON DELETE action succeeds, including everything that the action causes. */
@@ -96,7 +124,14 @@ function primaryKeyOf(table: Table | undefined): string[] {
   return key?.parts.map(([column]) => keyOf(column)) ?? [];
 }
 
-function describe({ table, columns }: Reference): string {
-  const names = columns.map((key) => quoteAlways(table.columns.get(key)?.name ?? key));
-  return `the foreign key ${quoteAlways(table.name)} (${names.join(', ')})`;
+function describe(key: Reference): string {
+  return `the foreign key ${quoteAlways(key.table.name)} (${namesOf(key).map(quoteAlways).join(', ')})`;
+}
+
+function idOf(key: Reference): string {
+  return foreignKeyId(key.table.name, namesOf(key));
+}
+
+function namesOf({ table, columns }: Reference): string[] {
+  return columns.map((key) => table.columns.get(key)?.name ?? key);
 }

@@ -1,9 +1,9 @@
 /** The schema of a database at one moment, in the form that `breakingChanges()` compares. */
 import { type Nodes, following, is, itemsOf, parseSql } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
-import type { SqlExecutor } from '../../settings/schema-update.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
+import { normalize } from '../sql/sql-comparison.js';
 import { foldName } from '../sql/sql-literals.js';
 import {
   keyParts,
@@ -37,21 +37,29 @@ export interface SchemaSnapshot {
   readonly definitions: ReadonlyMap<string, Definition>;
 }
 
-const objectRow = z.object({
-  type: z.enum(['table', 'index', 'trigger', 'view']),
-  name: z.string(),
-  table: z.string(),
-  sql: z.string(),
-});
+/** A query runner, or the executor of a migration function. */
+export interface Queryable {
+  query(sql: string): Promise<unknown>;
+}
+
+const objectRows = z.array(
+  z.object({
+    type: z.enum(['table', 'index', 'trigger', 'view']),
+    name: z.string(),
+    table: z.string(),
+    sql: z.string(),
+  }),
+);
 
 /** Reads the schema with one statement. It leaves out SQLite's own tables and the shadow tables of virtual tables. */
-export async function readSchemaSnapshot(
-  executor: Pick<SqlExecutor, 'query'>,
-): Promise<SchemaSnapshot> {
-  const rows = await executor.query(
+export async function readSchemaSnapshot(db: Queryable): Promise<SchemaSnapshot> {
+  const rows = await db.query(
     `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
   );
-  const objects = rows.map((row): SchemaObject => ({ kind: 'object', ...objectRow.parse(row) }));
+  return snapshotOf(objectRows.parse(rows).map((row) => ({ kind: 'object', ...row })));
+}
+
+export function snapshotOf(objects: readonly SchemaObject[]): SchemaSnapshot {
   const shadows = new Set(objects.flatMap((object) => shadowTablesOf(object, objects)));
   const definitions = objects.filter((object) => !isOrdinaryTable(object)).map(toDefinition);
   const tables = objects
@@ -66,6 +74,16 @@ export async function readSchemaSnapshot(
 /** The indexed columns or expressions, and the condition of a partial index. */
 export function indexKey({ nodes }: Definition): Pick<UniqueKey, 'parts' | 'where'> {
   return { parts: keyParts(itemsOf(nodes[2])), where: following(nodes, 'WHERE') };
+}
+
+export function isSameDefinition(one: Definition, other: Definition): boolean {
+  return identify(one) === identify(other);
+}
+
+function identify(definition: Definition): string {
+  if (definition.type !== 'index') return normalize(definition.nodes);
+  const { parts, where } = indexKey(definition);
+  return JSON.stringify([definition.table, definition.isUnique, [...parts, where].map(normalize)]);
 }
 
 function isOrdinaryTable(object: SchemaObject): boolean {

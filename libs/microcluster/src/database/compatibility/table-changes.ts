@@ -2,12 +2,13 @@
 import { type Nodes, nameOf } from '@microcluster/dqlite/internal';
 import { mentions, normalize } from '../sql/sql-comparison.js';
 import { quoteAlways } from '../sql/sql-literals.js';
+import type { BreakingChange, ConstraintChange } from './constraint-changes.js';
 import { acceptsDefault, affinity, cannotFail, enumOf, isNeverNull } from './expressions.js';
 import type { Column, UniqueKey } from './table-definition.js';
 import type { Table } from './schema-snapshot.js';
 import { fitsType, isConstrained } from './writes.js';
 
-export function* tableChanges(before: Table, after: Table): Generator<string> {
+export function* tableChanges(before: Table, after: Table): Generator<BreakingChange> {
   const table = quoteAlways(before.name);
   for (const option of missing(before.options, after.options, String)) {
     yield `removes ${option} from the table ${table}`;
@@ -67,8 +68,9 @@ function* columnChanges(key: string, old: Column, table: Table): Generator<strin
   }
 }
 
-/** SQLite ignores lengths. Times, booleans and decimals share an affinity, but applications read them differently. */
+/** SQLite ignores lengths. Arrays, times, booleans and decimals share an affinity with types that are read differently. */
 function typeFamily(type: string): string {
+  if (type.endsWith(' array')) return type;
   if (affinity(type) !== 'numeric') return affinity(type);
   return type.replace(/ \(.*/, '').replace('boolean', 'bool');
 }
@@ -95,28 +97,36 @@ function newColumnRisk(column: Column, table: Table): string | undefined {
   return `has ${isGenerated ? 'an expression' : 'a default'} that can fail`;
 }
 
-function* uniqueKeyChanges(before: Table, after: Table): Generator<string> {
+function* uniqueKeyChanges(before: Table, after: Table): Generator<BreakingChange> {
   const table = quoteAlways(before.name);
   const primaryKey = ({ uniqueKeys, rowid }: Table): string =>
     JSON.stringify([uniqueKeys.filter(({ isPrimary }) => isPrimary).map(identify), rowid]);
   if (primaryKey(before) !== primaryKey(after)) yield `changes the primary key of ${table}`;
 
-  const describe = ({ index, parts }: UniqueKey): string => {
-    const columns = parts.map(([name]) => quoteAlways(nameOf(name))).join(', ');
-    return index === undefined
-      ? `the unique constraint ${table} (${columns})`
-      : `the unique index ${quoteAlways(index)} on ${table}`;
+  const change = (verb: 'adds' | 'drops', { index, parts }: UniqueKey): ConstraintChange => {
+    const names = parts.map((part) => (part.length === 1 ? nameOf(part[0]) : normalize(part)));
+    const columns = `${table} (${names.map(quoteAlways).join(', ')})`;
+    const subject =
+      index === undefined ? `constraint ${columns}` : `index ${quoteAlways(index)} on ${table}`;
+    return {
+      change: `${verb} the unique ${subject}`,
+      constraint: `unique ${before.name}(${names.join(', ')})`,
+      effects: [
+        verb === 'adds'
+          ? `a write fails if it duplicates a value of ${columns}`
+          : `an upsert on ${columns} fails, and other writes can create duplicates`,
+      ],
+    };
   };
   for (const key of missing(before.uniqueKeys, after.uniqueKeys, identify)) {
-    // An upsert fails without its key. Dropped indexes are reported by name.
-    if (!key.isPrimary && key.index === undefined) yield `drops ${describe(key)}`;
+    if (!key.isPrimary) yield change('drops', key);
   }
   for (const key of missing(after.uniqueKeys, before.uniqueKeys, identify)) {
     const conditions = columnsIn(after, key.where);
     const isSafe =
       staysNull(before, after, key.parts.map(normalize)) &&
       conditions.every((column) => isNewPlainColumn(before, after, column));
-    if (!key.isPrimary && !isSafe) yield `adds ${describe(key)}`;
+    if (!key.isPrimary && !isSafe) yield change('adds', key);
   }
 }
 

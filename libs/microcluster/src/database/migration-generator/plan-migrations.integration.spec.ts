@@ -75,6 +75,24 @@ it.each<[string, string, Entity[], Entity[]]>([
     notes(),
     notes({ id: { type: 'integer', primary: true }, text: { ...text, primary: true } }),
   ],
+  [
+    'a changed index',
+    'expand',
+    notes({}, partialIndex),
+    notes({}, { indices: [{ name: 'recent', columns: ['id'] }] }),
+  ],
+  [
+    'a default with an apostrophe',
+    'expand',
+    notes(),
+    notes({ mood: { ...text, default: "it's" } }),
+  ],
+  [
+    'a wider integer',
+    'expand rebuild',
+    notes({ n: { type: 'int', default: 0 } }),
+    notes({ n: { type: 'bigint', default: 0 } }),
+  ],
   ['a removed entity', '', notes(), notes().slice(0, 1)],
 ])('migrates %s with: %s', async (_name, kinds, before, after) => {
   using project = new Project();
@@ -86,7 +104,75 @@ it.each<[string, string, Entity[], Entity[]]>([
   expect(kindsOf(plan), JSON.stringify(plan.migrations)).toBe(kinds);
   expect(await project.typeormDifference(after)).toEqual([]);
   expect(await project.query('SELECT id, text FROM notes')).toEqual([{ id: 1, text: 'kept' }]);
-  expect(await project.plan(after)).toMatchObject({ differences: [], falseClaims: [] });
+  expect(await project.plan(after)).toMatchObject({
+    differences: [],
+    problems: [],
+    falseClaims: [],
+  });
+});
+
+it.each([
+  ['a new enum member', notes(states('a', 'b', 'c')), []],
+  ['a removed enum member', notes(states('a')), [/fails.* enum check/]],
+  [
+    'a unique index',
+    notes(states('a', 'b'), { indices: [{ name: 'one', columns: ['text'], unique: true }] }),
+    [/fails.* unique index "one"/],
+  ],
+])('warns only if existing rows can violate %s', async (_name, entities, warnings) => {
+  using project = new Project();
+  await project.generate(notes(states('a', 'b')));
+
+  const plan = await project.plan(entities);
+
+  expect(plan.warnings).toEqual(warnings.map((pattern) => expect.stringMatching(pattern)));
+});
+
+it('stores an apostrophe in a default, whether or not the entity doubles it', async () => {
+  using project = new Project();
+  const entities = notes({ a: { ...text, default: "it's" }, b: { ...text, default: "it''s" } });
+  await project.generate(entities);
+
+  const saved = await project.run(entities, ({ manager }) => manager.save('notes', { text: '' }));
+
+  expect(saved).toMatchObject({ a: "it's", b: "it's" });
+});
+
+it('adds and removes WITHOUT ROWID, and keeps the rows', async () => {
+  using project = new Project();
+  const tags = (withoutRowid: boolean) => [
+    table('tags', { id: { ...text, primary: true } }, { withoutRowid }),
+  ];
+  const hasRowid = () =>
+    project.query('SELECT _rowid_ FROM tags').then(
+      () => true,
+      () => false,
+    );
+  await project.generate(tags(true));
+  await project.query("INSERT INTO tags VALUES ('kept')");
+  expect(await hasRowid()).toBe(false);
+
+  for (const withoutRowid of [false, true]) {
+    await project.generate(tags(withoutRowid));
+
+    expect(await hasRowid()).toBe(!withoutRowid);
+    expect(await project.query('SELECT id FROM tags')).toEqual([{ id: 'kept' }]);
+    expect((await project.plan(tags(withoutRowid))).differences).toEqual([]);
+  }
+});
+
+it.each([
+  [table('schemas'), 1],
+  [table('core_cluster_members', { text }), 1],
+  [table('sqlite_notes'), 1],
+  [table('schemas', {}, { synchronize: false }), 0],
+])('reports an entity that takes the name of a framework table: %j', async (entity, count) => {
+  using project = new Project();
+
+  const { problems, blockers } = await project.plan([entity]);
+
+  expect(problems).toEqual(Array(count).fill(expect.stringContaining('Choose another name')));
+  expect(blockers).toEqual(problems);
 });
 
 describe('a NOT NULL column', () => {
@@ -308,8 +394,8 @@ it('reports invalid SQL in an entity', async () => {
 });
 
 it.each([
-  ['postgres', 0, [/"total".*15 digits/]],
-  ['mysql', 1, [/"total".*15 digits/, /letter case/]],
+  ['postgres', 0, [/"price".*15 digits/, /"total".*15 digits/]],
+  ['mysql', 1, [/letter case/, /"price"/, /"total"/]],
 ] as const)(
   'needs one migration after portedFrom is set to %s',
   async (portedFrom, matches, warnings) => {

@@ -1,46 +1,51 @@
 /** Compares the entities with the result of the migrations, and plans the migrations that are missing. */
+import { portedFrom } from '@microcluster/dqlite/internal';
 import { QueryFailedError, type DataSource, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
-import { breakingChanges } from '../compatibility/breaking-changes.js';
-import { readSchemaSnapshot, type SchemaSnapshot } from '../compatibility/schema-snapshot.js';
+import { trackMigration } from '../migration-checks/track-migration.js';
 import type { SchemaTarget } from '../schema/migrations.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
-import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
+import { sessionsOf } from '../sql/typeorm-session.js';
+import { describeChanges, describeUndeclared, label } from './describe-changes.js';
+import { describeNulls, describeRenamedTables, describeRisks } from './describe-risks.js';
+import { reviewDrops } from './dropped-items.js';
 import {
-  describeChanges,
-  describeNulls,
-  describeRenamedTables,
-  describeRisks,
-  describeUndeclared,
-  label,
-} from './describe-changes.js';
-import { readDeclaredSchema, readStoredSchema, type DeclaredSchema } from './read-schemas.js';
+  compareFormats,
+  describeAssumedFormats,
+  describeFormatChange,
+  describeFormatRisk,
+} from './format-changes.js';
+import { junctionColumnRenames, junctionTableRenames } from './junction-renames.js';
+import { runTrials } from './migration-trials.js';
+import {
+  describeTakenNames,
+  readDeclaredSchema,
+  readStoredSchema,
+  type DeclaredSchema,
+} from './read-schemas.js';
 import { droppedColumns, likelyRenames, resolveRename, type Rename } from './renames.js';
-import { replayMigrations } from './replay-migrations.js';
+import { replayMigrations, type Replay } from './replay-migrations.js';
 import { without, type SchemaModel } from './schema-model.js';
-import { invalidObjects, objectsUsing, rolledBack } from './schema-probes.js';
-import { rebuiltTables, schemaStatements } from './schema-statements.js';
-import { targetSchema, transitionSchema } from './target-schema.js';
+import { objectsUsing, rolledBack } from './schema-probes.js';
+import { splitMigrations, type PlannedMigration } from './split-migrations.js';
+import { leftoverConstraints, targetSchema, transitionSchema } from './target-schema.js';
+import { describeMissingBackfills, newTrees } from './tree-changes.js';
 
-/** The values of the flags `--rename` and `--drop`. */
+/** The values of the flags of `microcluster migration generate`. */
 export interface PlanRequest {
   readonly rename?: readonly string[];
   readonly drop?: readonly string[];
-}
-
-export interface PlannedMigration {
-  readonly kind: MigrationKind;
-  readonly statements: readonly string[];
-  readonly changes: readonly string[];
-  /** Why an unmarked migration needs the waiting upgrade. */
-  readonly reasons: readonly string[];
+  readonly acceptDrop?: readonly string[];
+  readonly acceptConstraints?: boolean;
 }
 
 /** `@microcluster/tools` parses this in `migration/request-plan.ts`. */
 export interface MigrationPlan {
   readonly existing: readonly { readonly name: string; readonly kind: MigrationKind }[];
   readonly falseClaims: readonly string[];
+  /** The other faults of the list and of the entities that fail a check. */
+  readonly problems: readonly string[];
   /** Empty if the entities and the migrations match. */
   readonly differences: readonly string[];
   /** What the developer must resolve before there are any `migrations`. */
@@ -50,9 +55,11 @@ export interface MigrationPlan {
   readonly undeclared: readonly string[];
 }
 
+type Comparison = Omit<MigrationPlan, 'existing' | 'falseClaims'>;
+
 /**
  * @param dataSource has the application's entities, and an empty database that the caller discards
- * @throws SchemaUpdateError if an existing migration fails; ConfigurationError if `request` does not fit the entities
+ * @throws ConfigurationError if an existing migration fails, or if `request` does not fit the entities
  */
 export function planMigrations(
   dataSource: DataSource,
@@ -62,147 +69,143 @@ export function planMigrations(
   return sessionsOf(dataSource)(async (session) => {
     const { queryRunner: runner } = session;
     if (runner === undefined) throw new TypeError('The session has no query runner');
-    const { isOwn, falseClaims } = await replayMigrations(session, runner, release);
+    const replay = await replayMigrations(session, runner, release);
     const ofFeatures = (release.features ?? [])
       .flatMap(({ entities }) => entities)
       .filter((entity) => dataSource.hasMetadata(entity))
       .map((entity) => dataSource.getMetadata(entity));
-    const entities = without(dataSource.entityMetadatas, ofFeatures).filter((it) =>
-      isOwn(it.tableName),
-    );
-    const planner = new Planner(runner, entities, isOwn);
+    const all = without(dataSource.entityMetadatas, ofFeatures);
+    const entities = all.filter((it) => replay.isOwn(it.tableName));
+    const taken = await describeTakenNames(runner, without(all, entities));
+    const planner = new Planner(runner, entities, replay);
     return {
       existing: release.external.map((it) => ({ name: it.name, kind: kindOf(it) })),
-      falseClaims,
-      ...(await withoutForeignKeys(session, () => rolledBack(runner, () => planner.plan(request)))),
+      falseClaims: replay.falseClaims,
+      ...(await withoutForeignKeys(session, () =>
+        rolledBack(runner, () => planner.plan(request, taken)),
+      )),
     };
   });
-}
-
-/** A migration that has been run, and the schema after it. */
-interface Trial extends Pick<PlannedMigration, 'statements' | 'changes'> {
-  readonly result: SchemaSnapshot;
 }
 
 class Planner {
   constructor(
     private readonly runner: QueryRunner,
     private readonly entities: readonly EntityMetadata[],
-    private readonly isOwn: (name: string) => boolean,
+    private readonly replay: Replay,
   ) {}
 
-  async plan(request: PlanRequest): Promise<Omit<MigrationPlan, 'existing' | 'falseClaims'>> {
+  /** @param faults those of the entities that are already known */
+  async plan(request: PlanRequest, faults: readonly string[]): Promise<Comparison> {
+    const { runner, entities } = this;
+    const { history } = this.replay;
     const renames = await this.rename(request.rename ?? []);
     const [stored, declared] = await this.readSchemas();
-    const users = await objectsUsing(this.runner, stored, droppedColumns(stored, declared));
+    const users = await objectsUsing(runner, stored, droppedColumns(stored, declared));
     const obsolete = users.filter(({ type }) => type !== 'view');
     const target = targetSchema(stored, declared, obsolete);
-    const differences = [
-      ...renames.map(({ description }) => description),
-      ...describeChanges(stored, target),
-    ];
-    const blockers = [
-      ...likelyRenames(stored, declared, request.drop ?? []),
-      ...users
-        .filter((view) => target.objects.includes(view))
-        .map(
-          ({ name }) =>
-            `The view ${label(name)} uses a column that would be dropped. Change the view first, in its entity ` +
-            'or in a migration of your own.',
-        ),
-    ];
+    const isPorted = portedFrom(runner.dataSource) !== undefined;
+    const formats = compareFormats([stored, target], entities, history, isPorted);
+    const drops = reviewDrops(history, entities, stored, request.acceptDrop ?? []);
+    const trees = newTrees(entities, stored);
     const plan = {
-      differences,
-      blockers,
+      problems: [...faults, ...drops.problems],
+      differences: [
+        ...renames.map(({ description }) => description),
+        ...describeChanges(stored, target),
+        ...formats.changes.map(describeFormatChange),
+      ],
+      blockers: [
+        ...faults,
+        ...drops.blockers,
+        ...likelyRenames(stored, declared, request.drop ?? []),
+        ...users.filter((view) => target.objects.includes(view)).map(describeBlockingView),
+      ],
       migrations: [],
-      warnings: [...describeRisks(stored, target), ...describeRenamedTables(stored, declared)],
+      warnings: [
+        ...drops.warnings,
+        ...describeRisks(stored, target),
+        ...formats.changes.map(describeFormatRisk),
+        ...describeAssumedFormats(formats),
+        ...describeRenamedTables(stored, declared),
+        ...describeMissingBackfills(trees),
+      ],
       undeclared: describeUndeclared(target, declared),
     };
-    if (differences.length === 0 || blockers.length > 0) return plan;
-    try {
-      const transition = transitionSchema(stored, target, obsolete);
-      const migrations = await this.classify(renames, stored, transition, target);
-      if (migrations[0]?.kind !== 'unmarked') {
-        plan.warnings.push(
-          ...describeNulls('the previous release', stored, transition),
-          ...describeNulls('this release', target, transition),
-        );
-      }
-      return { ...plan, migrations };
-    } catch (error) {
-      if (!(error instanceof QueryFailedError || error instanceof ConfigurationError)) throw error;
-      const statement = error instanceof QueryFailedError ? `\n  in ${error.query}` : '';
-      const blocker =
-        `The migration would not work: ${error.message}${statement}\n` +
-        '  Correct the entity, or make this change in a migration of your own.';
-      return { ...plan, blockers: [blocker] };
+    const isNeeded = plan.differences.length > 0 || drops.accepted.length > 0;
+    if (!isNeeded || plan.blockers.length > 0) return plan;
+
+    const transition = transitionSchema(stored, target, declared, obsolete);
+    const trials = await runTrials(runner, [stored, transition, target]).catch(describeFailedTrial);
+    if (typeof trials === 'string') return { ...plan, blockers: [trials] };
+    const accepted = request.acceptConstraints ? 'all' : leftoverConstraints(stored, declared);
+    const split = splitMigrations({
+      ...trials,
+      renames,
+      formats: formats.changes,
+      trees,
+      accepted,
+    });
+    const [first, ...rest] = split.migrations;
+    if (first.kind !== 'unmarked') {
+      plan.warnings.push(
+        ...split.warnings,
+        ...describeNulls('the previous release', stored, transition),
+        ...describeNulls('this release', target, transition),
+      );
     }
+    const stated = { acceptedDrops: drops.accepted, columnFormats: formats.unstated };
+    const changes = [
+      ...drops.accepted.map((path) => `accept the drop of ${path}`),
+      ...first.changes,
+    ];
+    return {
+      ...plan,
+      migrations: [
+        { ...first, changes, declarations: { ...first.declarations, ...stated } },
+        ...rest,
+      ],
+    };
   }
 
   private async readSchemas(): Promise<[SchemaModel, DeclaredSchema]> {
-    const stored = await readStoredSchema(this.runner, this.isOwn);
+    const stored = await readStoredSchema(this.runner, this.replay.isOwn);
     return [stored, await readDeclaredSchema(this.runner, this.entities, stored)];
   }
 
   /** Runs before the comparison, because SQLite also updates the objects that use the old name. */
   private async rename(flags: readonly string[]): Promise<Rename[]> {
+    if (flags.length === 0) return [];
+    const { runner, entities } = this;
     const renames: Rename[] = [];
-    for (const flag of flags) {
-      const rename = resolveRename(flag, ...(await this.readSchemas()));
-      await this.runner.query(rename.statement);
-      renames.push(rename);
-    }
+    const apply = async (find: (stored: SchemaModel, declared: SchemaModel) => Rename[]) => {
+      for (const rename of find(...(await this.readSchemas()))) {
+        await runner.query(rename.statement);
+        renames.push(rename);
+      }
+    };
+    const effect = await trackMigration(runner, async () => {
+      for (const flag of flags) await apply((...schemas) => [resolveRename(flag, ...schemas)]);
+      await apply((stored) => junctionTableRenames(entities, renames, stored));
+      await apply((...schemas) => junctionColumnRenames(entities, ...schemas));
+    });
+    this.replay.history.record('', effect);
     return renames;
   }
+}
 
-  /** The upgrade is online if both releases work on the `transition` schema. */
-  private async classify(
-    renames: readonly Rename[],
-    stored: SchemaModel,
-    transition: SchemaModel,
-    target: SchemaModel,
-  ): Promise<PlannedMigration[]> {
-    const before = await readSchemaSnapshot(executorOf(this.runner));
-    const whole = await rolledBack(this.runner, () => this.verified(stored, target));
-    const expand = await this.run(stored, transition);
-    const contract = await this.run(transition, target);
-    const reasons = [
-      ...renames.map(() => 'The previous release uses the old name.'),
-      ...breakingChanges(before, expand.result).map((change) => `It ${change}.`),
-      ...breakingChanges(contract.result, expand.result).map(
-        (change) => `This release needs it at once: the schema without it ${change}.`,
-      ),
-    ];
-    if (reasons.length > 0) {
-      const statements = [...renames.map((it) => it.statement), ...whole.statements];
-      const changes = [...renames.map((it) => it.description), ...whole.changes];
-      return [{ kind: 'unmarked', statements, changes, reasons: [...new Set(reasons)] }];
-    }
-    const marked = (kind: MigrationKind, { statements, changes }: Trial): PlannedMigration[] =>
-      statements.length === 0 ? [] : [{ kind, statements, changes, reasons }];
-    return [...marked('expand', expand), ...marked('contract', contract)];
-  }
+function describeBlockingView({ name }: { readonly name: string }): string {
+  return (
+    `The view ${label(name)} uses a column that would be dropped. Change the view first, in its entity ` +
+    'or in a migration of your own.'
+  );
+}
 
-  /** Like {@link run}, but fails if the migration breaks a view or a trigger. */
-  private async verified(from: SchemaModel, to: SchemaModel): Promise<Trial> {
-    const known = await invalidObjects(this.runner, from);
-    const trial = await this.run(from, to);
-    const invalid = without(await invalidObjects(this.runner, to), known);
-    if (invalid.length > 0) throw new ConfigurationError(invalid.join('; '));
-    return trial;
-  }
-
-  private async run(from: SchemaModel, to: SchemaModel): Promise<Trial> {
-    const { runner } = this;
-    const statements = schemaStatements(from, to, runner.dataSource.metadataTableName);
-    for (const sql of statements) await runner.query(sql);
-    const rebuilds = rebuiltTables(from, to).map(
-      (name) => `rebuild the table ${label(name)}, which blocks writes while its rows are copied`,
-    );
-    return {
-      statements,
-      changes: [...describeChanges(from, to), ...rebuilds],
-      result: await readSchemaSnapshot(executorOf(runner)),
-    };
-  }
+function describeFailedTrial(error: unknown): string {
+  if (!(error instanceof QueryFailedError || error instanceof ConfigurationError)) throw error;
+  const statement = error instanceof QueryFailedError ? `\n  in ${error.query}` : '';
+  return (
+    `The migration would not work: ${error.message}${statement}\n` +
+    '  Correct the entity, or make this change in a migration of your own.'
+  );
 }

@@ -6,9 +6,12 @@ import { EntitySchema, type EntitySchemaOptions } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
 import { contract, expand, withoutMark } from '../../settings/migration-marks.js';
 import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
+import { expectSchema } from '../migration-checks/expect-schema.js';
+import { verifyValues } from '../migration-checks/verify-values.js';
 import { applyMigrations, type SchemaTarget } from '../schema/migrations.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
 import { planMigrations, type MigrationPlan, type PlanRequest } from './plan-migrations.js';
+import type { MigrationStep } from './split-migrations.js';
 
 export type Entity = EntitySchemaOptions<Record<string, unknown>>;
 
@@ -25,16 +28,20 @@ export function view(name: string, expression: string): Entity {
   return { name, tableName: name, type: 'view', expression, columns: {} };
 }
 
-export function sql(...statements: string[]): SchemaUpdate {
+export function sql(...steps: MigrationStep[]): SchemaUpdate {
   return async (db) => {
-    for (const statement of statements) await db.execute(statement);
+    for (const step of steps) {
+      if (typeof step === 'string') await db.execute(step);
+      else if ('expectSchema' in step) await expectSchema(db, step.expectSchema);
+      else await verifyValues(db, step.verifyValues);
+    }
   };
 }
 
 export class Project implements Disposable {
-  readonly migrations: ExternalUpdate[];
+  migrations: ExternalUpdate[];
   features: Feature[] = [];
-  options: Pick<DqliteDataSourceOptions, 'portedFrom'> = {};
+  options: Pick<DqliteDataSourceOptions, 'portedFrom' | 'entityPrefix' | 'namingStrategy'> = {};
   /** In memory, because the tests would otherwise spend most of their time in fsync. */
   private readonly folder = mkdtempSync('/dev/shm/microcluster-generator-');
   private databases = 0;
@@ -49,12 +56,30 @@ export class Project implements Disposable {
     );
   }
 
-  /** Appends the planned migrations. */
-  async generate(entities: Entity[], request?: PlanRequest): Promise<MigrationPlan> {
+  /** The flags that accept every drop that the generator asks about, and its questions. */
+  async acceptingDrops(
+    entities: Entity[],
+    request?: PlanRequest,
+  ): Promise<[PlanRequest, readonly string[]]> {
+    const { blockers } = await this.plan(entities, request);
+    const values = (flag: RegExp) => blockers.flatMap((it) => flag.exec(it)?.[1] ?? []);
+    const flags = { drop: values(/--drop (.*)\.$/), acceptDrop: values(/--accept-drop (.*)\.$/) };
+    return [{ ...request, ...flags }, blockers];
+  }
+
+  /** Appends the planned migrations. @param omitted a check to remove from them */
+  async generate(
+    entities: Entity[],
+    request?: PlanRequest,
+    omitted?: 'expectSchema' | 'verifyValues',
+  ): Promise<MigrationPlan> {
     const plan = await this.plan(entities, request);
     if (plan.blockers.length > 0) throw new Error(plan.blockers.join('\n'));
-    for (const { kind, statements } of plan.migrations) {
-      const migration = sql(...statements);
+    for (const { kind, statements, declarations } of plan.migrations) {
+      const steps = statements.filter(
+        (it) => typeof it === 'string' || !(omitted && omitted in it),
+      );
+      const migration = Object.assign(sql(...steps), declarations);
       this.migrations.push(kind === 'unmarked' ? migration : { expand, contract }[kind](migration));
     }
     return plan;

@@ -121,16 +121,20 @@ async function migrateThrough(edits: Release[][]): Promise<void> {
     await write(before);
     release = Object.assign({}, release, ...changes);
     const after = entitiesOf(release);
-    const { blockers } = await project.plan(after);
-    const drop = blockers.flatMap((it) => /--drop (.*)\.$/.exec(it)?.[1] ?? []);
+    const [request] = await project.acceptingDrops(after);
 
-    const kind = (await project.generate(after, { drop })).migrations.at(-1)?.kind;
+    // The types change at random, so their values would not pass.
+    const kind = (await project.generate(after, request, 'verifyValues')).migrations.at(-1)?.kind;
 
     for (const entities of kind === 'unmarked' ? [after] : [before, after]) {
       await write(entities, kind === 'contract' ? -1 : undefined);
     }
     expect(await project.typeormDifference(after)).toEqual([]);
-    expect(await project.plan(after)).toMatchObject({ differences: [], falseClaims: [] });
+    expect(await project.plan(after)).toMatchObject({
+      differences: [],
+      problems: [],
+      falseClaims: [],
+    });
   }
 }
 

@@ -4,11 +4,12 @@ import { Table, TableForeignKey, type EntityMetadata, type QueryRunner } from 't
 import { z } from 'zod';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import type { SchemaObject } from '../schema/contents.js';
-import { quoteAlways } from '../sql/sql-literals.js';
+import { foldName, quoteAlways } from '../sql/sql-literals.js';
 import {
   clauseOf,
   ENTITY_MARK,
   GENERATED_NAME,
+  isSameName,
   named,
   type Clause,
   type DependentObject,
@@ -70,18 +71,23 @@ export async function readDeclaredSchema(
   const tables: TableModel[] = [];
   const objects: DependentObject[] = [];
   const unmanaged: { name: string }[] = [];
-  for (const entity of entities.filter(({ tableType }) => tableType !== 'entity-child')) {
+  const managers = entities.filter(({ tableType }) => tableType !== 'entity-child');
+  for (const entity of managers) {
     const { tableName: name, expression = '' } = entity;
-    if (!entity.synchronize || named(virtual, name)) {
+    const sharing = managers.filter(({ tableName }) => isSameName(tableName, name));
+    // A join table that a migration has created for an unmanaged entity has more columns than its relation knows.
+    const isLeftToMigrations =
+      entity.isJunction && named(stored.tables, name) && sharing.some((it) => !it.synchronize);
+    if (!entity.synchronize || isLeftToMigrations || named(virtual, name)) {
       unmanaged.push({ name });
     } else if (entity.tableType === 'view') {
       const query = typeof expression === 'string' ? expression : expression(dataSource).getQuery();
       const sql = `CREATE VIEW ${quoteAlways(name)} AS ${query.trim()}`;
       objects.push({ type: 'view', name, table: name, sql, isFromEntity: true });
-    } else {
-      const table = Table.create(entity, dataSource.driver);
-      table.foreignKeys = entity.foreignKeys.map((it) =>
-        TableForeignKey.create(it, dataSource.driver),
+    } else if (!named(tables, name)) {
+      const table = sharedTable(
+        entity,
+        sharing.filter(({ synchronize }) => synchronize),
       );
       const [sql = '', ...indexes] = await createStatements(runner, () =>
         runner.createTable(table),
@@ -98,6 +104,68 @@ export async function readDeclaredSchema(
     dataSource.queryResultCache?.synchronize(runner),
   );
   return { tables: [...tables, ...cache.map(declaredTable)], objects, unmanaged };
+}
+
+/** Entities can share a table, as a join table does with the entity that maps its other columns. The first one wins. */
+function sharedTable(first: EntityMetadata, all: readonly EntityMetadata[]): Table {
+  const { driver } = first.dataSource;
+  const table = Table.create(first, driver);
+  const union = <T>(lists: T[][], key: (item: T) => unknown): T[] =>
+    lists.reduce((known, list) => [
+      ...known,
+      ...list.filter((it) => !known.some((other) => key(other) === key(it))),
+    ]);
+  const parts = all.map((entity) => Table.create(entity, driver));
+  const keys = all.map((entity) =>
+    entity.foreignKeys.map((it) => TableForeignKey.create(it, driver)),
+  );
+  table.columns = union(
+    parts.map((it) => it.columns),
+    (it) => it.name,
+  );
+  table.indices = union(
+    parts.map((it) => it.indices),
+    (it) => it.name,
+  );
+  table.uniques = union(
+    parts.map((it) => it.uniques),
+    (it) => it.name,
+  );
+  table.checks = union(
+    parts.map((it) => it.checks),
+    (it) => it.name,
+  );
+  table.foreignKeys = union(keys, (it) => it.columnNames.join());
+  return table;
+}
+
+/**
+ * Describes the entities that expect a table of their own under a name that the framework or a library uses.
+ *
+ * @param entities those whose table is not the application's. An entity may map such a table on purpose.
+ */
+export async function describeTakenNames(
+  runner: QueryRunner,
+  entities: readonly EntityMetadata[],
+): Promise<string[]> {
+  const tables = (await storedObjects(runner)).filter(({ type }) => type === 'table');
+  const isTaken = ({ tableName, columns }: EntityMetadata): boolean => {
+    const table = named(tables, tableName);
+    // The framework creates some of its tables on first use.
+    if (table === undefined) return !foldName(tableName).startsWith('core_');
+    const stored = tableModel(table.sql).columns;
+    const lacksColumn = columns.some(
+      (it) => !it.isVirtualProperty && !named(stored, it.databaseName),
+    );
+    return lacksColumn || isSameName(tableName, 'schemas');
+  };
+  return entities
+    .filter((entity) => entity.synchronize && isTaken(entity))
+    .map(
+      ({ name, tableName }) =>
+        `The entity ${name} cannot have the table ${quoteAlways(tableName)}, because the framework or a library uses ` +
+        'that name. Choose another name. To read that table instead, set synchronize: false on the entity.',
+    );
 }
 
 /** The CREATE statements that `work` would run. */
@@ -117,7 +185,7 @@ function declaredTable(sql: string): TableModel {
   const clauses = table.clauses.map((it) =>
     it.isFromEntity ? it : { ...it, sql: `${ENTITY_MARK} ${it.sql}`, isFromEntity: true },
   );
-  return { ...table, clauses };
+  return { ...table, clauses, options: table.options.map((it) => `${ENTITY_MARK} ${it}`) };
 }
 
 function declaredIndex(statement: string, table: string): DependentObject {

@@ -14,6 +14,8 @@ import {
 export interface Rename {
   readonly statement: string;
   readonly description: string;
+  /** Absent for a column. */
+  readonly table?: { readonly from: string; readonly to: string };
 }
 
 /** @param flag the value of `--rename`: `table.old=new` or `old=new` */
@@ -21,25 +23,29 @@ export function resolveRename(flag: string, stored: SchemaModel, declared: Schem
   const [source = '', name = ''] = flag.split('=');
   const table = named(declared.tables, source) ? undefined : named(stored.tables, source);
   const newTable = named(stored.tables, name) ? undefined : named(declared.tables, name);
-  if (table && newTable) {
-    return {
-      statement: `ALTER TABLE ${label(table.name)} RENAME TO ${label(newTable.name)}`,
-      description: `rename the table ${label(table.name)} to ${label(newTable.name)}`,
-    };
-  }
+  if (table && newTable) return renameTable(table.name, newTable.name);
   const dropped = droppedColumns(stored, declared).find((it) => isSameName(it.path, source));
   const added = dropped && named(dropped.added, name);
-  if (dropped && added) {
-    const [from, to] = [label(dropped.column.name), label(added.name)];
-    return {
-      statement: `ALTER TABLE ${label(dropped.table)} RENAME COLUMN ${from} TO ${to}`,
-      description: `rename the column ${label(dropped.table)}.${from} to ${to}`,
-    };
-  }
+  if (dropped && added) return renameColumn(dropped.table, dropped.column.name, added.name);
   throw new ConfigurationError(
     `--rename ${flag} does not match the entities. Pass TABLE.OLD=NEW for a column or OLD=NEW for a table, where ` +
       'only the migrations have OLD and only the entities have NEW.',
   );
+}
+
+export function renameTable(from: string, to: string): Rename {
+  return {
+    statement: `ALTER TABLE ${label(from)} RENAME TO ${label(to)}`,
+    description: `rename the table ${label(from)} to ${label(to)}`,
+    table: { from, to },
+  };
+}
+
+export function renameColumn(table: string, from: string, to: string): Rename {
+  return {
+    statement: `ALTER TABLE ${label(table)} RENAME COLUMN ${label(from)} TO ${label(to)}`,
+    description: `rename the column ${label(table, from)} to ${label(to)}`,
+  };
 }
 
 /**

@@ -1,47 +1,78 @@
-/** Applies all migrations to an empty database, and checks the claim of each `expand` on the way. */
+/** Applies all migrations to an empty database, follows what each one does, and checks the claim of each `expand`. */
 import type { QueryRunner } from 'typeorm';
+import { errorMessage } from '../../errors/causes.js';
+import { ConfigurationError } from '../../errors/expected-failure.js';
+import { declarationOf } from '../../settings/migration-declarations.js';
 import { kindOf, withoutMark } from '../../settings/migration-marks.js';
+import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { breakingChanges } from '../compatibility/breaking-changes.js';
+import { describeFalseClaim } from '../compatibility/constraint-changes.js';
 import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
+import { UnexpectedSchemaError } from '../migration-checks/expect-schema.js';
+import { trackMigration } from '../migration-checks/track-migration.js';
 import { applyMigrations, type SchemaTarget } from '../schema/migrations.js';
+import { SchemaUpdateError } from '../schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { storedObjects } from './read-schemas.js';
+import { SchemaHistory } from './schema-history.js';
 import { named } from './schema-model.js';
 
 export interface Replay {
   /** Whether a table, view, index or trigger of this name is the application's. */
   readonly isOwn: (name: string) => boolean;
+  readonly history: SchemaHistory;
   readonly falseClaims: readonly string[];
 }
 
-/** @throws SchemaUpdateError if a migration fails */
+/** @throws ConfigurationError if a migration of the application fails; SchemaUpdateError for any other */
 export async function replayMigrations(
   session: SqlSession,
   runner: QueryRunner,
   release: SchemaTarget,
 ): Promise<Replay> {
-  const external = release.external.map(withoutMark);
-  const applyFirst = (count: number): Promise<unknown> =>
-    applyMigrations(session, { ...release, external: external.slice(0, count) });
-  await applyFirst(0);
+  await applyMigrations(session, { ...release, external: [] });
   const foreign = [...(await storedObjects(runner)), { name: runner.dataSource.metadataTableName }];
+  const history = new SchemaHistory();
   const falseClaims: string[] = [];
-  for (const [at, migration] of release.external.entries()) {
-    if (kindOf(migration) !== 'expand') continue;
-    await applyFirst(at);
-    const before = await readSchemaSnapshot(session);
-    await applyFirst(at + 1);
-    const changes = breakingChanges(before, await readSchemaSnapshot(session));
-    if (changes.length === 0) continue;
+  const labelOf = (version: number): string => {
+    const name = release.external[version - 1]?.name;
+    return name ? `${version} (${name})` : String(version);
+  };
+  const observe = async (version: number, marked: ExternalUpdate, apply: () => Promise<void>) => {
+    const before = kindOf(marked) === 'expand' ? await readSchemaSnapshot(session) : undefined;
+    history.record(labelOf(version), await trackMigration(runner, apply), {
+      acceptedDrops: declarationOf(marked, 'acceptedDrops'),
+      columnFormats: declarationOf(marked, 'columnFormats'),
+    });
+    if (before === undefined) return;
+    const accepted = declarationOf(marked, 'acceptedConstraints');
+    const changes = breakingChanges(before, await readSchemaSnapshot(session), accepted);
+    if (changes.length === 0) return;
     falseClaims.push(
-      `Migration ${at + 1}${migration.name && ` (${migration.name})`} is marked with expand(), but it ` +
-        `${changes.join(', and ')}. Remove the mark, or move that change to another migration.`,
+      `Migration ${labelOf(version)} is marked with expand(), but ${describeFalseClaim(changes)}.`,
     );
+  };
+  try {
+    await applyMigrations(session, {
+      ...release,
+      external: release.external.map(withoutMark),
+      observe: ({ version, migration }, apply) =>
+        observe(version, release.external[version - 1] ?? migration, apply),
+    });
+  } catch (error) {
+    if (!(error instanceof SchemaUpdateError)) throw error;
+    const { version, cause } = error;
+    const advice =
+      cause instanceof UnexpectedSchemaError || cause instanceof ConfigurationError
+        ? ''
+        : ' Correct it. If you generated it before a merge, delete it and generate it again.';
+    const message = `Migration ${labelOf(version)} fails: ${errorMessage(cause)}.${advice}`;
+    throw new ConfigurationError(message, { cause });
   }
-  await applyFirst(external.length);
   return {
     isOwn: (name) => TABLE_REGISTRY.isApplicationTable(name) && !named(foreign, name),
+    history,
     falseClaims,
   };
 }

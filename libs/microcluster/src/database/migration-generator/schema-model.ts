@@ -29,6 +29,8 @@ export interface Clause {
   readonly columns: readonly string[];
   /** The expression of a check, a default or a computed column. */
   readonly value: Nodes;
+  /** The members of an enum check. */
+  readonly members: readonly string[] | undefined;
   /** What a foreign key refers to. */
   readonly reference: ParsedForeignKey | undefined;
   /** Equal for clauses that differ only in spelling, name and position. */
@@ -46,8 +48,8 @@ export interface TableModel {
   readonly name: string;
   readonly columns: readonly Column[];
   readonly clauses: readonly Clause[];
-  /** The text after the definitions, such as `STRICT`. */
-  readonly options: string;
+  /** Such as `STRICT`. One that an entity declared starts with {@link ENTITY_MARK}. */
+  readonly options: readonly string[];
 }
 
 export interface DependentObject {
@@ -102,10 +104,21 @@ export function clauseOf(table: TableModel, column: string, kind: ClauseKind): C
 }
 
 /** The column that is an alias of the rowid. It is never NULL, with or without a constraint. */
-export function rowidColumn({ clauses, columns }: TableModel): Column | undefined {
+export function rowidColumn(table: TableModel): Column | undefined {
+  if (withoutRowidOption(table) !== undefined) return undefined;
+  const { clauses, columns } = table;
   const [name, ...more] = clauses.find(({ kind }) => kind === 'primary key')?.columns ?? [];
   const column = name === undefined || more.length > 0 ? undefined : named(columns, name);
   return isSameName(column?.type, 'integer') ? column : undefined;
+}
+
+export function withoutRowidOption({ options }: TableModel): string | undefined {
+  return options.find((option) => mentions(option, 'rowid'));
+}
+
+/** Whether the foreign key rejects the delete of a parent row. */
+export function blocksDeletes({ reference }: Clause): boolean {
+  return reference?.onDelete === 'NO ACTION' || reference?.onDelete === 'RESTRICT';
 }
 
 /** Whether an INSERT must supply a value for the column. */

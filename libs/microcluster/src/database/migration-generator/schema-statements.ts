@@ -1,5 +1,5 @@
 /** Writes the statements that turn one schema into another. */
-import { textOf } from '@microcluster/dqlite/internal';
+import { impliedFormat, textOf } from '@microcluster/dqlite/internal';
 import { quoteAlways, quoteText } from '../sql/sql-literals.js';
 import {
   clauseOf,
@@ -12,6 +12,7 @@ import {
   rowidColumn,
   viewQuery,
   without,
+  withoutRowidOption,
   type Clause,
   type Column,
   type DependentObject,
@@ -30,8 +31,7 @@ export function schemaStatements(
   to: SchemaModel,
   metadataTable: string,
 ): string[] {
-  const rebuilt = rebuiltTables(from, to);
-  const dropped = withDependents(from, without(from.objects, to.objects), rebuilt);
+  const dropped = droppedObjects(from, to);
   const created = without(to.objects, without(from.objects, dropped));
   const ofType = (list: DependentObject[], ...types: string[]): DependentObject[] =>
     types.flatMap((type) => list.filter((it) => it.type === type));
@@ -49,6 +49,11 @@ export function rebuiltTables(from: SchemaModel, to: SchemaModel): string[] {
   return commonTables(from, to)
     .filter((pair) => alterTable(...pair) === undefined)
     .map(([{ name }]) => name);
+}
+
+/** The objects that the statements drop, including those that they create again. */
+export function droppedObjects(from: SchemaModel, to: SchemaModel): DependentObject[] {
+  return withDependents(from, without(from.objects, to.objects), rebuiltTables(from, to));
 }
 
 export function dropStatement({ type, name }: Pick<DependentObject, 'type' | 'name'>): string {
@@ -75,7 +80,7 @@ function createTable({ name, columns, clauses, options }: TableModel): string {
   ];
   // TypeORM overlooks a final check unless the closing parenthesis follows it directly.
   const list = definitions.map((it) => NEW_LINE + it).join(',');
-  return `CREATE TABLE ${quoteAlways(name)} (${list}) ${options}`.trimEnd();
+  return `CREATE TABLE ${quoteAlways(name)} (${list}) ${options.join(', ')}`.trimEnd();
 }
 
 function columnDefinition({ name, type }: Column, clauses: readonly Clause[]): string {
@@ -90,6 +95,7 @@ function alterTable(from: TableModel, to: TableModel): string[] | undefined {
   const isPartOf = (columns: Column[], { kind, owner = '' }: Clause): boolean =>
     kind !== 'primary key' && kind !== 'unique constraint' && named(columns, owner) !== undefined;
   const isPossible =
+    from.options.join() === to.options.join() &&
     without(to.columns, from.columns).length === added.length &&
     without(from.clauses, to.clauses).every((it) => isPartOf(dropped, it)) &&
     newClauses.every((it) => isPartOf(added, it) && !writesEveryRow(it)) &&
@@ -131,8 +137,9 @@ function rebuildTable(from: TableModel, to: TableModel): string[] {
     .map((column) => column.name)
     .filter((column) => named(from.columns, column) && !clauseOf(to, column, 'expression'));
   // A full-text index may refer to the rowids.
-  const hasHiddenRowid = !mentions(to.options, 'rowid') && rowidColumn(to) === undefined;
-  const rowid = hasHiddenRowid || copied.length === 0 ? ['_rowid_'] : [];
+  const hasRowids = [from, to].every((it) => withoutRowidOption(it) === undefined);
+  const rowid =
+    hasRowids && (rowidColumn(to) === undefined || copied.length === 0) ? ['_rowid_'] : [];
   const targets = [...rowid, ...copied.map(quoteAlways)].join(', ');
   const values = [...rowid, ...copied.map((column) => copiedValue(from, to, column))].join(', ');
   // Without its counter, the table would reuse the ids of deleted rows.
@@ -148,12 +155,30 @@ function rebuildTable(from: TableModel, to: TableModel): string[] {
   ];
 }
 
-/** A column that becomes NOT NULL gets its default in place of NULL. */
 function copiedValue(from: TableModel, to: TableModel, column: string): string {
+  const [was, is] = [from, to].map((table) =>
+    impliedFormat(named(table.columns, column)?.type ?? ''),
+  );
+  const name = quoteAlways(column);
+  // SQLite compares times as text, so they need the spelling that TypeORM writes.
+  const isNewTime = is === 'datetime' && (was === 'text' || was === 'date');
+  const fallback = replacementOfNull(from, to, column);
+  const values = [
+    ...(isNewTime ? [`strftime('%Y-%m-%d %H:%M:%f', ${name})`] : []),
+    name,
+    ...(fallback === undefined ? [] : [textOf(fallback.value)]),
+  ];
+  return values.length === 1 ? name : `coalesce(${values.join(', ')})`;
+}
+
+/** A column that becomes NOT NULL gets its default in place of NULL. */
+export function replacementOfNull(
+  from: TableModel,
+  to: TableModel,
+  column: string,
+): Clause | undefined {
   const [was, is] = [from, to].map((table) => clauseOf(table, column, 'NOT NULL constraint'));
-  const fallback = is && !was ? clauseOf(to, column, 'default') : undefined;
-  const value = quoteAlways(column);
-  return fallback === undefined ? value : `coalesce(${value}, ${textOf(fallback.value)})`;
+  return is && !was ? clauseOf(to, column, 'default') : undefined;
 }
 
 function metadataStatements(from: SchemaModel, to: SchemaModel, table: string): string[] {

@@ -28,7 +28,7 @@ export function tableModel(sql: string): TableModel {
     clauses: constraints
       .filter((it) => it.kind !== 'default' || !is(it.value[0], 'NULL') || it.value.length > 1)
       .map((it) => toClause(it, columns)),
-    options: options.map(({ nodes }) => textOf(nodes)).join(', '),
+    options: options.map(({ nodes, gap }) => withMark(gap, textOf(nodes))),
   };
 }
 
@@ -42,11 +42,17 @@ function toClause(constraint: ParsedConstraint, all: readonly Column[]): Clause 
     owner,
     columns,
     value: 'value' in constraint ? constraint.value : [],
+    members: enumMembers(constraint),
     reference: constraint.kind === 'foreign key' ? constraint : undefined,
     meaning: JSON.stringify([kind, columns.map(foldName).sort(), detailOf(constraint)]),
-    sql: isMarked ? `${ENTITY_MARK} ${sql}` : sql,
+    sql: withMark(gap, sql),
     isFromEntity: isMarked || GENERATED_NAME.test(name ?? '') || isColumnOption(kind, columns, sql),
   };
+}
+
+/** @param gap the comments before `sql` */
+function withMark(gap: string, sql: string): string {
+  return gap.includes(ENTITY_MARK) ? `${ENTITY_MARK} ${sql}` : sql;
 }
 
 function kindOf(constraint: ParsedConstraint): ClauseKind {

@@ -1,8 +1,11 @@
 /** Decides which schemas the new migrations lead to. */
+import { foreignKeyId } from '../compatibility/constraint-changes.js';
 import type { DeclaredSchema } from './read-schemas.js';
 import {
+  blocksDeletes,
   clauseOf,
   columnsOnlyIn,
+  ENTITY_MARK,
   isRequired,
   isSameName,
   named,
@@ -10,6 +13,7 @@ import {
   rowidColumn,
   usesColumn,
   without,
+  withoutRowidOption,
   type Clause,
   type DependentObject,
   type SchemaModel,
@@ -36,7 +40,8 @@ export function targetSchema(
     tables: [
       ...stored.tables.map((table) => {
         const wanted = named(declared.tables, table.name);
-        return wanted === undefined ? table : targetTable(table, wanted);
+        if (wanted !== undefined) return targetTable(table, wanted);
+        return { ...table, clauses: without(table.clauses, blockingKeys(table, stored, declared)) };
       }),
       ...declared.tables.filter(({ name }) => named(stored.tables, name) === undefined),
     ],
@@ -48,6 +53,7 @@ export function targetSchema(
 export function transitionSchema(
   stored: SchemaModel,
   target: SchemaModel,
+  declared: SchemaModel,
   obsolete: readonly DependentObject[],
 ): SchemaModel {
   // A unique index would reject writes of the new release.
@@ -55,12 +61,42 @@ export function transitionSchema(
     (!object.sql.startsWith('CREATE UNIQUE') || obsolete.includes(object)) &&
     named([...target.objects, ...target.tables], object.name) === undefined;
   return {
-    tables: target.tables.map((it) => transitionTable(named(stored.tables, it.name) ?? it, it)),
+    tables: target.tables.map((table) => {
+      const old = named(stored.tables, table.name) ?? table;
+      return named(declared.tables, table.name) ? transitionTable(old, table) : old;
+    }),
     objects: [
       ...stored.objects.filter((it) => target.objects.includes(it) || isPostponed(it)),
       ...without(target.objects, stored.objects),
     ],
   };
+}
+
+/** The foreign keys of removed entities that the target lacks, as `acceptedConstraints` names them. */
+export function leftoverConstraints(stored: SchemaModel, declared: DeclaredSchema): string[] {
+  return stored.tables.flatMap((table) =>
+    blockingKeys(table, stored, declared).map(({ columns }) => foreignKeyId(table.name, columns)),
+  );
+}
+
+/** A removed entity's table stays, but the application can no longer delete the rows that block its other deletes. */
+function blockingKeys(table: TableModel, stored: SchemaModel, declared: DeclaredSchema): Clause[] {
+  const leftovers = stored.tables.filter(
+    ({ name }) => !named([...declared.tables, ...declared.unmanaged], name),
+  );
+  const losesRows = (name: string, others: readonly TableModel[]): boolean => {
+    const parent = named(others, name);
+    if (parent === undefined) return named(leftovers, name) === undefined;
+    return parent.clauses.some(
+      ({ reference }) =>
+        reference?.onDelete === 'CASCADE' && losesRows(reference.parent, without(others, [parent])),
+    );
+  };
+  if (!leftovers.includes(table)) return [];
+  return table.clauses.filter(
+    (it) =>
+      it.isFromEntity && blocksDeletes(it) && losesRows(it.reference?.parent ?? '', leftovers),
+  );
 }
 
 export function counterpart(
@@ -98,7 +134,14 @@ function targetTable(stored: TableModel, declared: TableModel): TableModel {
     ...stored,
     columns: [...columns, ...columnsOnlyIn(declared, stored)],
     clauses: [...kept, ...added],
+    options: targetOptions(stored, declared),
   };
+}
+
+function targetOptions(stored: TableModel, declared: TableModel): readonly string[] {
+  const [has, wanted] = [withoutRowidOption(stored), withoutRowidOption(declared)];
+  if (wanted === undefined) return stored.options.filter((it) => !it.startsWith(ENTITY_MARK));
+  return has === undefined ? [...stored.options, wanted] : stored.options;
 }
 
 /** A handwritten constraint needs neither TypeORM's name nor the parent's columns. */

@@ -7,9 +7,11 @@ import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MigrationInterface } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
+import { declarationOf } from '../../settings/migration-declarations.js';
 import { kindOf } from '../../settings/migration-marks.js';
 import type { ExternalUpdate, SqlExecutor } from '../../settings/schema-update.js';
 import { breakingChanges } from '../compatibility/breaking-changes.js';
+import { describeFalseClaim } from '../compatibility/constraint-changes.js';
 import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
 import {
   guardedIfRowsChange,
@@ -43,6 +45,8 @@ export interface MigrationOptions {
   readonly upTo?: (session: SqlSession) => OwnerVersions | Promise<OwnerVersions>;
   /** Whether an `expand` migration that breaks the previous release fails. By default, it is applied as unmarked. */
   readonly enforceClaims?: boolean;
+  /** Calls `apply` to run a migration of a feature or the application. After a rollback, it can get the same one again. */
+  readonly observe?: (pending: PendingMigration, apply: () => Promise<void>) => Promise<void>;
 }
 
 /** The schema that {@link applyMigrations} migrates to. */
@@ -71,6 +75,7 @@ interface Run extends UnenforcedScope {
   readonly session: SqlSession;
   readonly upTo: OwnerVersions | undefined;
   readonly enforceClaims: boolean;
+  readonly observe: NonNullable<MigrationOptions['observe']>;
   readonly falseClaims: string[];
 }
 
@@ -89,11 +94,12 @@ export async function applyMigrations(
   target: SchemaTarget,
 ): Promise<AppliedMigrations> {
   const { features: declared = [], enforceClaims = false, now = currentDate() } = target;
+  const { observe = (_, apply) => apply() } = target;
   return withoutForeignKeys(session, async ({ guarded }) => ({
     internal: await session.transaction(() => applyInternal(session, target, now)),
     ...(await session.transaction(async () => {
       const upTo = await target.upTo?.(session);
-      const run: Run = { session, guarded, upTo, enforceClaims, falseClaims: [] };
+      const run: Run = { session, guarded, upTo, enforceClaims, observe, falseClaims: [] };
       const features = await applyFeatures(run, declared);
       return {
         external: await applyApplication(run, target.external, now),
@@ -240,7 +246,7 @@ function recordedNames(migrations: readonly ExternalUpdate[]): string[] {
   );
 }
 
-interface PendingMigration {
+export interface PendingMigration {
   readonly owner: string;
   readonly version: number;
   readonly migration: ExternalUpdate;
@@ -264,21 +270,26 @@ async function missingMigrations(
     .slice(applied, upTo === undefined ? undefined : (upTo.get(owner) ?? 0));
 }
 
-async function applyOne(run: Run, { owner, version, migration }: PendingMigration): Promise<void> {
-  const { session } = run;
+async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
+  const { session, observe } = run;
+  const { owner, version, migration } = pending;
   const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
+  const apply = (): Promise<void> => observe(pending, () => execute(migration, session));
   try {
-    if (kindOf(migration) !== 'expand') return await run.guarded(() => execute(migration, session));
+    if (kindOf(migration) !== 'expand') return await run.guarded(apply);
+    const accepted = declarationOf(migration, 'acceptedConstraints');
     const before = await readSchemaSnapshot(session);
     let falseClaim: string | undefined;
     const work = async (): Promise<void> => {
-      await execute(migration, session);
-      const changes = breakingChanges(before, await readSchemaSnapshot(session));
+      await apply();
+      const changes = breakingChanges(before, await readSchemaSnapshot(session), accepted);
       if (changes.length === 0) return;
-      falseClaim = `it is marked with expand(), but can break the previous release: it ${changes.join(', and ')}. Move that change to a contract() migration, or remove the mark`;
+      falseClaim = `it is marked with expand(), but can break the previous release: ${describeFalseClaim(changes)}`;
       if (run.enforceClaims) throw new Error(falseClaim);
     };
-    await (run.enforceClaims ? guardedIfRowsChange(session, work) : run.guarded(work));
+    // An accepted foreign key can orphan rows without changing any.
+    const addsNoKeyToValues = run.enforceClaims && accepted.length === 0;
+    await (addsNoKeyToValues ? guardedIfRowsChange(session, work) : run.guarded(work));
     if (falseClaim === undefined) {
       await new CompatibilityTable(session).add({ owner, version, name: migrationName(migration) });
     } else {

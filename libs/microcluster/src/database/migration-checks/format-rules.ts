@@ -1,0 +1,170 @@
+/**
+ * SQL conditions for the values that keep their meaning when a column changes its format. A value must have the form
+ * that the application writes, because queries would not find any other. SQLite's conversion to the new type counts.
+ */
+
+export interface FormatRule {
+  /** Completes "Each value must be". */
+  readonly expected: string;
+  /** @param v SQL for a value that is not NULL, without an affinity or a collation */
+  holds(v: string): string;
+}
+
+const SAFE_RANGE = `BETWEEN ${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
+const UUID = [8, 4, 4, 4, 12].map((digits) => '[0-9a-f]'.repeat(digits)).join('-');
+const JSON_FORMAT = /json$|\[\]$/;
+const NUMERIC_FORMAT = /^(?:integer|bigint|number|float|decimal\(\d+\))$/;
+
+/** A storage class without a condition is rejected. */
+function byClass(v: string, conditions: Readonly<Record<string, string>>): string {
+  const cases = Object.entries(conditions).map(([name, sql]) => `WHEN '${name}' THEN ${sql}`);
+  return `CASE typeof(${v}) ${cases.join(' ')} ELSE 0 END`;
+}
+
+/** SQLite turns a REAL into text with only 15 digits. */
+function survivesAsText(v: string): string {
+  return `CAST(CAST(${v} AS text) AS real) = ${v}`;
+}
+
+function isInteger(v: string): string {
+  const text = `CAST(CAST(${v} AS integer) AS text) = ${v}`;
+  return byClass(v, { integer: '1', real: `CAST(${v} AS integer) = ${v}`, text });
+}
+
+/** Text must print as itself, which rules out exponents, leading zeros and excess digits. */
+function isNumber(v: string): string {
+  const places = `length(${v}) - instr(${v} || '.', '.')`;
+  const fraction = `printf('%!.*f', ${places}, CAST(${v} AS real))`;
+  const trimmed = (text: string): string => `rtrim(${text}, '0')`;
+  const isSafeInteger = `${isInteger(v)} AND CAST(${v} AS integer) ${SAFE_RANGE}`;
+  const isFraction = `${v} GLOB '*[0-9].[0-9]*' AND ${trimmed(fraction)} = ${trimmed(v)}`;
+  return byClass(v, {
+    integer: isSafeInteger,
+    real: '1',
+    text: `${isSafeInteger} OR ${isFraction}`,
+  });
+}
+
+function hasDigits(v: string, digits: number): string {
+  return `CAST(printf('%.${digits}g', ${v}) AS real) = CAST(${v} AS real)`;
+}
+
+/** The modifier makes SQLite normalize a day that the month lacks. */
+function isDate(v: string): string {
+  return `date(${v}, '+0 days') = ${v}`;
+}
+
+/** The type of a JSON value, and NULL for any other value. */
+function jsonType(v: string): string {
+  return `CASE WHEN typeof(${v}) = 'text' AND json_valid(${v}) THEN json_type(${v}) END`;
+}
+
+const TEXT: FormatRule = {
+  expected: 'text, or a number with at most 15 digits',
+  holds: (v) => byClass(v, { text: '1', integer: '1', real: survivesAsText(v) }),
+};
+
+const JSON_VALUE: FormatRule = {
+  expected: 'valid JSON other than null',
+  holds: (v) =>
+    `${jsonType(v)} IN ('object', 'array', 'text', 'true', 'false') OR ` +
+    `${isNumber(v)} AND ${TEXT.holds(v)}`,
+};
+
+const RULES: ReadonlyMap<string, FormatRule> = new Map(
+  Object.entries<FormatRule>({
+    text: TEXT,
+    'simple-array': { ...TEXT, expected: 'a list whose elements are separated by commas' },
+    json: JSON_VALUE,
+    'simple-json': JSON_VALUE,
+    uuid: {
+      expected: 'a UUID in lower case',
+      holds: (v) => byClass(v, { text: `${v} GLOB '${UUID}'` }),
+    },
+    bigint: { expected: 'a 64-bit integer in plain digits', holds: isInteger },
+    integer: {
+      expected: 'an integer in plain digits that a JavaScript number can hold',
+      holds: (v) => `${isInteger(v)} AND CAST(${v} AS integer) ${SAFE_RANGE}`,
+    },
+    number: {
+      expected: 'a number in plain digits that a JavaScript number can hold',
+      holds: isNumber,
+    },
+    float: {
+      expected: 'a number with at most 6 digits',
+      holds: (v) => `${isNumber(v)} AND ${hasDigits(v, 6)}`,
+    },
+    boolean: { expected: '0 or 1', holds: (v) => `${v} IN (0, 1, '0', '1')` },
+    blob: { expected: 'a blob', holds: (v) => byClass(v, { blob: '1' }) },
+    date: { expected: 'a date such as 2026-01-31', holds: (v) => byClass(v, { text: isDate(v) }) },
+    time: {
+      expected: 'a time such as 12:00:00',
+      holds: (v) => byClass(v, { text: `time(${v}) = substr(${v}, 1, 8)` }),
+    },
+    datetime: {
+      expected: 'a time such as 2026-01-31 12:00:00.000, in UTC or with a zone',
+      holds: (v) =>
+        byClass(v, {
+          text:
+            `${isDate(`substr(${v}, 1, 10)`)} AND datetime(${v}) NOT NULL AND ` +
+            `${v} NOT GLOB '*.[0-9][0-9][0-9]*[1-9]'`,
+        }),
+    },
+  }),
+);
+
+/** No value satisfies the rule of a format that we cannot check. */
+export function ruleOf(format: string): FormatRule {
+  if (format.endsWith('[]')) return arrayRule(format.slice(0, -2));
+  const scale = scaleOf(format);
+  if (scale === undefined) {
+    return (
+      RULES.get(format) ?? {
+        expected: 'NULL, because that format cannot be verified',
+        holds: () => '0',
+      }
+    );
+  }
+  return {
+    expected: `a number with at most 15 digits, and at most ${scale} after the point`,
+    holds: (v) =>
+      `${isNumber(v)} AND ${hasDigits(v, 15)} AND round(${v}, ${scale}) = CAST(${v} AS real)`,
+  };
+}
+
+export function scaleOf(format: string): number | undefined {
+  const digits = /^decimal\((\d+)\)$/.exec(format)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
+function arrayRule(format: string): FormatRule {
+  const element = ruleOf(format);
+  const isNumeric = NUMERIC_FORMAT.test(format) && format !== 'bigint';
+  const types =
+    format === 'boolean' ? ['true', 'false'] : isNumeric ? ['integer', 'real'] : ['text'];
+  const isValid = `e.type IN ('${types.join("', '")}') AND (${element.holds('(+e.atom)')})`;
+  return {
+    expected: `a JSON array of ${format === 'boolean' ? 'booleans' : isNumeric ? 'numbers' : 'strings'}${format === 'text' || format === 'boolean' ? '' : `, each ${element.expected}`}`,
+    holds: (v) =>
+      `CASE ${jsonType(v)} WHEN 'array' THEN NOT EXISTS (SELECT 1 FROM json_tree(${v}) AS e ` +
+      `WHERE e.type NOT IN ('array', 'null') AND (${isValid}) IS NOT TRUE) END`,
+  };
+}
+
+/**
+ * The condition for a value that is valid in both formats, but means something else in each. A value that is not valid
+ * in `from` has already been converted by the migration.
+ */
+export function isReinterpreted(v: string, from: string, to: string): string {
+  const isList = `instr(${v}, ',') > 0`;
+  if (from === 'boolean') return NUMERIC_FORMAT.test(to) ? '0' : `typeof(${v}) = 'integer'`;
+  // Single precision hides the error in the last digits.
+  if (from === 'float') return `NOT ${hasDigits(v, 9)}`;
+  if (from === 'simple-array')
+    return JSON_FORMAT.test(to) ? `${jsonType(v)} IS NOT 'array'` : isList;
+  if (!JSON_FORMAT.test(from)) return to === 'simple-array' ? isList : '0';
+  if (JSON_FORMAT.test(to)) return '0';
+  // An application can parse an object itself, but would take a string's quotes or a list for the value.
+  const isListMeant = from.endsWith('[]') || to === 'simple-array';
+  return `${jsonType(v)} IN ('text', 'null'${isListMeant ? ", 'array', 'object'" : ''})`;
+}

@@ -1,0 +1,140 @@
+/** Warns the developer of what a migration deletes or changes, and of where it depends on the existing rows. */
+import { foldName } from '../sql/sql-literals.js';
+import { clauseLabel, label, newTables } from './describe-changes.js';
+import type { DeclaredSchema } from './read-schemas.js';
+import {
+  clauseOf,
+  columnsOnlyIn,
+  commonTables,
+  isRequired,
+  isSameName,
+  named,
+  usesColumn,
+  without,
+  type Clause,
+  type SchemaModel,
+  type TableModel,
+} from './schema-model.js';
+import { replacementOfNull } from './schema-statements.js';
+import { counterpart, isSameConstraint } from './target-schema.js';
+
+export function describeRisks(from: SchemaModel, to: SchemaModel): string[] {
+  const lost = from.objects.filter((it) => !it.isFromEntity && !counterpart(to.objects, it));
+  return [
+    ...commonTables(from, to).flatMap((pair) => tableRisks(...pair)),
+    ...without(to.objects, from.objects)
+      .filter(({ table, sql }) => sql.startsWith('CREATE UNIQUE') && named(from.tables, table))
+      .map(
+        ({ name, table }) =>
+          `The migration fails if existing rows of ${label(table)} violate the unique index ${label(name)}.`,
+      ),
+    ...lost.map(({ type, name }) => lostWithColumn(`The ${type} ${label(name)}`)),
+  ];
+}
+
+/** The columns in which a release does not expect the NULL that the other one can write. */
+export function describeNulls(
+  release: string,
+  expected: SchemaModel,
+  transition: SchemaModel,
+): string[] {
+  return commonTables(expected, transition).flatMap(([table, actual]) =>
+    without(table.clauses, actual.clauses)
+      .filter(({ kind }) => kind === 'NOT NULL constraint')
+      .map(
+        ({ owner = '' }) =>
+          `During the upgrade, ${release} can read NULL from ${label(table.name, owner)}.`,
+      ),
+  );
+}
+
+/** Finds the new tables that have all columns of a table without an entity, or that join the same tables. */
+export function describeRenamedTables(stored: SchemaModel, declared: DeclaredSchema): string[] {
+  const known = [...declared.tables, ...declared.unmanaged];
+  const resembles = (old: TableModel, table: TableModel): boolean =>
+    columnsOnlyIn(old, table).length === 0 ||
+    (joinedTables(old) !== '' && joinedTables(old) === joinedTables(table));
+  return newTables(stored, declared).flatMap((table) =>
+    stored.tables
+      .filter((old) => !named(known, old.name) && resembles(old, table))
+      .map(
+        (old) =>
+          `The new table ${label(table.name)} starts empty, and looks like a rename of ${label(old.name)}. ` +
+          `To keep the rows, delete this migration and generate it with --rename ${old.name}=${table.name}.`,
+      ),
+  );
+}
+
+/** Empty unless every column of the table belongs to a foreign key. */
+function joinedTables({ columns, clauses }: TableModel): string {
+  const keys = clauses.flatMap(({ reference }) => reference ?? []);
+  const isJunction = columns.every(({ name }) => keys.some((key) => key.columns.includes(name)));
+  return isJunction
+    ? keys
+        .map(({ parent }) => foldName(parent))
+        .sort()
+        .join()
+    : '';
+}
+
+function tableRisks(from: TableModel, to: TableModel): string[] {
+  const [added, dropped] = [columnsOnlyIn(to, from), columnsOnlyIn(from, to)];
+  const gained = without(to.clauses, from.clauses);
+  const filled = to.columns.filter((it) => !added.includes(it) || clauseOf(to, it.name, 'default'));
+  const canFail = (clause: Clause): boolean => {
+    const { kind, owner = '', meaning } = clause;
+    if (named(added, owner) || from.clauses.some((it) => it.meaning === meaning)) return false;
+    const members = clauseOf(from, owner, 'enum check')?.members;
+    if (members?.every((member) => clause.members?.includes(member))) return false;
+    if (kind === 'NOT NULL constraint') return !clauseOf(to, owner, 'default');
+    return !['default', 'collation', 'expression'].includes(kind) && usesColumn(clause, filled);
+  };
+  const nowComputed = from.columns.filter(
+    ({ name }) => clauseOf(to, name, 'expression') && !clauseOf(from, name, 'expression'),
+  );
+  const nowFilled = from.columns.filter(({ name }) => replacementOfNull(from, to, name));
+  const redirected = gained.filter((clause) =>
+    from.clauses.some(
+      (old) =>
+        old.reference &&
+        isSameConstraint(old, clause) &&
+        !isSameName(old.reference.parent, clause.reference?.parent),
+    ),
+  );
+  const ignoresCase = gained.some(
+    ({ kind, owner = '', sql }) =>
+      kind === 'collation' && /nocase/i.test(sql) && !named(added, owner),
+  );
+  return [
+    ...nowFilled.map(({ name }) => `The default replaces NULL in ${label(to.name, name)}.`),
+    ...redirected.map(
+      ({ columns, reference }) =>
+        `The existing values of ${columns.map((it) => label(to.name, it)).join(', ')} then refer to rows of ${label(reference?.parent ?? '')}.`,
+    ),
+    ...(ignoresCase
+      ? [`The migration fails if unique values in ${label(to.name)} differ only in letter case.`]
+      : []),
+    ...dropped.map(({ name }) => `Dropping the column ${label(to.name, name)} deletes its data.`),
+    ...nowComputed.map(
+      ({ name }) => `Computed values replace the data in ${label(to.name, name)}.`,
+    ),
+    ...added
+      .filter((column) => isRequired(to, column))
+      .map(
+        ({ name }) =>
+          `The new column ${label(to.name, name)} is NOT NULL and has no default, so the migration fails if the ` +
+          "table has rows. Add a value to the migration's INSERT, or delete the migration and make the column " +
+          'nullable or give it a default.',
+      ),
+    ...gained
+      .filter(canFail)
+      .map((it) => `The migration fails if an existing row violates ${clauseLabel(to, it)}.`),
+    ...from.clauses
+      .filter((it) => !it.isFromEntity && usesColumn(it, dropped))
+      .map(({ sql }) => lostWithColumn(`${sql} of ${label(to.name)}`)),
+  ];
+}
+
+function lostWithColumn(subject: string): string {
+  return `${subject} uses a dropped column, and is dropped with it. If you still need it, create a new version in the migration.`;
+}
