@@ -9,6 +9,7 @@ import { ENGINES } from '../database/engine/engines.fixture.js';
 import { applyMigrations } from '../database/schema/migrations.js';
 import { sessionsOf } from '../database/sql/typeorm-session.js';
 import { takeBackup } from '../operations/backup/take-backup.js';
+import { contract, expand } from '../settings/migration-marks.js';
 import type { SchemaUpdate } from '../settings/schema-update.js';
 import { MicroclusterModule } from './microcluster.module.js';
 import { tryUpdates } from './try-updates.js';
@@ -28,6 +29,8 @@ const uniqueNotes: SchemaUpdate = async (db) => {
 let directory: string;
 let backup: string;
 let haveHooksRun = false;
+let lines: string[];
+const report = (line: string) => void lines.push(line);
 
 @Injectable()
 class Hooked implements OnModuleInit {
@@ -56,6 +59,7 @@ function application(migrations: readonly SchemaUpdate[]) {
 }
 
 beforeEach(async () => {
+  lines = [];
   directory = await mkdtemp(path.join(tmpdir(), 'try-updates-'));
   backup = path.join(directory, 'backup');
   const database = await ENGINES[0]?.open();
@@ -80,18 +84,37 @@ afterEach(() => rm(directory, { recursive: true }));
 
 it('reports the pending migrations and how long they take', async () => {
   expect(
-    await tryUpdates(application([createNotes, addAuthors]), (args) => args, backup, signal),
+    await tryUpdates(
+      application([createNotes, addAuthors]),
+      (args) => args,
+      backup,
+      signal,
+      report,
+    ),
   ).toMatch(
     /^The pending migrations can be applied: 2\. They took \d+\.\d s on a copy of the data\nThis is a waiting upgrade.* migration 2 is not marked/,
   );
-  expect(await tryUpdates(application([createNotes]), (args) => args, backup, signal)).toBe(
+  expect(await tryUpdates(application([createNotes]), (args) => args, backup, signal, report)).toBe(
     'No migrations are pending for this release',
   );
 });
 
+it('reports its steps, and the data that a contract deletes', async () => {
+  const dropText = contract<SchemaUpdate>(async (db) => {
+    await db.execute('ALTER TABLE notes DROP COLUMN text');
+  });
+  const release = application([createNotes, expand(addAuthors), dropText]);
+
+  expect(await tryUpdates(release, (args) => args, backup, signal, report)).toMatch(
+    /\nThe upgrade deletes this data:\n {2}- 2 values of the column "notes"."text"$/,
+  );
+  expect(lines[0]).toBe('[0 s] Starting the dry run');
+  expect(lines.join()).toMatch(/Copying the data.*Applying migration 2.*Applying migration 3/);
+});
+
 it("fails with the database's error, without touching the state directory or running a hook", async () => {
   const release = application([createNotes, addAuthors, uniqueNotes]);
-  await expect(tryUpdates(release, (args) => args, backup, signal)).rejects.toThrow(
+  await expect(tryUpdates(release, (args) => args, backup, signal, report)).rejects.toThrow(
     /^Failed to apply update 3: .*UNIQUE constraint failed: notes.text/,
   );
   expect(await readdir(directory)).toEqual(['backup']);

@@ -2,15 +2,19 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { performance } from '@microcluster/dqlite/internal/timers';
 import type { Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
-import { SchemaGate, type UpgradeTrial } from '../cluster/upgrade/schema-gate.js';
+import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+import type { UpgradeTrial } from '../cluster/upgrade/upgrade-trials.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
-import { hasApplied, type AppliedMigrations } from '../database/schema/migrations.js';
+import { hasApplied } from '../database/schema/migrations.js';
 import { withCopy } from '../database/migration-dry-run/database-copy.js';
+import {
+  DryRunProgress,
+  type DryRunStatus,
+} from '../database/migration-dry-run/dry-run-progress.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
@@ -19,7 +23,7 @@ import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
 
-/** The result is the only output of a dry run, so the daemon's log is discarded. */
+/** A dry run prints only its progress and its result, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
@@ -27,7 +31,8 @@ const SILENT = { log: () => undefined, warn: () => undefined, error: () => undef
  *
  * @param adjust applies the daemon's flags
  * @param backup the backup file to use. Default: a new backup of the member in the application's state directory.
- * @returns the result, and on a second line the kind of upgrade
+ * @param report receives a line for each step, and for its progress
+ * @returns the result, on a second line the kind of upgrade, and then the data that it deletes
  * @throws SchemaUpdateError if a migration fails
  * @throws MicroclusterError or MicroclusterClientError if the data cannot be read
  */
@@ -36,11 +41,15 @@ export async function tryUpdates(
   adjust: DaemonArgsAdjustment,
   backup: string | undefined,
   signal: AbortSignal,
+  report: (line: string) => void,
 ): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'updates-'));
+  const progress = new DryRunProgress((status) => report(describeStatus(status)));
   try {
-    return await dryRunIn(directory, module, adjust, backup, signal);
+    progress.begin('Starting the dry run');
+    return await dryRunIn(directory, module, adjust, backup, progress, signal);
   } finally {
+    progress.stop();
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });
   }
 }
@@ -50,6 +59,7 @@ async function dryRunIn(
   module: Type,
   adjust: DaemonArgsAdjustment,
   backup: string | undefined,
+  progress: DryRunProgress,
   signal: AbortSignal,
 ): Promise<string> {
   const { app, stateDir } = await createApplication(module, adjust, path.join(directory, 'state'));
@@ -57,22 +67,21 @@ async function dryRunIn(
     let file = backup;
     if (file === undefined) {
       file = path.join(directory, 'backup');
+      progress.begin('Backing up the member');
       await backUp(stateDir, file, signal);
     }
     const { engine = 'dqlite' } = app.get<ParsedDaemonArgs>(DAEMON_ARGS);
     const recorded =
       stateDir === '' ? undefined : await recordedEngine(path.join(stateDir, 'database'));
+    progress.begin('Verifying the backup');
     await verifyBackup(file, file, signal);
     const copy = path.join(directory, 'copy');
     await mkdir(copy);
     const name = recorded ?? engine;
-    const records = backupContents(file, file, name, signal);
+    const records = progress.copying(backupContents(file, file, name, signal));
     return await withCopy(copy, name, records, signal, async (sql) => {
-      const began = performance.now();
-      const trial = await app.get(SchemaGate).tryOn(sql, signal);
-      return [summarize(trial.applied, performance.now() - began), ...describeKind(trial)].join(
-        '\n',
-      );
+      const trial = await app.get(SchemaGate).tryOn(sql, progress, signal);
+      return [summarize(trial), ...describeKind(trial), ...describeDeletions(trial)].join('\n');
     });
   } finally {
     await app.close();
@@ -113,7 +122,16 @@ async function createApplication(
   return { app, stateDir };
 }
 
-function summarize(applied: AppliedMigrations, ms: number): string {
+function describeStatus({ step, rows, seconds }: DryRunStatus): string {
+  return `[${seconds} s] ${step}${rows === undefined ? '' : `: ${rows} rows`}`;
+}
+
+function describeDeletions({ deleted }: UpgradeTrial): string[] {
+  if (deleted.length === 0) return [];
+  return ['The upgrade deletes this data:', ...deleted.map((it) => `  - ${it}`)];
+}
+
+function summarize({ applied, ms }: UpgradeTrial): string {
   if (!hasApplied(applied)) return 'No migrations are pending for this release';
   const { internal, external, features = [] } = applied;
   const numbers = [

@@ -1,6 +1,11 @@
 /** Runs this release's migrations, on the cluster's database or on another one. The caller decides when. */
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import {
+  measureDeletions,
+  type DryRunResult,
+} from '../../database/migration-dry-run/deleted-data.js';
+import type { DryRunProgress } from '../../database/migration-dry-run/dry-run-progress.js';
+import {
   applyMigrations,
   hasApplied,
   isMigrated,
@@ -57,6 +62,17 @@ export class Migrator {
 
   applyIn(session: SqlSession, options?: MigrationOptions): Promise<AppliedMigrations> {
     return applyMigrations(session, { ...this.target, ...options });
+  }
+
+  /** Applies the migrations to a copy, with the checks of an upgrade. */
+  dryRunIn(
+    session: SqlSession,
+    progress: DryRunProgress,
+    options?: MigrationOptions,
+  ): Promise<DryRunResult> {
+    return measureDeletions(session, progress, (observed) =>
+      this.applyIn(session, { ...options, ...observed, enforceClaims: true }),
+    );
   }
 
   /** Runs `work` with a session on `engine`, and closes the engine. */

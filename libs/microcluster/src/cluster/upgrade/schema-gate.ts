@@ -22,8 +22,6 @@ import {
   announceRelease,
   readSchemaState,
   ruleOutRollback,
-  hasOlder,
-  schemaOf,
   type SchemaState,
 } from '../../database/schema/schema-state.js';
 import type { AppliedMigrations, MigrationOptions } from '../../database/schema/migrations.js';
@@ -31,7 +29,7 @@ import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
-import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
+import type { DryRunProgress } from '../../database/migration-dry-run/dry-run-progress.js';
 import { errorMessage } from '../../errors/causes.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';
@@ -54,6 +52,7 @@ import { rejectReplacedMigrations } from './replaced-migrations.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 import { upgradeStatus, type UpgradeStatus } from './upgrade-status.js';
+import { UpgradeTrials, type UpgradeTrial } from './upgrade-trials.js';
 
 /** A file of statements that run once at the next start (protocol.md, "State directory"). */
 const PATCH_FILE = 'patch.global.sql';
@@ -67,13 +66,6 @@ export type OnUpgraded = (member: string, from: SchemaVersions, to: SchemaVersio
  */
 export type Waiting = (blockedBy: readonly string[], failure?: string) => void;
 
-export interface UpgradeTrial {
-  readonly applied: AppliedMigrations;
-  /** `undefined` if the upgrade is online. */
-  readonly waitingReason: string | undefined;
-  readonly hasContracts: boolean;
-}
-
 /** Another member has changed its release between the comparison and the migrations. */
 class ComparisonOutdatedError extends Error {}
 
@@ -82,6 +74,7 @@ export class SchemaGate implements MarkedRelease {
   readonly kinds: MarkedRelease['kinds'];
   readonly compatibility: Compatibility;
   private readonly migrator: Migrator;
+  private readonly trials: UpgradeTrials;
   private waitingReason: string | undefined;
   private contractFailure: string | undefined;
 
@@ -99,6 +92,7 @@ export class SchemaGate implements MarkedRelease {
   ) {
     const target = { extensions, external: args.migrations, features: features.all };
     this.migrator = new Migrator(dataSource, target, args.logger);
+    this.trials = new UpgradeTrials({ args, dataSource, migrator: this.migrator }, this);
     this.kinds = new Map(
       [...this.migrator.lists].map(([owner, list]) => [owner, list.map(kindOf)]),
     );
@@ -174,18 +168,8 @@ export class SchemaGate implements MarkedRelease {
    * @param copy is closed afterwards
    * @throws SchemaUpdateError if the upgrade would fail
    */
-  tryOn(copy: SqlEngine, signal: AbortSignal): Promise<UpgradeTrial> {
-    const { args, migrator } = this;
-    return migrator.withSession(copy, signal, async (session, dataSource) => {
-      const state = await readSchemaState(session);
-      await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
-      const applied = await migrator.applyIn(session, { enforceClaims: true });
-      const { targets, waitingReason } = planUpgrade('', this, state);
-      const hasContracts = [...pendingVersions(this, state)].some(
-        ([owner, version]) => version !== targets.get(owner),
-      );
-      return { applied, waitingReason, hasContracts };
-    });
+  tryOn(copy: SqlEngine, progress: DryRunProgress, signal: AbortSignal): Promise<UpgradeTrial> {
+    return this.trials.whole(copy, progress, signal);
   }
 
   /**
@@ -249,7 +233,7 @@ export class SchemaGate implements MarkedRelease {
       else await this.apply({ upTo: () => new Map() });
       return false;
     }
-    await this.dryRun(name, state, hasFailed, signal);
+    await this.trials.beforeAnnouncement(name, state, hasFailed, signal);
     // The stored release of this member may be what keeps the others with its new release waiting.
     let isLast = Object.values(planUpgrade('', this, state).checks).some(
       ({ kind }) => kind === 'wait',
@@ -318,32 +302,6 @@ export class SchemaGate implements MarkedRelease {
     const isApplied = await this.dataSource.retrying(apply, RETRY_OPTIONS);
     if (isApplied) this.args.logger.log({ event: 'patch-applied', file });
     return isApplied;
-  }
-
-  /**
-   * The last member to be upgraded skips the dry run: the cluster is out of service in the meantime, and a migration
-   * that fails on the real data is rolled back anyway. There are two exceptions. The framework's migrations run in a
-   * separate transaction, which would stay committed. A migration that has failed before should not lock the database
-   * again.
-   */
-  private async dryRun(
-    name: string,
-    state: SchemaState,
-    hasFailed: boolean,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { targets } = planUpgrade(name, this, state);
-    const others = state.members.filter((member) => member.name !== name && !isHalfJoined(member));
-    const isNeeded = [...targets].some(
-      ([owner, version]) =>
-        version > schemaOf(state, owner).applied && (hasFailed || hasOlder(others, owner, targets)),
-    );
-    if (!isNeeded && this.versions.internal <= state.internal) return;
-    const { stateDir, minimumFreeBytes, updateTrialTimeout: timeoutMs, logger } = this.args;
-    const apply = (copy: SqlEngine, timeout: AbortSignal) =>
-      this.applyOn(copy, timeout, { upTo: () => targets, enforceClaims: true });
-    const deps = { stateDir, minimumFreeBytes, timeoutMs, logger, apply };
-    await dryRunMigrations(deps, this.dataSource, signal);
   }
 
   private async applyUnlessRejected(name: string): Promise<'migrated' | 'unchanged' | 'rejected'> {

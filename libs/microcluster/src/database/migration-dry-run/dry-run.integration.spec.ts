@@ -2,7 +2,6 @@
 import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { SqlEngine } from '@microcluster/dqlite';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { SchemaUpdate } from '../../settings/schema-update.js';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
@@ -10,7 +9,8 @@ import { guardSchema } from '../schema/schema-guard.js';
 import { applyMigrations } from '../schema/migrations.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import { describeShortage } from './copy-resources.js';
-import { dryRunMigrations } from './dry-run.js';
+import { measureDeletions } from './deleted-data.js';
+import { dryRunMigrations, type DryRunDeps } from './dry-run.js';
 
 const MIB = 1024 * 1024;
 const createNotes: SchemaUpdate = async (db) => {
@@ -24,6 +24,8 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   let database: OpenDatabase;
   let stateDir: string;
   let events: object[];
+  const steps = new Set<unknown>();
+  const started = { event: 'schema-trial-started' };
 
   beforeAll(async () => {
     database = await open();
@@ -38,6 +40,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   beforeEach(async () => {
     stateDir = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
     events = [];
+    steps.clear();
     await database.engine.run('DELETE FROM notes');
   });
   // Fails if the dry run has left files behind.
@@ -53,15 +56,21 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   }
 
   function dryRun(update: SchemaUpdate, limits: { timeoutMs?: number; minimumFreeBytes?: number }) {
-    const keep = (event: object) => {
-      events.push(event);
+    const keep = (event: { event: string; step?: unknown }) => {
+      if (event.event === 'schema-trial-progress') steps.add(event.step);
+      else events.push(event);
     };
-    const apply = async (copy: SqlEngine, signal: AbortSignal) => {
+    const target = { extensions: [], external: [createNotes, update] };
+    const apply: DryRunDeps['apply'] = async (copy, progress, signal) => {
       const dataSource = database.dataSource.onEngine(copy);
       await dataSource.initialize();
-      return dataSource
-        .withOptions({ signal }, () => migrate({ dataSource }, [createNotes, update]))
-        .finally(() => dataSource.destroy());
+      const measure = () =>
+        sessionsOf(dataSource)((session) =>
+          measureDeletions(session, progress, (options) =>
+            applyMigrations(session, { ...target, ...options }),
+          ),
+        );
+      return dataSource.withOptions({ signal }, measure).finally(() => dataSource.destroy());
     };
     const deps = { stateDir, timeoutMs: 60_000, minimumFreeBytes: 0, ...limits, apply };
     return dryRunMigrations(
@@ -75,9 +84,52 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('two')`);
     await dryRun(uniqueNotes, {});
     expect(events).toEqual([
+      started,
       { event: 'schema-tried', internal: [], external: [2], ms: expect.any(Number) },
     ]);
+    expect([...steps]).toEqual(
+      expect.arrayContaining(['Copying the data', 'Applying migration 2']),
+    );
     await database.engine.run(`INSERT INTO notes VALUES ('one')`);
+  });
+
+  it.each([
+    [['DROP TABLE notes'], ['3 rows of the table "notes"']],
+    [["DELETE FROM notes WHERE text = 'one'"], ['1 row of the table "notes"']],
+    [
+      [
+        'ALTER TABLE notes ADD id',
+        'ALTER TABLE notes DROP text',
+        "ALTER TABLE notes ADD text DEFAULT ''",
+      ],
+      ['2 values of the column "notes"."text"'],
+    ],
+    [
+      ['ALTER TABLE notes RENAME TO memos', "UPDATE memos SET text = nullif(text, 'one')"],
+      ['1 value of the column "notes"."text"'],
+    ],
+    [['ALTER TABLE notes RENAME TO memos', 'ALTER TABLE memos RENAME text TO body'], undefined],
+    [
+      [
+        'CREATE TEMP TABLE saved AS SELECT * FROM notes',
+        'DROP TABLE notes',
+        'CREATE TABLE notes (body TEXT)',
+        'INSERT INTO notes SELECT text FROM saved',
+        'DROP TABLE saved',
+      ],
+      undefined,
+    ],
+  ])('count what %j deletes', async (statements, deleted) => {
+    await database.engine.run(`INSERT INTO notes VALUES ('one'), ('two'), (NULL)`);
+
+    await dryRun(async (db) => {
+      for (const sql of statements) await db.execute(sql);
+    }, {});
+
+    expect(events.slice(1)).toEqual([
+      expect.objectContaining({ event: 'schema-tried' }),
+      ...(deleted ? [{ event: 'schema-deletes-data', deleted }] : []),
+    ]);
   });
 
   it("fail on conflicting data, with the database's error message", async () => {
@@ -85,7 +137,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     await expect(dryRun(uniqueNotes, {})).rejects.toThrow(
       /^Failed to apply update 2: .*UNIQUE constraint failed: notes.text/,
     );
-    expect(events).toEqual([]);
+    expect(events).toEqual([started]);
   });
 
   it('are skipped if time or disk space runs out', async () => {
@@ -98,7 +150,9 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     await dryRun(uniqueNotes, { minimumFreeBytes: 2 ** 60 });
     await dryRun(endless, { timeoutMs: 0 });
     expect(events).toEqual([
+      started,
       { event: 'schema-trial-skipped', reason: expect.any(String) },
+      started,
       { event: 'schema-trial-skipped', reason: expect.stringContaining('MiB of disk') },
     ]);
   });

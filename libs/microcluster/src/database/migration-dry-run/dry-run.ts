@@ -7,9 +7,10 @@ import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import { readContents } from '../schema/read-contents.js';
-import type { AppliedMigrations } from '../schema/migrations.js';
 import { isMigrationFault } from './migration-fault.js';
 import { withCopy } from './database-copy.js';
+import type { DryRunResult } from './deleted-data.js';
+import { DryRunProgress } from './dry-run-progress.js';
 import { describeShortage, measureResources } from './copy-resources.js';
 
 /** The dependencies of a dry run. */
@@ -22,7 +23,11 @@ export interface DryRunDeps {
   readonly minimumFreeBytes: number;
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   /** Applies the missing migrations to the copy, and closes its engine. */
-  readonly apply: (copy: SqlEngine, signal: AbortSignal) => Promise<AppliedMigrations>;
+  readonly apply: (
+    copy: SqlEngine,
+    progress: DryRunProgress,
+    signal: AbortSignal,
+  ) => Promise<DryRunResult>;
 }
 
 /**
@@ -39,6 +44,10 @@ export async function dryRunMigrations(
   const { stateDir, timeoutMs, minimumFreeBytes, logger } = deps;
   if (timeoutMs === 0) return;
   const began = performance.now();
+  logger.log({ event: 'schema-trial-started' });
+  const progress = new DryRunProgress((status) =>
+    logger.log({ event: 'schema-trial-progress', ...status }),
+  );
   const options = {
     signal: AbortSignal.any([signal, timeLimit(timeoutMs)]),
     deadlineMs: timeoutMs,
@@ -55,34 +64,38 @@ export async function dryRunMigrations(
       logger.warn({ event: 'schema-trial-skipped', reason: shortage });
       return;
     }
-    const applied = await source.retrying(
-      () => copyAndApply(deps, engine, options.signal),
+    const { applied, deleted } = await source.retrying(
+      () => copyAndApply(deps, engine, progress, options.signal),
       options,
     );
     logger.log({ event: 'schema-tried', ...applied, ms: Math.round(performance.now() - began) });
+    if (deleted.length > 0) logger.warn({ event: 'schema-deletes-data', deleted });
   } catch (error) {
     signal.throwIfAborted();
     if (isMigrationFault(error)) throw error;
     const reason = errorMessage(error);
     logger.warn({ event: 'schema-trial-skipped', reason });
+  } finally {
+    progress.stop();
   }
 }
 
 async function copyAndApply(
   { stateDir, timeoutMs, apply }: DryRunDeps,
   sql: SqlEngine,
+  progress: DryRunProgress,
   signal: AbortSignal,
-): Promise<AppliedMigrations> {
+): Promise<DryRunResult> {
   const options = { signal, deadlineMs: timeoutMs };
   const connection = await sql.acquire({ signal });
   try {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
-    const records = readContents(connection, options);
+    const records = progress.copying(readContents(connection, options));
     return await withScratchDirectory(stateDir, randomUUID(), (directory) =>
       withCopy(directory, sql.name, records, signal, async (copy) => {
         await connection.rollback();
-        return apply(copy, signal);
+        return apply(copy, progress, signal);
       }),
     );
   } finally {

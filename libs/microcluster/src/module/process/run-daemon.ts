@@ -106,7 +106,8 @@ async function run(
     const backup = tryUpdates === true ? undefined : tryUpdates;
     const signal = abortOn(options.signals ?? STOP_SIGNALS);
     const dryRun = await import('../try-updates.js');
-    process.exit(await print(() => dryRun.tryUpdates(module, adjust, backup, signal)));
+    const log = (line: string): void => void process.stderr.write(`${line}\n`);
+    process.exit(await print(() => dryRun.tryUpdates(module, adjust, backup, signal, log)));
   }
   const { logger = new DaemonLogger(options.logs) } = options;
   const manager = ServiceManager.fromEnvironment(logger === false ? SILENT : logger);
