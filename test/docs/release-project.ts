@@ -1,7 +1,6 @@
 /** A generated project that keeps a build of each release, and members that can run any of them. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
@@ -37,7 +36,7 @@ export class ReleaseProject {
     const { code, output } = await this.sandbox.run(
       script.replace('npx microcluster', 'microcluster'),
     );
-    expect(code, output).toBe(status);
+    if (code !== status) throw new Error(`${script} exited with ${code}:\n${output}`);
     return output;
   }
 
