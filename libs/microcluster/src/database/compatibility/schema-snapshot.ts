@@ -56,7 +56,12 @@ export async function readSchemaSnapshot(db: Queryable): Promise<SchemaSnapshot>
   const rows = await db.query(
     `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
   );
-  return snapshotOf(objectRows.parse(rows).map((row) => ({ kind: 'object', ...row })));
+  return snapshotOf(parseObjects(rows));
+}
+
+/** @param rows those of `sqlite_master`, with `tbl_name` as `table` */
+export function parseObjects(rows: unknown): SchemaObject[] {
+  return objectRows.parse(rows).map((row) => ({ kind: 'object', ...row }));
 }
 
 export function snapshotOf(objects: readonly SchemaObject[]): SchemaSnapshot {

@@ -7,6 +7,7 @@ import {
   type Nodes,
   type ParsedColumn,
   type ParsedConstraint,
+  type ParsedForeignKey,
 } from '@microcluster/dqlite/internal';
 import { keyOf, normalize } from '../sql/sql-comparison.js';
 
@@ -34,15 +35,8 @@ export interface UniqueKey {
   readonly index?: string;
 }
 
-export interface ForeignKey {
-  readonly columns: readonly string[];
-  readonly parent: string;
-  /** Empty if the key refers to the parent's primary key without naming its columns. */
-  readonly parentColumns: readonly string[];
-  readonly onDelete: string;
-  readonly onUpdate: string;
-  readonly isDeferred: boolean;
-}
+/** With its names in lower case. */
+export type ForeignKey = Omit<ParsedForeignKey, 'kind'>;
 
 export interface TableDefinition {
   readonly columns: ReadonlyMap<string, Column>;

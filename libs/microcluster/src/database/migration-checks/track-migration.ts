@@ -4,25 +4,17 @@
  */
 import { classifyAll, parseCreateTable, textOf } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
-import { z } from 'zod';
+import { parseObjects } from '../compatibility/schema-snapshot.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import { foldName } from '../sql/sql-literals.js';
 import { copiedColumns, type TrackedColumn, type TrackedTable } from './copied-columns.js';
 import { itemKey, type MigrationEffect, type SchemaItem } from './schema-item.js';
 
-const objectRows = z.array(
-  z.object({
-    type: z.enum(['table', 'index', 'trigger']),
-    name: z.string(),
-    table: z.string(),
-    sql: z.string(),
-  }),
-);
 /** A migration may hold rows in a temporary table while it recreates their own. */
 const OBJECTS = `SELECT type, name, tbl_name AS "table", sql
   FROM (SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master)
-  WHERE type <> 'view' AND name NOT GLOB 'sqlite_*'`;
+  WHERE name NOT GLOB 'sqlite_*'`;
 
 /** @param migration runs its statements through `runner` */
 export async function trackMigration(
@@ -116,8 +108,10 @@ class Tracker {
 
   /** Whether `part` is new, and has the first or the last name of `old`. */
   private replaces<T extends TrackedTable | TrackedColumn>(part: T, old: T): boolean {
-    const names = [old.name, this.original.get(old)?.name ?? ''].map(foldName);
-    return !this.original.has(part) && names.includes(foldName(part.name));
+    if (this.original.has(part)) return false;
+    return [old.name, this.original.get(old)?.name ?? '']
+      .map(foldName)
+      .includes(foldName(part.name));
   }
 
   private items(): Map<TrackedTable | TrackedColumn, SchemaItem> {
@@ -134,8 +128,7 @@ class Tracker {
 
   /** @param verb that of the statement that has changed the schema */
   private async refresh(verb: string): Promise<void> {
-    const rows = objectRows.parse(await this.read());
-    const all = rows.map((row): SchemaObject => ({ kind: 'object', ...row }));
+    const all = parseObjects(await this.read());
     const shadows = new Set(all.flatMap((it) => shadowTablesOf(it, all)));
     const tables = all.filter((it) => it.type === 'table' && !shadows.has(it));
     if (verb === 'DROP' && tables.length < this.tables.length) {
@@ -147,9 +140,9 @@ class Tracker {
     this.tables = paired(this.tables, tables, verb).map(([known, object]) =>
       updateTable(known ?? { name: '', sql: '', columns: [] }, object, verb),
     );
-    this.dependents = rows
-      .filter(({ type }) => type !== 'table')
-      .map(({ type, table, name }) => ({ type, table, name }));
+    this.dependents = all.flatMap(({ type, table, name }) =>
+      type === 'index' || type === 'trigger' ? { type, table, name } : [],
+    );
   }
 }
 

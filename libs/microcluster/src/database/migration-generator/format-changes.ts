@@ -40,7 +40,7 @@ export function compareFormats(
       const old = named(named(stored.tables, table.name)?.columns ?? [], name);
       const isImplied = affinity(type.toLowerCase()) !== 'text' && to === impliedFormat(type);
       const keepsType = old?.type === type;
-      if (stated === undefined ? !isImplied : stated !== to || !keepsType) {
+      if (stated !== undefined && keepsType ? stated !== to : !isImplied) {
         unstated.set(table.name, { ...unstated.get(table.name), [name]: to });
       }
       if (old === undefined) continue;
@@ -56,6 +56,22 @@ export function compareFormats(
     }
   }
   return { changes, unstated: Object.fromEntries(unstated), assumed };
+}
+
+/** A clause for each format that a migration states, and in which the previous release cannot read the column. */
+export function restatedFormats(
+  history: SchemaHistory,
+  stated: MigrationDeclarations['columnFormats'],
+): string[] {
+  return Object.entries(stated).flatMap(([table, columns]) =>
+    Object.entries(columns).flatMap(([name, to]) => {
+      const from = history.formatOf(table, name) ?? to;
+      // The migration may be older than the option `portedFrom`.
+      return isCompatible(from, to, false)
+        ? []
+        : `changes the format of the column ${label(table, name)} from ${from} to ${to}`;
+    }),
+  );
 }
 
 /** Whether every value of `from` has the same meaning in `to`. */

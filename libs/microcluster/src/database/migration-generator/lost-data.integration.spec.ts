@@ -1,6 +1,7 @@
 /** Lists of migrations that would lose data: after a merge, after a withdrawn release, or by a changed type. */
 import type { QueryRunner } from 'typeorm';
 import { describe, expect, it } from 'vitest';
+import { expand } from '../../settings/migration-marks.js';
 import { Project, sql, table, type Entity } from './project.fixture.js';
 
 const text = { type: 'text', nullable: true } as const;
@@ -271,6 +272,21 @@ describe('a changed format', () => {
     await project.generate(notes({ id: { type: 'uuid', primary: true, generated: 'uuid' } }));
 
     await expect(project.query('SELECT 1')).rejects.toThrow('Each value must be a UUID');
+  });
+
+  it('cannot be marked with expand(), even if the schema stays the same', async () => {
+    using project = new Project();
+    const json = typed({ type: 'simple-json' });
+    await project.generate(typed({ type: 'text' }));
+    await project.generate(json);
+
+    project.migrations = project.migrations.map((migration) => expand(migration));
+
+    expect((await project.plan(json)).falseClaims).toEqual([
+      expect.stringContaining(
+        'changes the format of the column "notes"."value" from text to simple-json',
+      ),
+    ]);
   });
 
   it('is found after a rename and a rebuild', async () => {

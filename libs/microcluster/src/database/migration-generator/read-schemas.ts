@@ -1,7 +1,7 @@
 /** Reads the schema that a database has, and the one that the entities declare. */
 import { following, nameOf, parseSql } from '@microcluster/dqlite/internal';
 import { Table, TableForeignKey, type EntityMetadata, type QueryRunner } from 'typeorm';
-import { z } from 'zod';
+import { parseObjects } from '../compatibility/schema-snapshot.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { foldName, quoteAlways } from '../sql/sql-literals.js';
@@ -18,15 +18,6 @@ import {
 } from './schema-model.js';
 import { tableModel } from './table-model.js';
 
-const objectRows = z.array(
-  z.object({
-    type: z.enum(['table', 'index', 'view', 'trigger']),
-    name: z.string(),
-    table: z.string(),
-    sql: z.string(),
-  }),
-);
-
 export interface DeclaredSchema extends SchemaModel {
   /** The tables, views and indexes that entities name but do not define, as with `synchronize: false`. */
   readonly unmanaged: readonly { readonly name: string }[];
@@ -36,7 +27,7 @@ export async function storedObjects(runner: QueryRunner): Promise<SchemaObject[]
   const rows: unknown = await runner.query(
     'SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE sql IS NOT NULL ORDER BY rowid',
   );
-  return objectRows.parse(rows).map((row) => ({ kind: 'object', ...row }));
+  return parseObjects(rows);
 }
 
 /** Leaves out virtual tables, which no entity can define. */

@@ -7,13 +7,14 @@ import { kindOf, withoutMark } from '../../settings/migration-marks.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { breakingChanges } from '../compatibility/breaking-changes.js';
 import { describeFalseClaim } from '../compatibility/constraint-changes.js';
-import { readSchemaSnapshot } from '../compatibility/schema-snapshot.js';
+import { readSchemaSnapshot, type SchemaSnapshot } from '../compatibility/schema-snapshot.js';
 import { UnexpectedSchemaError } from '../migration-checks/expect-schema.js';
 import { trackMigration } from '../migration-checks/track-migration.js';
 import { applyMigrations, type SchemaTarget } from '../schema/migrations.js';
 import { SchemaUpdateError } from '../schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { SqlSession } from '../sql/sql-session.js';
+import { restatedFormats } from './format-changes.js';
 import { storedObjects } from './read-schemas.js';
 import { SchemaHistory } from './schema-history.js';
 import { named } from './schema-model.js';
@@ -35,19 +36,26 @@ export async function replayMigrations(
   const foreign = [...(await storedObjects(runner)), { name: runner.dataSource.metadataTableName }];
   const history = new SchemaHistory();
   const falseClaims: string[] = [];
+  /** The result of the previous migration, if that was an `expand`. */
+  let snapshot: SchemaSnapshot | undefined;
   const labelOf = (version: number): string => {
     const name = release.external[version - 1]?.name;
     return name ? `${version} (${name})` : String(version);
   };
   const observe = async (version: number, marked: ExternalUpdate, apply: () => Promise<void>) => {
-    const before = kindOf(marked) === 'expand' ? await readSchemaSnapshot(session) : undefined;
+    const before =
+      kindOf(marked) === 'expand' ? (snapshot ?? (await readSchemaSnapshot(session))) : undefined;
+    const columnFormats = declarationOf(marked, 'columnFormats');
+    const restated = restatedFormats(history, columnFormats);
+    const acceptedDrops = declarationOf(marked, 'acceptedDrops');
     history.record(labelOf(version), await trackMigration(runner, apply), {
-      acceptedDrops: declarationOf(marked, 'acceptedDrops'),
-      columnFormats: declarationOf(marked, 'columnFormats'),
+      acceptedDrops,
+      columnFormats,
     });
-    if (before === undefined) return;
+    snapshot = before && (await readSchemaSnapshot(session));
+    if (before === undefined || snapshot === undefined) return;
     const accepted = declarationOf(marked, 'acceptedConstraints');
-    const changes = breakingChanges(before, await readSchemaSnapshot(session), accepted);
+    const changes = [...breakingChanges(before, snapshot, accepted), ...restated];
     if (changes.length === 0) return;
     falseClaims.push(
       `Migration ${labelOf(version)} is marked with expand(), but ${describeFalseClaim(changes)}.`,
