@@ -8,7 +8,7 @@ export interface MigrationDeclarations {
   readonly acceptedConstraints: readonly string[];
   /** The tables, columns, indexes and triggers whose drop, up to this migration, needs no report. */
   readonly acceptedDrops: readonly string[];
-  /** The formats of columns after this migration, by table and column. */
+  /** The formats of columns, such as `text`, or their changes, such as `text -> simple-json`, by table and column. */
   readonly columnFormats: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 

@@ -36,6 +36,7 @@ export async function check(flags: { readonly build: boolean }): Promise<void> {
   await withPlan(project, flags, (plan) => {
     const problems = describeProblems(plan, project);
     if (problems.length > 0) throw new ToolError(problems.join('\n'));
+    for (const warning of describeWarnings(plan)) console.warn(warning);
     console.log('The entities and the migrations match.');
   });
 }

@@ -36,7 +36,7 @@ export function describeFile({ path, changes, kind, reasons, offer }: MigrationF
 }
 
 export function describeWarnings(plan: MigrationPlan): string[] {
-  const warnings = [...plan.falseClaims, ...plan.warnings];
+  const warnings = [...plan.falseClaims, ...plan.problems, ...plan.warnings];
   const last = plan.existing.at(-1);
   if (last?.kind === 'contract' && plan.migrations[0]?.kind === 'expand') {
     warnings.push(
@@ -44,7 +44,10 @@ export function describeWarnings(plan: MigrationPlan): string[] {
         'have not released that migration, release it first, or delete the unreleased migrations and generate them together.',
     );
   }
-  return warnings.map((text) => `Warning: ${text}`);
+  return [
+    ...warnings.map((text) => `Warning: ${text}`),
+    ...plan.notes.map((text) => `Note: ${text}`),
+  ];
 }
 
 export function describeUndeclared({ undeclared }: MigrationPlan): string[] {

@@ -40,6 +40,7 @@ const planSchema = z.object({
   blockers: texts,
   migrations: z.array(migration),
   warnings: texts,
+  notes: texts,
   undeclared: texts,
 });
 

@@ -37,8 +37,21 @@ export function* foreignKeyChanges(
     const risks = [...risksOf(key, before, after)];
     if (risks[0] === undefined) continue;
     const change = `adds ${describe(key)}, which ${risks[0].reason}`;
-    yield { change, constraint: idOf(key), effects: risks.map(({ effect }) => effect) };
+    yield {
+      change,
+      constraint: idOf(key),
+      effects: [...risks.map(({ effect }) => effect), ...actionOf(key, after)],
+    };
   }
+}
+
+function actionOf({ table, parent, onDelete }: Reference, { tables }: SchemaSnapshot): string[] {
+  if (onDelete !== 'CASCADE' && onDelete !== 'SET NULL') return [];
+  const verb = onDelete === 'CASCADE' ? 'deletes' : 'updates';
+  const name = quoteAlways(tables.get(parent)?.name ?? parent);
+  return [
+    `a delete from ${name} also ${verb} the rows of ${quoteAlways(table.name)} that refer to the row`,
+  ];
 }
 
 function parentKeyOf(key: Reference, { tables }: SchemaSnapshot): UniqueKey | undefined {

@@ -43,15 +43,14 @@ export function copiedColumns(sql: string, tables: readonly TrackedTable[]): Col
   const rest = nodes.filter(({ start }) => start > target.token.start);
   const names = new Set(flatten(nodes).filter(isName).map(keyOf));
   const read = tables.filter(({ name }) => names.has(foldName(name)));
-  if (verb === 'UPDATE') return assignments(table, following(rest, 'SET'), read);
+  const others = read.filter((it) => it !== table);
   const fills = verb === 'INSERT' || verb === 'REPLACE' || /^CREATE .*TABLE/.test(action);
-  return fills
-    ? selection(
-        table,
-        rest,
-        read.filter((it) => it !== table),
-      )
-    : [];
+  if (!fills && verb !== 'UPDATE') return [];
+  const copies = fills
+    ? selection(table, rest, others)
+    : assignments(table, following(rest, 'SET'), read);
+  const isPartial = rest.some((node) => is(node, 'WHERE', 'LIMIT'));
+  return copies.map((copy) => ({ ...copy, isExact: copy.isExact && !isPartial }));
 }
 
 function assignments(

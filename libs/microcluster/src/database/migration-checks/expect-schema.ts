@@ -27,7 +27,7 @@ export class UnexpectedSchemaError extends Error {
 }
 
 /**
- * Fails a migration unless the database has these tables, indexes, triggers and views, and the tables have no other
+ * Fails a migration unless the database has these tables, indexes, triggers and views, and those have no other
  * index or trigger. Spelling, the order of columns and the names of constraints may differ. The generator calls it
  * before a table rebuild, which would delete whatever another branch has added to the table.
  *
@@ -73,7 +73,8 @@ function* differences(expected: SchemaSnapshot, actual: SchemaSnapshot): Generat
     else if (!isSameDefinition(definition, found)) yield `${subject} has changed`;
   }
   for (const [id, { type, name, table }] of actual.definitions) {
-    if (expected.tables.has(table) && !expected.definitions.has(id)) {
+    const isCovered = expected.tables.has(table) || expected.definitions.has(`view ${table}`);
+    if (isCovered && !expected.definitions.has(id)) {
       yield `the ${type} ${quoteAlways(name)} is new`;
     }
   }

@@ -65,7 +65,7 @@ const TEXT: FormatRule = {
 };
 
 const JSON_VALUE: FormatRule = {
-  expected: 'valid JSON other than null',
+  expected: 'valid JSON, other than null or a number with an exponent or more than 15 digits',
   holds: (v) =>
     `${jsonType(v)} IN ('object', 'array', 'text', 'true', 'false') OR ` +
     `${isNumber(v)} AND ${TEXT.holds(v)}`,
@@ -74,7 +74,7 @@ const JSON_VALUE: FormatRule = {
 const RULES: ReadonlyMap<string, FormatRule> = new Map(
   Object.entries<FormatRule>({
     text: TEXT,
-    'simple-array': { ...TEXT, expected: 'a list whose elements are separated by commas' },
+    'simple-array': TEXT,
     json: JSON_VALUE,
     'simple-json': JSON_VALUE,
     uuid: {
@@ -114,7 +114,7 @@ const RULES: ReadonlyMap<string, FormatRule> = new Map(
 );
 
 /** No value satisfies the rule of a format that we cannot check. */
-export function ruleOf(format: string): FormatRule {
+function ruleOf(format: string): FormatRule {
   if (format.endsWith('[]')) return arrayRule(format.slice(0, -2));
   const scale = scaleOf(format);
   if (scale === undefined) {
@@ -151,20 +151,52 @@ function arrayRule(format: string): FormatRule {
   };
 }
 
+/** The values that are valid in `to`, and mean the same there as in `from`. */
+export function conversionRule(from: string, to: string): FormatRule {
+  const [target, excluded] = [ruleOf(to), reinterpreted(from, to)];
+  if (excluded === undefined) return target;
+  return {
+    expected: `${target.expected}, but not ${excluded.expected}`,
+    holds: (v) => `(${target.holds(v)}) AND (${excluded.holds(v)}) IS NOT TRUE`,
+  };
+}
+
 /**
- * The condition for a value that is valid in both formats, but means something else in each. A value that is not valid
- * in `from` has already been converted by the migration.
+ * The values that are valid in both formats, but mean something else in each. A value that is not valid in `from` has
+ * already been converted by the migration.
  */
-export function isReinterpreted(v: string, from: string, to: string): string {
-  const isList = `instr(${v}, ',') > 0`;
-  if (from === 'boolean') return NUMERIC_FORMAT.test(to) ? '0' : `typeof(${v}) = 'integer'`;
-  // Single precision hides the error in the last digits.
-  if (from === 'float') return `NOT ${hasDigits(v, 9)}`;
-  if (from === 'simple-array')
-    return JSON_FORMAT.test(to) ? `${jsonType(v)} IS NOT 'array'` : isList;
-  if (!JSON_FORMAT.test(from)) return to === 'simple-array' ? isList : '0';
-  if (JSON_FORMAT.test(to)) return '0';
+function reinterpreted(from: string, to: string): FormatRule | undefined {
+  if (from === 'boolean' && !NUMERIC_FORMAT.test(to)) {
+    return {
+      expected: 'the 0 or 1 that stands for a boolean',
+      holds: (v) => `typeof(${v}) = 'integer'`,
+    };
+  }
+  if (from === 'float') {
+    return {
+      expected: 'one whose stored form has the rounding error of single precision',
+      holds: (v) => `NOT ${hasDigits(v, 9)}`,
+    };
+  }
+  if (from === 'simple-array' && JSON_FORMAT.test(to)) {
+    return {
+      expected: 'a list that is not a JSON array yet',
+      holds: (v) => `${jsonType(v)} IS NOT 'array'`,
+    };
+  }
+  if (!JSON_FORMAT.test(from)) {
+    if (from !== 'simple-array' && to !== 'simple-array') return undefined;
+    return {
+      expected: 'one with a comma, which only simple-array splits at',
+      holds: (v) => `instr(${v}, ',') > 0`,
+    };
+  }
+  if (JSON_FORMAT.test(to)) return undefined;
   // An application can parse an object itself, but would take a string's quotes or a list for the value.
-  const isListMeant = from.endsWith('[]') || to === 'simple-array';
-  return `${jsonType(v)} IN ('text', 'null'${isListMeant ? ", 'array', 'object'" : ''})`;
+  const types =
+    from.endsWith('[]') || to === 'simple-array' ? ['text', 'array', 'object'] : ['text'];
+  return {
+    expected: types.length === 1 ? 'a JSON string in quotes' : 'a JSON string, array or object',
+    holds: (v) => `${jsonType(v)} IN ('null', '${types.join("', '")}')`,
+  };
 }

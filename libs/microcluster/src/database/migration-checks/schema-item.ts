@@ -16,7 +16,7 @@ export interface MigrationEffect {
   readonly successors: ReadonlyMap<string, SchemaItem>;
   /** The items that continue none of `before`. */
   readonly added: readonly SchemaItem[];
-  /** The keys of the indexes and triggers that DROP TABLE has removed, as opposed to a statement that names them. */
+  /** The keys of the indexes and triggers that were dropped with a table or view that exists again. */
   readonly droppedWithTable: ReadonlySet<string>;
 }
 

@@ -9,7 +9,7 @@ import type { SchemaObject } from '../schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import { foldName } from '../sql/sql-literals.js';
 import { copiedColumns, type TrackedColumn, type TrackedTable } from './copied-columns.js';
-import { itemKey, type MigrationEffect, type SchemaItem } from './schema-item.js';
+import { itemKey, tableOf, type MigrationEffect, type SchemaItem } from './schema-item.js';
 
 /** A migration may hold rows in a temporary table while it recreates their own. */
 const OBJECTS = `SELECT type, name, tbl_name AS "table", sql
@@ -44,6 +44,8 @@ class Tracker {
   private dependents: SchemaItem[] = [];
   private readonly original = new Map<TrackedTable | TrackedColumn, SchemaItem>();
   private originalDependents: SchemaItem[] = [];
+  /** The names of the tables and views. */
+  private parents = new Set<string>();
   private readonly droppedWithTable = new Set<string>();
 
   constructor(private readonly read: () => Promise<unknown>) {}
@@ -82,7 +84,15 @@ class Tracker {
       before: [...this.original.values(), ...this.originalDependents],
       successors,
       added: [...current.values(), ...this.dependents].filter((item) => !continued.has(item)),
-      droppedWithTable: this.droppedWithTable,
+      droppedWithTable: new Set(
+        this.originalDependents
+          .filter(
+            (item) =>
+              this.parents.has(foldName(item.table)) || successors.has(itemKey(tableOf(item))),
+          )
+          .map(itemKey)
+          .filter((key) => this.droppedWithTable.has(key)),
+      ),
     };
   }
 
@@ -131,11 +141,13 @@ class Tracker {
     const all = parseObjects(await this.read());
     const shadows = new Set(all.flatMap((it) => shadowTablesOf(it, all)));
     const tables = all.filter((it) => it.type === 'table' && !shadows.has(it));
-    if (verb === 'DROP' && tables.length < this.tables.length) {
-      const remaining = new Set(tables.map(({ name }) => foldName(name)));
-      for (const item of this.dependents) {
-        if (!remaining.has(foldName(item.table))) this.droppedWithTable.add(itemKey(item));
-      }
+    this.parents = new Set(
+      all
+        .filter(({ type }) => type === 'table' || type === 'view')
+        .map(({ name }) => foldName(name)),
+    );
+    for (const item of verb === 'DROP' ? this.dependents : []) {
+      if (!this.parents.has(foldName(item.table))) this.droppedWithTable.add(itemKey(item));
     }
     this.tables = paired(this.tables, tables, verb).map(([known, object]) =>
       updateTable(known ?? { name: '', sql: '', columns: [] }, object, verb),

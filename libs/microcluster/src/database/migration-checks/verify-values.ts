@@ -2,7 +2,7 @@
 import { strictName } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
 import { quoteAlways, quoteText } from '../sql/sql-literals.js';
-import { isReinterpreted, ruleOf } from './format-rules.js';
+import { conversionRule } from './format-rules.js';
 
 /** The argument of {@link verifyValues}. */
 export interface FormatChange {
@@ -49,13 +49,12 @@ export async function verifyValues(
         `${quoteText(`${name} = `)} || substr(quote(${strictName(name)}), 1, ${MAX_KEY_LENGTH})`,
     )
     .join(" || ', ' || ");
-  const { holds, expected } = ruleOf(to);
+  const { holds, expected } = conversionRule(from, to);
   const [{ count, row }] = resultRows.parse(
     await db.query(
       `SELECT count(*) AS count, min(r.key) AS row
        FROM (SELECT +${strictName(column)} COLLATE BINARY AS value, ${key} AS key FROM ${quoteAlways(table)}) AS r
-       WHERE r.value NOT NULL
-         AND ((${holds('r.value')}) IS NOT TRUE OR (${isReinterpreted('r.value', from, to)}) IS TRUE)`,
+       WHERE r.value NOT NULL AND (${holds('r.value')}) IS NOT TRUE`,
     ),
   );
   if (count === 0) return;

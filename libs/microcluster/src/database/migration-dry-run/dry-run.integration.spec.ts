@@ -94,6 +94,14 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   });
 
   it.each([
+    [
+      [
+        "ALTER TABLE notes ADD body DEFAULT ''",
+        "UPDATE notes SET body = text WHERE text = 'one'",
+        'ALTER TABLE notes DROP text',
+      ],
+      ['2 values of the column "notes"."text"'],
+    ],
     [['DROP TABLE notes'], ['3 rows of the table "notes"']],
     [["DELETE FROM notes WHERE text = 'one'"], ['1 row of the table "notes"']],
     [

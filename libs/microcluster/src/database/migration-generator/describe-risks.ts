@@ -17,6 +17,28 @@ import {
 } from './schema-model.js';
 import { replacementOfNull } from './schema-statements.js';
 import { counterpart, isSameConstraint } from './target-schema.js';
+import type { NewTree } from './tree-changes.js';
+
+/** Describes each foreign key whose existing values then refer to other rows. */
+export function describeRedirections(from: SchemaModel, to: SchemaModel): string[] {
+  return commonTables(from, to).flatMap(([old, table]) =>
+    without(table.clauses, old.clauses).flatMap((clause) => {
+      const before = old.clauses.find(
+        (it) => it.reference && isSameConstraint(it, clause),
+      )?.reference;
+      const { reference, columns } = clause;
+      if (before === undefined || reference === undefined) return [];
+      const isSame =
+        isSameName(before.parent, reference.parent) &&
+        before.parentColumns.every((name, at) => isSameName(name, reference.parentColumns[at]));
+      const listed = (owner: string, names: readonly string[]): string =>
+        names.map((it) => label(owner, it)).join(', ');
+      return isSame
+        ? []
+        : `The existing values of ${listed(table.name, columns)} then refer to ${listed(reference.parent, reference.parentColumns)}, and so to other rows.`;
+    }),
+  );
+}
 
 export function describeRisks(from: SchemaModel, to: SchemaModel): string[] {
   const lost = from.objects.filter((it) => !it.isFromEntity && !counterpart(to.objects, it));
@@ -49,20 +71,31 @@ export function describeNulls(
 }
 
 /** Finds the new tables that have all columns of a table without an entity, or that join the same tables. */
-export function describeRenamedTables(stored: SchemaModel, declared: DeclaredSchema): string[] {
+export function describeRenamedTables(
+  stored: SchemaModel,
+  declared: DeclaredSchema,
+  trees: readonly NewTree[],
+): string[] {
   const known = [...declared.tables, ...declared.unmanaged];
   const resembles = (old: TableModel, table: TableModel): boolean =>
     columnsOnlyIn(old, table).length === 0 ||
     (joinedTables(old) !== '' && joinedTables(old) === joinedTables(table));
-  return newTables(stored, declared).flatMap((table) =>
-    stored.tables
-      .filter((old) => !named(known, old.name) && resembles(old, table))
-      .map(
-        (old) =>
-          `The new table ${label(table.name)} starts empty, and looks like a rename of ${label(old.name)}. ` +
-          `To keep the rows, delete this migration and generate it with --rename ${old.name}=${table.name}.`,
-      ),
-  );
+  const isEmpty = ({ name }: TableModel): boolean =>
+    !trees.some((it) => it.backfill && it.structure === label(name));
+  return newTables(stored, declared)
+    .filter(isEmpty)
+    .flatMap((table) =>
+      stored.tables
+        .filter((old) => !named(known, old.name) && resembles(old, table))
+        .map(
+          (old) =>
+            `The new table ${label(table.name)} starts empty, and looks like a rename of ${label(old.name)}. ` +
+            `To keep the rows, delete this migration and generate it with --rename ${old.name}=${table.name}.` +
+            (/^(.+),\1$/.test(joinedTables(old))
+              ? ' If you have moved @JoinTable() to the other side, also swap the two values in each row.'
+              : ''),
+        ),
+    );
 }
 
 /** Empty unless every column of the table belongs to a foreign key. */
@@ -93,24 +126,12 @@ function tableRisks(from: TableModel, to: TableModel): string[] {
     ({ name }) => clauseOf(to, name, 'expression') && !clauseOf(from, name, 'expression'),
   );
   const nowFilled = from.columns.filter(({ name }) => replacementOfNull(from, to, name));
-  const redirected = gained.filter((clause) =>
-    from.clauses.some(
-      (old) =>
-        old.reference &&
-        isSameConstraint(old, clause) &&
-        !isSameName(old.reference.parent, clause.reference?.parent),
-    ),
-  );
   const ignoresCase = gained.some(
     ({ kind, owner = '', sql }) =>
       kind === 'collation' && /nocase/i.test(sql) && !named(added, owner),
   );
   return [
     ...nowFilled.map(({ name }) => `The default replaces NULL in ${label(to.name, name)}.`),
-    ...redirected.map(
-      ({ columns, reference }) =>
-        `The existing values of ${columns.map((it) => label(to.name, it)).join(', ')} then refer to rows of ${label(reference?.parent ?? '')}.`,
-    ),
     ...(ignoresCase
       ? [`The migration fails if unique values in ${label(to.name)} differ only in letter case.`]
       : []),

@@ -6,10 +6,8 @@ import { isAcceptedBy, pathOf, type Drop, type SchemaHistory } from './schema-hi
 import { clauseOf, named, type SchemaModel } from './schema-model.js';
 
 export interface DropReview {
-  /** What fails a check. */
+  /** What fails a check, and stops the generator. */
   readonly problems: readonly string[];
-  /** Those of `problems` that also stop the generator. */
-  readonly blockers: readonly string[];
   readonly warnings: readonly string[];
   /** The `acceptedDrops` of the new migration. */
   readonly accepted: readonly string[];
@@ -31,14 +29,15 @@ export function reviewDrops(
     );
   }
   const open = drops.filter((drop) => !isAcceptedBy(flags, drop));
-  // The new migration creates these from the rows, so nothing is lost.
-  const restored = open.filter(({ item }) => item.type === 'index' && named(missing, item.name));
-  const blocking = open.filter((drop) => !restored.includes(drop));
+  // An index is created from the rows, so nothing is lost if it exists in the end.
+  const isHarmless = ({ item, addedBy }: Drop): boolean =>
+    item.type === 'index' && (addedBy ?? named(missing, item.name)) !== undefined;
+  const blocking = open.filter((drop) => !isHarmless(drop));
+  const settled = drops.filter((drop) => !blocking.includes(drop));
   return {
-    problems: open.map(advise),
-    blockers: blocking.map(advise),
-    warnings: drops.filter((drop) => !blocking.includes(drop)).map(describe),
-    accepted: [...new Set(drops.filter((drop) => !blocking.includes(drop)).map(pathOf))],
+    problems: blocking.map(advise),
+    warnings: settled.map(describe),
+    accepted: [...new Set(settled.map(pathOf))],
   };
 }
 
@@ -62,13 +61,13 @@ function missingItems(entity: EntityMetadata, stored: SchemaModel): SchemaItem[]
 
 function describe({ item, migration, isImplicit, addedBy }: Drop): string {
   const hasData = item.type === 'table' || item.type === 'column';
-  const drop = `Migration ${migration} drops ${describeItem(item)}${isImplicit ? ' by rebuilding its table' : ''}`;
+  const drop = `Migration ${migration} drops ${describeItem(item)}${isImplicit ? ' in a rebuild' : ''}`;
   if (addedBy !== undefined) {
     const actor = addedBy === migration ? '' : `migration ${addedBy} `;
     return `${drop}, and ${actor}adds it again${hasData ? ' without its data' : ''}.`;
   }
   if (isImplicit) return `${drop}.`;
-  return `${drop}, which an entity needs.${hasData ? ' Adding it again does not restore its data.' : ''}`;
+  return `${drop}, which an entity needs.${hasData ? ' Adding it again does not restore its data.' : ' The next generated migration creates it again.'}`;
 }
 
 function advise(drop: Drop): string {

@@ -3,19 +3,21 @@ import { impliedFormat, storageFormat } from '@microcluster/dqlite/internal';
 import type { EntityMetadata } from 'typeorm';
 import type { MigrationDeclarations } from '../../settings/migration-declarations.js';
 import { affinity } from '../compatibility/expressions.js';
-import { ruleOf, scaleOf } from '../migration-checks/format-rules.js';
+import { conversionRule, scaleOf } from '../migration-checks/format-rules.js';
 import type { FormatChange } from '../migration-checks/verify-values.js';
 import { label } from './describe-changes.js';
-import type { SchemaHistory } from './schema-history.js';
+import { statedFormats, type SchemaHistory } from './schema-history.js';
 import { clauseOf, isSameName, named, type SchemaModel } from './schema-model.js';
+
+const LISTED_COLUMNS = 3;
 
 export interface Formats {
   /** The changes that can alter a value. */
   readonly changes: readonly FormatChange[];
   /** What the next migration must state, because neither an earlier one nor the SQL type does. */
   readonly unstated: MigrationDeclarations['columnFormats'];
-  /** The columns that are assumed to hold JSON or a list already. */
-  readonly assumed: readonly string[];
+  /** The existing columns whose SQL type admits several formats, and whose format no migration states. */
+  readonly assumed: readonly { readonly name: string; readonly isDoubtful: boolean }[];
 }
 
 /** @param isPorted whether the application has `portedFrom` */
@@ -27,7 +29,7 @@ export function compareFormats(
 ): Formats {
   const changes: FormatChange[] = [];
   const unstated = new Map<string, Record<string, string>>();
-  const assumed: string[] = [];
+  const assumed: Formats['assumed'][number][] = [];
   for (const table of target.tables) {
     const declared = entities
       .filter(({ tableName, synchronize }) => synchronize && isSameName(tableName, table.name))
@@ -38,39 +40,40 @@ export function compareFormats(
       const to = storageFormat(metadata);
       const stated = history.formatOf(table.name, name);
       const old = named(named(stored.tables, table.name)?.columns ?? [], name);
-      const isImplied = affinity(type.toLowerCase()) !== 'text' && to === impliedFormat(type);
       const keepsType = old?.type === type;
-      if (stated !== undefined && keepsType ? stated !== to : !isImplied) {
-        unstated.set(table.name, { ...unstated.get(table.name), [name]: to });
+      // Earlier releases of the generator and most handwritten migrations state no formats.
+      const from = stated ?? (old === undefined || keepsType ? to : impliedFormat(old.type));
+      const isImplied = affinityOf(type) !== 'text' && to === impliedFormat(type);
+      if (from !== to || !(isImplied || (keepsType && stated !== undefined))) {
+        const statement = from === to ? to : `${from} -> ${to}`;
+        unstated.set(table.name, { ...unstated.get(table.name), [name]: statement });
       }
       if (old === undefined) continue;
-      // Earlier releases of the generator and most handwritten migrations state no formats.
-      const from = stated ?? (keepsType ? to : impliedFormat(old.type));
-      if (stated === undefined && keepsType && to.startsWith('simple-')) {
-        assumed.push(label(table.name, name));
-      }
-      const keepsAffinity = affinity(old.type.toLowerCase()) === affinity(type.toLowerCase());
-      if (!keepsAffinity || !isCompatible(from, to, isPorted)) {
+      if (affinityOf(old.type) !== affinityOf(type) || !isCompatible(from, to, isPorted)) {
         changes.push({ table: table.name, column: name, from, to });
+      } else if (stated === undefined && /^text(?: array)?$/i.test(old.type)) {
+        const isDoubtful = !keepsType || to !== impliedFormat(type);
+        assumed.push({ name: label(table.name, name), isDoubtful });
       }
     }
   }
   return { changes, unstated: Object.fromEntries(unstated), assumed };
 }
 
-/** A clause for each format that a migration states, and in which the previous release cannot read the column. */
-export function restatedFormats(
-  history: SchemaHistory,
-  stated: MigrationDeclarations['columnFormats'],
-): string[] {
-  return Object.entries(stated).flatMap(([table, columns]) =>
-    Object.entries(columns).flatMap(([name, to]) => {
-      const from = history.formatOf(table, name) ?? to;
+function affinityOf(type: string): string {
+  return affinity(type.toLowerCase());
+}
+
+/** A clause for each change that a migration states, and after which the previous release misreads the column. */
+export function incompatibleFormats(stated: MigrationDeclarations['columnFormats']): string[] {
+  return (
+    statedFormats(stated)
       // The migration may be older than the option `portedFrom`.
-      return isCompatible(from, to, false)
-        ? []
-        : `changes the format of the column ${label(table, name)} from ${from} to ${to}`;
-    }),
+      .filter(({ from, to }) => !isCompatible(from, to, false))
+      .map(
+        ({ table, column, from, to }) =>
+          `changes the format of the column ${label(table, column)} from ${from} to ${to}`,
+      )
   );
 }
 
@@ -92,17 +95,23 @@ export function describeFormatChange({ table, column, from, to }: FormatChange):
   return `change the format of ${name} from ${from} to ${to}, and verify its values`;
 }
 
-export function describeFormatRisk({ table, column, to }: FormatChange): string {
+export function describeFormatRisk({ table, column, from, to }: FormatChange): string {
   return (
     `The migration fails if a value in ${label(table, column)} would change its meaning or become unreadable as ` +
-    `${to}. Each value must be ${ruleOf(to).expected}. Convert other values in the migration.`
+    `${to}. Each value must be ${conversionRule(from, to).expected}. Convert other values in the migration.`
   );
 }
 
-export function describeAssumedFormats({ assumed }: Formats): string[] {
-  if (assumed.length === 0) return [];
+/** @param isAll whether to include the columns that show no sign of a change */
+export function describeAssumedFormats({ assumed }: Formats, isAll: boolean): string[] {
+  const names = assumed.filter(({ isDoubtful }) => isAll || isDoubtful).map(({ name }) => name);
+  if (names.length === 0) return [];
+  const more =
+    isAll && names.length > LISTED_COLUMNS
+      ? ` and ${names.length - LISTED_COLUMNS} more columns`
+      : '';
   return [
-    `No migration states the format of ${assumed.join(', ')}, so the generator assumes that it has not changed. ` +
-      'If it has, see "Change a type" in the guide "Add a migration".',
+    `No migration states the format of ${names.slice(0, isAll ? LISTED_COLUMNS : undefined).join(', ')}${more}, so the generator assumes that it has not changed, ` +
+      'for example between text and simple-json. If it has, see "Change a type" in the guide "Add a migration".',
   ];
 }

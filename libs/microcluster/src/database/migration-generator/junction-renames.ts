@@ -2,7 +2,6 @@
 import type { EntityMetadata } from 'typeorm';
 import { renameColumn, renameTable, type Rename } from './renames.js';
 import {
-  columnsOnlyIn,
   isSameName,
   named,
   type Column,
@@ -38,8 +37,10 @@ function formerJunctions(
   formerName: (entity: EntityMetadata) => string,
 ): [string, EntityMetadata][] {
   const { namingStrategy: naming } = entity.dataSource;
-  const junctions = entity.ownerManyToManyRelations.flatMap(
-    (relation): [string, EntityMetadata][] => {
+  // TypeORM can leave `ownerManyToManyRelations` empty.
+  const junctions = entity.manyToManyRelations
+    .filter(({ isOwning }) => isOwning)
+    .flatMap((relation): [string, EntityMetadata][] => {
       const { junctionEntityMetadata: junction, inverseEntityMetadata, inverseRelation } = relation;
       const [owner, inverse] = [
         formerName(relation.entityMetadata),
@@ -52,8 +53,7 @@ function formerJunctions(
         inverseRelation?.propertyName ?? '',
       );
       return junction === undefined ? [] : [[name, junction]];
-    },
-  );
+    });
   if (entity.treeType !== 'closure-table') return junctions;
   return [
     ...junctions,
@@ -61,7 +61,7 @@ function formerJunctions(
   ];
 }
 
-/** Pairs the removed and the new columns of each junction that refer to the same column, in their order. */
+/** Pairs the old and the new columns of each junction that refer to the same column, in their order. */
 export function junctionColumnRenames(
   entities: readonly EntityMetadata[],
   stored: SchemaModel,
@@ -71,12 +71,12 @@ export function junctionColumnRenames(
   return declared.tables.flatMap((to) => {
     const from = named(stored.tables, to.name);
     if (from === undefined || !junctions.some((it) => isSameName(it.tableName, to.name))) return [];
-    const removed = columnsOnlyIn(from, to);
-    return columnsOnlyIn(to, from).flatMap((column) => {
-      const at = removed.findIndex((it) => isSameName(targetOf(from, it), targetOf(to, column)));
-      return at === -1
-        ? []
-        : removed.splice(at, 1).map((it) => renameColumn(from.name, it.name, column.name));
+    const unpaired = [...from.columns];
+    return to.columns.flatMap((column) => {
+      const at = unpaired.findIndex((it) => isSameName(targetOf(from, it), targetOf(to, column)));
+      const [old] = at === -1 ? [] : unpaired.splice(at, 1);
+      const isRenamed = old && !named(to.columns, old.name) && !named(from.columns, column.name);
+      return isRenamed ? [renameColumn(from.name, old.name, column.name)] : [];
     });
   });
 }

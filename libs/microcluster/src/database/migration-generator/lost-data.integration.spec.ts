@@ -9,6 +9,7 @@ const notes = (columns: Entity['columns'] = {}, rest: Partial<Entity> = {}) => [
   table('notes', { text, ...columns }, rest),
 ];
 const TRIGGER = 'CREATE TRIGGER logged AFTER INSERT ON notes BEGIN SELECT 1; END';
+const VIEW_TRIGGER = 'CREATE TRIGGER instead INSTEAD OF INSERT ON texts BEGIN SELECT 1; END';
 
 describe('a rebuild that was generated before a merge', () => {
   const rebuilt = notes({ text: { ...text, unique: true } });
@@ -29,6 +30,7 @@ describe('a rebuild that was generated before a merge', () => {
     ['CREATE INDEX by_text ON notes (text)', 'the index "by_text" is new'],
     [TRIGGER, 'the trigger "logged" is new'],
     ['DROP VIEW texts | CREATE VIEW texts AS SELECT id FROM notes', 'the view "texts" has changed'],
+    [VIEW_TRIGGER, 'the trigger "instead" is new'],
     ['CREATE VIEW ids AS SELECT id FROM notes', 'error in view ids'],
   ])('fails after %s', async (theirs, message) => {
     using project = await merged(theirs);
@@ -47,8 +49,9 @@ describe('a rebuild that was generated before a merge', () => {
 
   it.each([
     ['ALTER TABLE notes ADD owner text', 'drops the column "notes"."owner", which an entity needs'],
-    [TRIGGER, 'drops the trigger "logged" by rebuilding its table'],
-    ['CREATE INDEX by_text ON notes (text)', 'drops the index "by_text" by rebuilding its table'],
+    [TRIGGER, 'drops the trigger "logged" in a rebuild'],
+    [VIEW_TRIGGER, 'drops the trigger "instead" in a rebuild'],
+    ['CREATE INDEX by_text ON notes (text)', 'drops the index "by_text" in a rebuild'],
   ])('is reported if an earlier generator wrote it, after %s', async (theirs, message) => {
     using project = await merged(theirs, 'expectSchema');
 
@@ -110,8 +113,37 @@ it('restores a dropped index with a warning', async () => {
 
   const { warnings } = await project.generate(indexed);
 
-  expect(warnings).toEqual(['Migration 3 drops the index "by_text", which an entity needs.']);
-  expect((await project.plan(indexed)).problems).toEqual([]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^Migration 3 drops the index "by_text".* creates it again/),
+  ]);
+  expect(await project.plan(indexed)).toMatchObject({ problems: [], warnings: [] });
+});
+
+it('only warns of an index that an earlier generator has dropped and added again', async () => {
+  using project = new Project('CREATE TABLE t (a)', 'CREATE INDEX i ON t (a)');
+  project.migrations.push(sql('DROP INDEX i'), sql('CREATE INDEX i ON t (a)'));
+
+  expect(await project.plan([])).toMatchObject({
+    problems: [],
+    migrations: [],
+    warnings: ['Migration 2 drops the index "i", and migration 3 adds it again.'],
+  });
+});
+
+it("reports another branch's trigger that uses a dropped column", async () => {
+  using project = new Project('CREATE TABLE other (a)');
+  await project.generate(notes({ old: text }));
+  await project.generate(notes());
+
+  project.migrations.splice(
+    -1,
+    0,
+    sql('CREATE TRIGGER t AFTER INSERT ON other BEGIN UPDATE notes SET old = 1; END'),
+  );
+
+  expect((await project.plan(notes())).problems).toEqual([
+    expect.stringContaining('no such column: old'),
+  ]);
 });
 
 describe('a handwritten list', () => {
@@ -188,6 +220,7 @@ describe('a handwritten list', () => {
     ],
     [['ALTER TABLE notes RENAME text TO body'], [ADD, 'ALTER TABLE notes DROP body']],
     [['ALTER TABLE notes ADD b TEXT'], [DROP], ['ALTER TABLE notes RENAME b TO text']],
+    [['CREATE VIEW texts AS SELECT text FROM notes', VIEW_TRIGGER], ['DROP VIEW texts']],
     [[TRIGGER], ['DROP TRIGGER logged', TRIGGER], ['DROP TRIGGER logged']],
   ])('is not reported if it keeps the data: %j', async (...migrations) => {
     using project = listOf(...migrations);
@@ -209,7 +242,7 @@ describe('a handwritten list', () => {
 
     expect((await project.plan(notes())).problems).toEqual([
       expect.stringContaining(
-        'Migration 3 (Renames1700000000000) drops the trigger "logged" by rebuilding',
+        'Migration 3 (Renames1700000000000) drops the trigger "logged" in a rebuild',
       ),
     ]);
   });
@@ -264,6 +297,44 @@ describe('a changed format', () => {
     expect((await project.plan(typed(to))).differences).toEqual([]);
   });
 
+  it('gives a time the spelling that queries compare with', async () => {
+    using project = new Project();
+    await project.generate(typed({ type: 'text' }));
+    const value = new Date('2026-03-04T05:06:07.891Z');
+    await project.query(`INSERT INTO notes (value) VALUES ('${value.toISOString()}')`);
+    const after = typed({ type: Date });
+
+    await project.generate(after);
+
+    expect(await project.run(after, ({ manager }) => manager.countBy('notes', { value }))).toBe(1);
+  });
+
+  it('is reported if another branch has changed it first', async () => {
+    using project = new Project();
+    await project.generate(typed({ type: 'text' }));
+    await project.generate(typed({ type: 'simple-array' }));
+    const ours = project.migrations.splice(-1);
+    await project.generate(typed({ type: 'simple-json' }));
+
+    project.migrations.push(...ours);
+
+    expect((await project.plan(typed({ type: 'simple-array' }))).problems).toEqual([
+      expect.stringContaining('an earlier migration has changed it to simple-json'),
+    ]);
+  });
+
+  it('is not undone by a branch that only lists the column', async () => {
+    using project = new Project();
+    await project.generate(typed({ type: 'simple-json' }));
+
+    project.migrations.push(Object.assign(sql(), { columnFormats: { notes: { value: 'text' } } }));
+
+    expect(await project.plan(typed({ type: 'simple-json' }))).toMatchObject({
+      differences: [],
+      problems: [],
+    });
+  });
+
   it('keeps integer keys from becoming invalid UUIDs', async () => {
     using project = new Project();
     await project.generate(notes());
@@ -308,6 +379,16 @@ describe('a changed format', () => {
     expect(await project.plan(json)).toMatchObject({
       differences: [],
       warnings: [expect.stringContaining('assumes that it has not changed')],
+    });
+
+    for (const type of [Date, 'varchar'] as const) {
+      expect((await project.plan(notes({ text: { ...text, type } }))).warnings.join()).toContain(
+        'assumes',
+      );
+    }
+    expect(await project.plan(notes())).toMatchObject({
+      warnings: [],
+      notes: [expect.stringContaining('assumes')],
     });
 
     await project.generate(notes({ count: { type: 'int', nullable: true } }));

@@ -8,7 +8,12 @@ import type { SchemaTarget } from '../schema/migrations.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
 import { describeChanges, describeUndeclared, label } from './describe-changes.js';
-import { describeNulls, describeRenamedTables, describeRisks } from './describe-risks.js';
+import {
+  describeNulls,
+  describeRedirections,
+  describeRenamedTables,
+  describeRisks,
+} from './describe-risks.js';
 import { reviewDrops } from './dropped-items.js';
 import {
   compareFormats,
@@ -27,7 +32,7 @@ import {
 import { droppedColumns, likelyRenames, resolveRename, type Rename } from './renames.js';
 import { replayMigrations, type Replay } from './replay-migrations.js';
 import { without, type SchemaModel } from './schema-model.js';
-import { objectsUsing, rolledBack } from './schema-probes.js';
+import { brokenTriggers, objectsUsing, rolledBack } from './schema-probes.js';
 import { splitMigrations, type PlannedMigration } from './split-migrations.js';
 import { leftoverConstraints, targetSchema, transitionSchema } from './target-schema.js';
 import { describeMissingBackfills, newTrees } from './tree-changes.js';
@@ -52,6 +57,8 @@ export interface MigrationPlan {
   readonly blockers: readonly string[];
   readonly migrations: readonly PlannedMigration[];
   readonly warnings: readonly string[];
+  /** The limits of a comparison that has found no difference. */
+  readonly notes: readonly string[];
   readonly undeclared: readonly string[];
 }
 
@@ -95,8 +102,8 @@ class Planner {
     private readonly replay: Replay,
   ) {}
 
-  /** @param faults those of the entities that are already known */
-  async plan(request: PlanRequest, faults: readonly string[]): Promise<Comparison> {
+  /** @param taken describes the entities whose table belongs to another owner */
+  async plan(request: PlanRequest, taken: readonly string[]): Promise<Comparison> {
     const { runner, entities } = this;
     const { history } = this.replay;
     const renames = await this.rename(request.rename ?? []);
@@ -108,16 +115,20 @@ class Planner {
     const formats = compareFormats([stored, target], entities, history, isPorted);
     const drops = reviewDrops(history, entities, stored, request.acceptDrop ?? []);
     const trees = newTrees(entities, stored);
+    const redirections = describeRedirections(stored, target);
+    const faults = [...taken, ...history.conflicts, ...drops.problems];
+    const differences = [
+      ...renames.map(({ description }) => description),
+      ...describeChanges(stored, target),
+      ...formats.changes.map(describeFormatChange),
+    ];
+    const isNeeded = differences.length > 0 || request.acceptDrop?.[0] !== undefined;
+    const doubts = describeAssumedFormats(formats, false);
     const plan = {
-      problems: [...faults, ...drops.problems],
-      differences: [
-        ...renames.map(({ description }) => description),
-        ...describeChanges(stored, target),
-        ...formats.changes.map(describeFormatChange),
-      ],
+      problems: [...faults, ...(await brokenTriggers(runner, stored))],
+      differences,
       blockers: [
         ...faults,
-        ...drops.blockers,
         ...likelyRenames(stored, declared, request.drop ?? []),
         ...users.filter((view) => target.objects.includes(view)).map(describeBlockingView),
       ],
@@ -126,13 +137,14 @@ class Planner {
         ...drops.warnings,
         ...describeRisks(stored, target),
         ...formats.changes.map(describeFormatRisk),
-        ...describeAssumedFormats(formats),
-        ...describeRenamedTables(stored, declared),
+        ...doubts,
+        ...redirections,
+        ...describeRenamedTables(stored, declared, trees),
         ...describeMissingBackfills(trees),
       ],
+      notes: isNeeded || doubts.length > 0 ? [] : describeAssumedFormats(formats, true),
       undeclared: describeUndeclared(target, declared),
     };
-    const isNeeded = plan.differences.length > 0 || drops.accepted.length > 0;
     if (!isNeeded || plan.blockers.length > 0) return plan;
 
     const transition = transitionSchema(stored, target, declared, obsolete);
@@ -144,6 +156,7 @@ class Planner {
       renames,
       formats: formats.changes,
       trees,
+      redirections,
       accepted,
     });
     const [first, ...rest] = split.migrations;
@@ -170,7 +183,10 @@ class Planner {
 
   private async readSchemas(): Promise<[SchemaModel, DeclaredSchema]> {
     const stored = await readStoredSchema(this.runner, this.replay.isOwn);
-    return [stored, await readDeclaredSchema(this.runner, this.entities, stored)];
+    return [
+      stored,
+      await readDeclaredSchema(this.runner, this.entities, stored, this.replay.history),
+    ];
   }
 
   /** Runs before the comparison, because SQLite also updates the objects that use the old name. */

@@ -1,10 +1,11 @@
 /** Reads the schema that a database has, and the one that the entities declare. */
-import { following, nameOf, parseSql } from '@microcluster/dqlite/internal';
+import { following, impliedFormat, nameOf, parseSql } from '@microcluster/dqlite/internal';
 import { Table, TableForeignKey, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { parseObjects } from '../compatibility/schema-snapshot.js';
 import { isVirtualTable, shadowTablesOf } from '../schema/virtual-tables.js';
 import type { SchemaObject } from '../schema/contents.js';
 import { foldName, quoteAlways } from '../sql/sql-literals.js';
+import type { SchemaHistory } from './schema-history.js';
 import {
   clauseOf,
   ENTITY_MARK,
@@ -56,6 +57,7 @@ export async function readDeclaredSchema(
   runner: QueryRunner,
   entities: readonly EntityMetadata[],
   stored: SchemaModel,
+  history: SchemaHistory,
 ): Promise<DeclaredSchema> {
   const { dataSource } = runner;
   const virtual = (await storedObjects(runner)).filter(isVirtualTable);
@@ -83,7 +85,7 @@ export async function readDeclaredSchema(
       const [sql = '', ...indexes] = await createStatements(runner, () =>
         runner.createTable(table),
       );
-      tables.push(await withStoredSpelling(runner, table, declaredTable(sql), stored));
+      tables.push(await withStoredSpelling(runner, table, declaredTable(sql), stored, history));
       objects.push(...indexes.map((index) => declaredIndex(index, name)));
       unmanaged.push(...entity.indices.filter(({ synchronize }) => !synchronize));
     }
@@ -194,6 +196,7 @@ async function withStoredSpelling(
   wanted: Table,
   declared: TableModel,
   schema: SchemaModel,
+  history: SchemaHistory,
 ): Promise<TableModel> {
   const stored = named(schema.tables, declared.name);
   const loaded = stored && (await runner.getTable(stored.name));
@@ -210,7 +213,11 @@ async function withStoredSpelling(
   return {
     ...declared,
     columns: declared.columns.map((it) => {
-      const isSame = typeIn(loaded, it.name) === typeIn(wanted, it.name);
+      // The driver accepts `text` for a time, because earlier releases declared it so. Plain text needs a conversion.
+      const format = history.formatOf(declared.name, it.name) ?? impliedFormat(it.type);
+      const isNewTime =
+        impliedFormat(it.type).startsWith('date') && format !== impliedFormat(it.type);
+      const isSame = typeIn(loaded, it.name) === typeIn(wanted, it.name) && !isNewTime;
       return (isSame ? named(stored.columns, it.name) : undefined) ?? it;
     }),
     clauses: declared.clauses.map((it) => storedDefault(it) ?? it),

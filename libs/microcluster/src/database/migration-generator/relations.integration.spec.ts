@@ -75,6 +75,44 @@ describe('a renamed table', () => {
     expect(await project.plan(after)).toMatchObject({ differences: [], problems: [] });
   });
 
+  it('keeps the links of a composite key that is not generated', async () => {
+    using project = new Project();
+    const key = { type: 'integer', primary: true } as const;
+    const entities = (name: string) => [
+      table(name, { id: key, part: key }, { relations: { peers: manyToMany(name) } }),
+    ];
+    await project.generate(entities('user'));
+    await project.query('INSERT INTO user VALUES (1, 2), (3, 4)');
+    await project.query('INSERT INTO user_peers_user VALUES (1, 2, 3, 4)');
+
+    await project.generate(entities('person'), { rename: ['user=person'] });
+
+    expect(
+      await project.run(entities('person'), ({ manager }) =>
+        manager.find<object>('person', { relations: { peers: true }, order: { id: 'ASC' } }),
+      ),
+    ).toMatchObject([{ id: 1, peers: [{ id: 3, part: 4 }] }, { peers: [] }]);
+  });
+
+  it('asks before it renames a column of a join table to that of the other side', async () => {
+    using project = new Project();
+    const entities = (name: string, from: string, to: string) => {
+      const joinTable = {
+        name: 'links',
+        joinColumn: { name: from },
+        inverseJoinColumn: { name: to },
+      };
+      return [table(name, {}, { relations: { peers: { ...manyToMany(name), joinTable } } })];
+    };
+    await project.generate(entities('user', 'a', 'b'));
+
+    const { blockers } = await project.plan(entities('person', 'b', 'c'), {
+      rename: ['user=person'],
+    });
+
+    expect(blockers.join()).toContain('"links"."a" may have been renamed');
+  });
+
   it('keeps its closure table, also if its key is renamed', async () => {
     using project = new Project();
     await project.generate([tree('folder', 'closure-table')]);
@@ -232,7 +270,7 @@ describe('a constraint', () => {
       owned,
       notes({ text }, { owner: manyToOne('users', 'CASCADE') }),
       'expand',
-      'NO ACTION',
+      'also deletes the rows of "notes"',
     ],
     ['a new unique constraint', plain, unique, 'expand', 'duplicates a value of "notes" ("text")'],
     ['a removed unique constraint', unique, plain, 'expand', 'an upsert on "notes" ("text") fails'],
@@ -260,6 +298,28 @@ describe('a constraint', () => {
 
       expect(migrations).toMatchObject([{ kind: 'unmarked', offer: [] }]);
     }
+  });
+
+  it('needs a pause if its values then refer to other rows', async () => {
+    using project = new Project();
+    const entities = (referencedColumnName: string) => [
+      table('users', { no: { type: 'integer', unique: true } }),
+      table(
+        'notes',
+        {},
+        {
+          relations: {
+            owner: { ...manyToOne('users'), joinColumn: { name: 'owner', referencedColumnName } },
+          },
+        },
+      ),
+    ];
+    await project.generate(entities('id'));
+
+    const plan = await project.plan(entities('no'), { acceptConstraints: true });
+
+    expect(plan.migrations).toMatchObject([{ kind: 'unmarked', offer: [] }]);
+    expect(plan.warnings.join()).toContain('then refer to "users"."no", and so to other rows');
   });
 
   it('is named in the report of a false claim', async () => {

@@ -14,7 +14,7 @@ import { applyMigrations, type SchemaTarget } from '../schema/migrations.js';
 import { SchemaUpdateError } from '../schema/schema-update-error.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { SqlSession } from '../sql/sql-session.js';
-import { restatedFormats } from './format-changes.js';
+import { incompatibleFormats } from './format-changes.js';
 import { storedObjects } from './read-schemas.js';
 import { SchemaHistory } from './schema-history.js';
 import { named } from './schema-model.js';
@@ -46,7 +46,6 @@ export async function replayMigrations(
     const before =
       kindOf(marked) === 'expand' ? (snapshot ?? (await readSchemaSnapshot(session))) : undefined;
     const columnFormats = declarationOf(marked, 'columnFormats');
-    const restated = restatedFormats(history, columnFormats);
     const acceptedDrops = declarationOf(marked, 'acceptedDrops');
     history.record(labelOf(version), await trackMigration(runner, apply), {
       acceptedDrops,
@@ -55,7 +54,10 @@ export async function replayMigrations(
     snapshot = before && (await readSchemaSnapshot(session));
     if (before === undefined || snapshot === undefined) return;
     const accepted = declarationOf(marked, 'acceptedConstraints');
-    const changes = [...breakingChanges(before, snapshot, accepted), ...restated];
+    const changes = [
+      ...breakingChanges(before, snapshot, accepted),
+      ...incompatibleFormats(columnFormats),
+    ];
     if (changes.length === 0) return;
     falseClaims.push(
       `Migration ${labelOf(version)} is marked with expand(), but ${describeFalseClaim(changes)}.`,

@@ -1,11 +1,13 @@
 /** What a list of migrations has done that its final schema does not show: its drops, and the formats of its columns. */
 import type { MigrationDeclarations } from '../../settings/migration-declarations.js';
 import {
+  describeItem,
   itemKey,
   tableOf,
   type MigrationEffect,
   type SchemaItem,
 } from '../migration-checks/schema-item.js';
+import type { FormatChange } from '../migration-checks/verify-values.js';
 import { isSameName } from './schema-model.js';
 
 export interface Drop {
@@ -20,6 +22,8 @@ export interface Drop {
 }
 
 export class SchemaHistory {
+  /** Describes each change of a format that starts from another format than the column has. */
+  readonly conflicts: string[] = [];
   private drops: Drop[] = [];
   private formats = new Map<string, string>();
 
@@ -32,17 +36,19 @@ export class SchemaHistory {
     const dropped: Drop[] = before
       .filter((item) => !successors.has(itemKey(item)))
       .map((item) => ({ item, migration, isImplicit: droppedWithTable.has(itemKey(item)) }));
+    const tables = new Set(before.map(itemKey));
     const addedKeys = new Set(added.map(itemKey));
     this.drops = [...this.drops, ...dropped]
       .flatMap((drop) => {
-        if (drop.item.type === 'table') return [drop];
+        // The trigger of a view has no table.
+        if (drop.item.type === 'table' || !tables.has(itemKey(tableOf(drop.item)))) return [drop];
         const table = successors.get(itemKey(tableOf(drop.item)));
         // The drop of a table covers its parts.
         return table === undefined ? [] : [{ ...drop, item: { ...drop.item, table: table.name } }];
       })
       .map((drop) => (addedKeys.has(itemKey(drop.item)) ? { addedBy: migration, ...drop } : drop))
       .filter((drop) => !isAcceptedBy(declared.acceptedDrops ?? [], drop));
-    this.recordFormats(effect, declared.columnFormats ?? {});
+    this.recordFormats(migration, effect, declared.columnFormats ?? {});
   }
 
   /** The format that a migration has stated since the column got its type. */
@@ -64,23 +70,41 @@ export class SchemaHistory {
   }
 
   private recordFormats(
+    migration: string,
     { before, successors }: MigrationEffect,
     stated: MigrationDeclarations['columnFormats'],
   ): void {
-    const formats = new Map<string, string>();
+    const [previous, formats] = [new Map<string, string>(), new Map<string, string>()];
     for (const item of before) {
       const [format, next] = [this.formats.get(itemKey(item)), successors.get(itemKey(item))];
-      if (format !== undefined && next && isSameName(item.sqlType, next.sqlType)) {
-        formats.set(itemKey(next), format);
-      }
+      if (format === undefined || next === undefined) continue;
+      previous.set(itemKey(next), format);
+      if (isSameName(item.sqlType, next.sqlType)) formats.set(itemKey(next), format);
     }
-    for (const [table, columns] of Object.entries(stated)) {
-      for (const [name, format] of Object.entries(columns)) {
-        formats.set(itemKey({ type: 'column', table, name }), format);
-      }
+    for (const { table, column, from, to } of statedFormats(stated)) {
+      const item = { type: 'column', table, name: column } as const;
+      // Another branch may have changed the format since this migration has listed it.
+      if (from === to && formats.has(itemKey(item))) continue;
+      formats.set(itemKey(item), to);
+      const actual = previous.get(itemKey(item)) ?? from;
+      if (from === to || actual === from || actual === to) continue;
+      this.conflicts.push(
+        `Migration ${migration} changes ${describeItem(item)} from ${from} to ${to}, but an earlier migration has ` +
+          `changed it to ${actual}. After a merge, delete the migration and generate it again.`,
+      );
     }
     this.formats = formats;
   }
+}
+
+/** An entry such as `text -> simple-json` states a change. For any other, `from` and `to` are equal. */
+export function statedFormats(stated: MigrationDeclarations['columnFormats']): FormatChange[] {
+  return Object.entries(stated).flatMap(([table, columns]) =>
+    Object.entries(columns).map(([column, entry]) => {
+      const [from = '', to = from] = entry.split('->').map((it) => it.trim());
+      return { table, column, from, to };
+    }),
+  );
 }
 
 /** How `--accept-drop` and `acceptedDrops` name it. */

@@ -86,6 +86,17 @@ export async function invalidObjects(runner: QueryRunner, schema: SchemaModel): 
   return [...problems];
 }
 
+/** Describes the triggers that use a missing column. After a merge, a drop may meet a trigger that it does not know. */
+export async function brokenTriggers(runner: QueryRunner, schema: SchemaModel): Promise<string[]> {
+  const objects = schema.objects.filter(({ type }) => type === 'trigger');
+  return (await invalidObjects(runner, { ...schema, objects }))
+    .filter((problem) => /no such column|has no column/.test(problem))
+    .map(
+      (problem) =>
+        `After the migrations, ${problem}. Replace the trigger in a migration of your own.`,
+    );
+}
+
 /** SQLite reads an unknown name in double quotes as a string, but rejects one in backticks. */
 function withStrictNames(query: string): string {
   const tokens = [...sqlTokens(query)].filter(({ text }) => text !== ';');

@@ -35,6 +35,8 @@ export interface Change extends Trials {
   readonly renames: readonly Rename[];
   readonly formats: readonly FormatChange[];
   readonly trees: readonly NewTree[];
+  /** Describes the foreign keys that the releases follow to different rows. */
+  readonly redirections: readonly string[];
   /** The constraints that may differ from what a release expects, as `acceptedConstraints` names them. */
   readonly accepted: readonly string[] | 'all';
 }
@@ -48,6 +50,7 @@ export function splitMigrations(change: Change): {
   const isOpen = (it: BreakingChange): boolean =>
     accepted === 'all' ? !isConstraintChange(it) : !isAccepted(it, accepted);
   const ofData = [
+    ...change.redirections,
     ...renames.map(() => 'The previous release uses the old name.'),
     ...formats.map(
       (it) => `The releases store ${label(it.table, it.column)} in different formats.`,
