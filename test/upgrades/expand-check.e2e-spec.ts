@@ -3,6 +3,7 @@ import { EntitySchema, TableColumn, type EntitySchemaOptions, type QueryRunner }
 import { describe, expect, it } from 'vitest';
 import { databasesOn, ENGINES } from '../../libs/dqlite/test/typeorm-contract/engines.fixture.js';
 import { breakingChanges } from '../../libs/microcluster/src/database/compatibility/breaking-changes.js';
+import { describeChange } from '../../libs/microcluster/src/database/compatibility/constraint-changes.js';
 import { readSchemaSnapshot } from '../../libs/microcluster/src/database/compatibility/schema-snapshot.js';
 
 type Change = Partial<EntitySchemaOptions<Record<string, unknown>>>;
@@ -34,7 +35,7 @@ async function changesOf(runner: QueryRunner, migrate: () => Promise<void>): Pro
     return await runner.manager.transaction(async () => {
       const before = await readSchemaSnapshot(runner);
       await migrate();
-      return breakingChanges(before, await readSchemaSnapshot(runner));
+      return breakingChanges(before, await readSchemaSnapshot(runner)).map(describeChange);
     });
   } finally {
     await runner.release();
