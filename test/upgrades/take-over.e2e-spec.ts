@@ -42,7 +42,7 @@ it("a member takes over a Go member's state directory while the others run", asy
   const dryRun = await runProgram('microd', ['--state-dir', second.stateDir, '--try-updates']);
   expect(dryRun).toEqual({
     code: 0,
-    err: '',
+    err: expect.stringMatching(/^\[0 s] Starting the dry run\n(?:\[\d+ s] .*\n)+$/),
     out: 'No migrations are pending for this release\n',
   });
   await second.control('backup', join(cluster.directory, 'before.mcb'));
