@@ -160,7 +160,7 @@ export const WARNING_EVENTS = {
   'schema-contract-failed':
     'A `contract()` migration failed. All members keep serving, and the leader retries. Fix the data or the migration.',
   'schema-deletes-data':
-    'The [dry run](../how-to/upgrade.md) found that the new migrations delete the listed data. If that is not intended, roll this member back.',
+    'The [dry run](../how-to/upgrade.md) found that the new migrations delete the listed data. If that is not intended, roll this member back while the upgrade waits. An online upgrade deletes the data at once, so restore a backup.',
   'schema-expand-invalid':
     'An `expand()` migration would break the previous release, so an upgrade will reject it. [Split it](../how-to/add-a-migration.md), or remove the mark.',
   'schema-trial-skipped': 'The [dry run](../how-to/upgrade.md) of the new migrations was skipped.',

@@ -1,6 +1,8 @@
 /** Applies migrations to a copy, and counts the rows and values that they delete. */
+import { isDqliteError } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { strictName } from '@microcluster/dqlite/internal';
+import { QueryFailedError } from 'typeorm';
 import {
   describeItem,
   itemKey,
@@ -86,6 +88,10 @@ export async function measureDeletions(
   return { applied, ms, deleted };
 }
 
+function isSqlError(error: unknown): boolean {
+  return error instanceof QueryFailedError && isDqliteError(error.driverError, 'SQL');
+}
+
 async function count(session: SqlSession, items: readonly SchemaItem[]): Promise<Counts> {
   const counts = new Map<string, number>();
   for (const table of new Set(items.map((item) => item.table))) {
@@ -99,7 +105,7 @@ async function count(session: SqlSession, items: readonly SchemaItem[]): Promise
       const [row] = await session
         .query(`SELECT ${list.join(', ')} FROM ${quoteAlways(table)}`)
         // Only a virtual table has no columns here, and some cannot be scanned.
-        .catch((error: unknown) => (isVirtual ? [] : Promise.reject(error)));
+        .catch((error: unknown) => (isVirtual && isSqlError(error) ? [] : Promise.reject(error)));
       for (const [at, item] of chunk.entries())
         counts.set(itemKey(item), Number(row?.[`c${at}`] ?? 0));
     }

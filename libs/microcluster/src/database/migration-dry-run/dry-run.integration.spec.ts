@@ -140,6 +140,21 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     ]);
   });
 
+  it('succeed beside a virtual table that cannot be counted', async () => {
+    await database.engine.run(
+      "CREATE VIRTUAL TABLE search USING fts5(text, content='', columnsize=0)",
+    );
+    try {
+      await expect(database.engine.run('SELECT count(*) FROM search')).rejects.toThrow('scanning');
+
+      await dryRun(uniqueNotes, {});
+
+      expect(events).toEqual([started, expect.objectContaining({ event: 'schema-tried' })]);
+    } finally {
+      await database.engine.run('DROP TABLE search');
+    }
+  });
+
   it("fail on conflicting data, with the database's error message", async () => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('one')`);
     await expect(dryRun(uniqueNotes, {})).rejects.toThrow(

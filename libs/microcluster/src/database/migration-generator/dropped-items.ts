@@ -73,8 +73,8 @@ function describe({ item, migration, isImplicit, addedBy }: Drop): string {
 function advise(drop: Drop): string {
   return (
     `${describe(drop)}\n` +
-    '  To keep it, remove the drop from that migration, or delete it and the later ones and generate them again. ' +
-    'If a cluster has applied it, see "Undo a drop" in the guide "Add a migration".\n' +
+    '  To prevent the loss, remove the drop from that migration, or delete that migration and the later ones and generate them again. ' +
+    'If a cluster has applied the migration, see "Undo a drop" in the guide "Add a migration".\n' +
     `  To accept the loss, generate a migration with --accept-drop ${pathOf(drop)}.`
   );
 }
