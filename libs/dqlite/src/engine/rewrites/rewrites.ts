@@ -22,6 +22,7 @@ import { shortenColumnNames } from './column-names.js';
 import { limitExpressionDepth } from './expression-depth.js';
 import { adaptToSqlite3, inlineNulStrings, limitParameterCount } from './parameter-rewrites.js';
 import { preserveStoredValues, type StoredColumns } from './stored-values.js';
+import { unwrapSubqueryLists } from './subquery-lists.js';
 
 /**
  * Where a statement is rewritten.
@@ -47,35 +48,38 @@ interface Rewrite {
 
 const REWRITES: readonly Rewrite[] = [
   // 1. Parenthesizes long AND and OR chains. This comes first because both engines need it, and because the lookup for
-  // step 2 runs the statement as a subquery, which SQLite must be able to compile.
+  // step 3 runs the statement as a subquery, which SQLite must be able to compile.
   {
     stages: ['typeorm'],
     apply: (statement) => statement.with(limitExpressionDepth(statement.sql)),
   },
 
-  // 2. Selects each column as an expression, so that the protocol does not convert its values.
+  // 2. Removes a redundant pair of parentheses, which changes the result in some versions of SQLite.
+  { stages: ['typeorm'], apply: unwrapSubqueryLists },
+
+  // 3. Selects each column as an expression, so that the protocol does not convert its values.
   {
     stages: ['dqlite', 'dqlite-sequence'],
     apply: (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
   },
 
-  // 3. Replaces column names that are too long for the protocol. This follows step 2, because the server sends the
-  // names of the outermost SELECT, and step 2 adds one with the long names.
+  // 4. Replaces column names that are too long for the protocol. This follows step 3, because the server sends the
+  // names of the outermost SELECT, and step 3 adds one with the long names.
   { stages: ['dqlite'], apply: shortenColumnNames },
 
-  // Steps 4 to 6 write parameter values into the SQL, which then differs from call to call. They come late
-  // because step 2 caches its result by SQL.
+  // Steps 5 to 7 write parameter values into the SQL, which then differs from call to call. They come late
+  // because step 3 caches its result by SQL.
 
-  // 4. Inlines strings that contain NUL, which the protocol would truncate.
+  // 5. Inlines strings that contain NUL, which the protocol would truncate.
   { stages: ['dqlite', 'dqlite-sequence'], apply: inlineNulStrings },
 
-  // 5. Inlines parameters beyond 255. This follows step 4, so that it counts only the parameters that are still bound.
+  // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
   { stages: ['dqlite', 'dqlite-sequence'], apply: limitParameterCount },
 
-  // 6. Inlines the values that the sqlite3 package binds incorrectly.
+  // 7. Inlines the values that the sqlite3 package binds incorrectly.
   { stages: ['sqlite'], apply: adaptToSqlite3 },
 
-  // 7. Replaces `$n` with `?n`, as the client does for dqlite.
+  // 8. Replaces `$n` with `?n`, as the client does for dqlite.
   { stages: ['sqlite'], apply: (statement) => statement.with(withSqliteNumbering(statement.sql)) },
 ];
 
