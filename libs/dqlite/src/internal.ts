@@ -99,6 +99,7 @@ export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export { suggestPortedFrom } from './typeorm/ported/option-checks.js';
+export { shortestSingle } from './typeorm/ported/numbers.js';
 export { portedFrom } from './typeorm/ported/ported-from.js';
 export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';

@@ -16,3 +16,21 @@ it('warns once about each better-sqlite3 option that is set', () => {
     expect.stringContaining("'key' has no effect: the database is not encrypted"),
   ]);
 });
+
+it('warns about every unknown option with portedFrom, even if it is false', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const engine = (): SqliteEngine => new SqliteEngine({ file: ':memory:' });
+  const options = { engine, logging: false, bigNumberStrings: false, flags: ['-FOUND_ROWS'] };
+
+  void new DqliteDataSource(options);
+  expect(warn).not.toHaveBeenCalled();
+  void new DqliteDataSource({ ...options, portedFrom: 'mysql' });
+
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining(
+      "'bigNumberStrings' has no effect: bigints and decimals are read as strings",
+    ),
+    expect.stringContaining("'flags' has no effect"),
+  ]);
+});

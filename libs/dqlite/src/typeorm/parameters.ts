@@ -6,7 +6,7 @@ const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
 /** Why a column cannot hold a value. With `portedFrom`, it selects the error code. */
-export type InvalidKind = 'syntax' | 'range' | 'length' | 'time' | 'enum';
+export type InvalidKind = 'syntax' | 'range' | 'length' | 'time' | 'enum' | 'null';
 
 /**
  * A placeholder for a value that its column cannot hold. It makes the statement fail like any other invalid parameter.

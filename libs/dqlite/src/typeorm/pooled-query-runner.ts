@@ -1,7 +1,6 @@
 /** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
 import { type ObjectLiteral, QueryResult } from 'typeorm';
 import { atStatement, type SqlBatchStatement } from '../client/connection/sequence.js';
-import { rejectParameterCasts } from '../client/sql/numbered-parameters.js';
 import { classify, type Statement } from '../client/sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow, SqlRunOptions } from '../engine/engine.js';
@@ -23,6 +22,7 @@ import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { convertRows, parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
+import { rejectCasts } from './ported/untranslated.js';
 
 /** One statement of a batch. */
 export interface BatchedQuery {
@@ -101,7 +101,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   private bindBatched({ queries }: BatchedQuery, index: number): BoundStatement[] {
     try {
       const parts = queries.map(([sql, values]) => {
-        if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
+        if (portedFrom(this.dataSource)) rejectCasts(sql);
         return toEngineStatement(sql, values);
       });
       return parts.length === 0 ? [NO_EFFECT] : parts;
@@ -123,7 +123,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const consistency = consistencyOf(currentOptions());
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
-      if (portedFrom(this.dataSource)) rejectParameterCasts(sql);
+      if (portedFrom(this.dataSource)) rejectCasts(sql);
       const sent = toEngineStatement(sql, parameters);
       const options = this.readOptions({ ...currentOptions(), ...consistency });
       const source = executor.stream(sent.sql, sent.parameters, options);
@@ -167,7 +167,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     values: readonly unknown[],
     following?: readonly BuiltQuery[],
   ): Promise<QueryResult> {
-    if (portedFrom(this.dataSource)) rejectParameterCasts(given);
+    if (portedFrom(this.dataSource)) rejectCasts(given);
     const bound = toEngineStatement(given, values);
     const { sql, parsed: statement } = bound;
     if (this.isSingleUse && !this.isTransactionActive && changesConnectionState(statement)) {

@@ -52,7 +52,7 @@ const CONDITIONS: [string, number[]][] = [
   ['COALESCE(s.end, s.at) > :noon', [1, 2, 3]],
   ['s.gift = COALESCE(:yes, s.gift)', [2]],
   ['CASE s.gift WHEN :yes THEN s.at ELSE s.end END > :noon', [1, 2]],
-  ['DATE(s.at) BETWEEN :noon AND :noon OR DATE(s.at) != DATE(:noon)', [1, 2, 3]],
+  ["DATE(s.at, 'localtime') BETWEEN :noon AND DATE(:noon)", [1, 2, 3]],
   ['s.total / 2 > :one', [3]],
   ['s.total - 0.1 = 0.2', [2]],
   [':yes IN (SELECT gift FROM sale WHERE id = s.id)', [2]],

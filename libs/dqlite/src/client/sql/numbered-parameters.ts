@@ -2,7 +2,6 @@
  * PostgreSQL's placeholders. SQLite reads `$2` as a name, and numbers names in order of appearance, so it would bind
  * the wrong value. Its own spelling of the second parameter is `?2`.
  */
-import { DqliteError } from '../../errors/index.js';
 import { tokens } from './sql-tokens.js';
 
 /** SQLite reads the cast in `$1::int` as part of the name. */
@@ -26,16 +25,4 @@ export function withSqliteNumbering(sql: string): string {
     copied = end;
   }
   return result + sql.slice(copied);
-}
-
-/** @throws DqliteError `STATEMENT_REFUSED` for `$1::type`. SQLite itself rejects every other use of `::`. */
-export function rejectParameterCasts(sql: string): void {
-  if (!sql.includes('::')) return;
-  for (const { kind, text } of tokens(sql)) {
-    if (kind !== 'parameter' || !text.includes('::')) continue;
-    throw new DqliteError('STATEMENT_REFUSED', {
-      statement: `The cast ${text}`,
-      reason: `SQLite would ignore it; remove it, or write CAST(${text.split('::')[0]} AS type) with a type of SQLite`,
-    });
-  }
 }

@@ -40,7 +40,7 @@ import { columnProbe } from './schema-probes.js';
  */
 export const POSE_AS_SQLITE = { type: 'better-sqlite3', database: 'main', driver: {} } as const;
 
-const WHERE_METHODS = ['createParameter', 'getWherePredicateCondition'];
+const WHERE_METHODS = ['createCteExpression', 'createParameter', 'getWherePredicateCondition'];
 const WRITE_METHODS = [
   'createReturningExpression',
   'execute',
@@ -92,6 +92,7 @@ export const REQUIRED_METHODS: readonly (readonly [
     [
       ...WHERE_METHODS,
       'computeDistinctCountExpression',
+      'createLimitOffsetExpression',
       'createLockExpression',
       'createSelectDistinctExpression',
       'delete',
@@ -221,7 +222,7 @@ function checkMetadata(entity: EntityMetadata): void {
 /** Some fields exist only after the builder method that sets them has been called. */
 function checkExpressionMap(dataSource: DataSource): void {
   const builder = new SelectQueryBuilder(dataSource);
-  requireFields('SelectQueryBuilder', builder, ['queryRunner', 'relationMetadatas']);
+  requireFields('SelectQueryBuilder', builder, ['joins', 'queryRunner', 'relationMetadatas']);
   const { expressionMap } = builder
     .setLock('pessimistic_write')
     .insert()

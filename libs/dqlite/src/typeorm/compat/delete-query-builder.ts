@@ -25,9 +25,6 @@ export class DqliteDeleteQueryBuilder<
     path: string,
     value: unknown,
   ): WhereClauseCondition {
-    const stored = storedCondition(this.expressionMap, path, value, (it) =>
-      this.createParameter(it),
-    );
-    return super.getWherePredicateCondition(path, stored);
+    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 }

@@ -1,12 +1,20 @@
 /** Makes the conditions of find options work on PostgreSQL and MySQL column types. */
-import { Equal, FindOperator, In, InstanceChecker, Raw } from 'typeorm';
+import {
+  Equal,
+  FindOperator,
+  In,
+  InstanceChecker,
+  type ObjectLiteral,
+  type QueryBuilder,
+  Raw,
+} from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { DqliteError } from '../../errors/index.js';
 import type { Codec } from '../dialects/types.js';
 import { codecOf, isArrayColumn, valueTypeOf } from '../dialects/values.js';
 import { portOperator } from '../ported/operators.js';
 import { portedFrom } from '../ported/ported-from.js';
+import { conditionColumn } from './condition-columns.js';
 
 /** The operators whose operands are values of the column. */
 const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
@@ -23,31 +31,28 @@ const ARRAY_TESTS: Readonly<Record<string, (column: string, operand: string) => 
  * builder again for each operator within `Not()`, `And()` and `Or()`.
  *
  * @param path the property, preceded by its alias in a SELECT
- * @param bind creates a parameter and returns its placeholder
  * @throws DqliteError `MISUSE` for an operator that has no equivalent
  */
 export function storedCondition(
-  expressionMap: QueryExpressionMap,
+  builder: QueryBuilder<ObjectLiteral>,
   path: string,
   condition: unknown,
-  bind: (value: unknown) => string,
 ): unknown {
-  const column = findColumn(expressionMap, path);
-  const codec = column && codecOf(column);
-  const entity = aliasesOf(expressionMap).find(({ hasMetadata }) => hasMetadata)?.metadata;
-  const database = entity && portedFrom(entity.dataSource);
   if (!InstanceChecker.isFindOperator(condition)) {
-    return storedCondition(expressionMap, path, Equal(condition), bind);
+    return storedCondition(builder, path, Equal(condition));
   }
   if (condition.child !== undefined) return condition;
   const { type, useParameter, multipleParameters } = condition;
   const operand: unknown = condition.value;
-  if (type === 'any' && Array.isArray(operand)) {
-    return storedCondition(expressionMap, path, In(operand), bind);
-  }
+  if (type === 'any' && Array.isArray(operand)) return storedCondition(builder, path, In(operand));
   if (type === 'jsonContains') {
     throw unsupported('JsonContains()', path, 'use Raw() with json_extract()');
   }
+  const database = portedFrom(builder.dataSource);
+  const found = conditionColumn(builder, path);
+  const column = found?.column;
+  const codec = column && codecOf(column);
+  const bind = (value: unknown): string => builder['createParameter'](value);
   const test = ARRAY_TESTS[type];
   if (test !== undefined) {
     if (column === undefined || !isArrayColumn(column)) {
@@ -58,9 +63,9 @@ export function storedCondition(
     const sql = test(elements(path), elements(bind(array)));
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
-  // For a virtual column, nestjs-paginate passes a name that it replaces afterwards.
-  if (column === undefined && /^[\w.]+$/.test(path)) return condition;
-  if (database !== undefined) return portOperator(condition, { database, path, column, bind });
+  // For a virtual column, nestjs-paginate passes a name without an alias, and then replaces the condition's operands.
+  if (builder.expressionMap.aliasNamePrefixingEnabled && /^\w+$/.test(path)) return condition;
+  if (database !== undefined) return portOperator(condition, { database, path, found, bind });
   if (codec === undefined || !COMPARISON.test(type)) return condition;
   const stored =
     multipleParameters && Array.isArray(operand)
@@ -83,27 +88,6 @@ function elementsOf(array: string): string {
 /** PostgreSQL searches all dimensions of an array, and a NULL element equals nothing, like a random blob. */
 function portedElementsOf(array: string): string {
   return `SELECT coalesce("each"."atom", randomblob(16)) FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
-}
-
-/** The builder within `Brackets` has only the main alias and the joins. */
-function aliasesOf({
-  aliases,
-  mainAlias,
-  joinAttributes,
-}: QueryExpressionMap): QueryExpressionMap['aliases'] {
-  return aliases.length > 0 || !mainAlias
-    ? aliases
-    : [mainAlias, ...joinAttributes.map(({ alias }) => alias)];
-}
-
-function findColumn(map: QueryExpressionMap, path: string): ColumnMetadata | undefined {
-  for (const alias of aliasesOf(map)) {
-    const prefix = map.aliasNamePrefixingEnabled ? `${alias.name}.` : '';
-    if (!alias.hasMetadata || !path.startsWith(prefix)) continue;
-    const column = alias.metadata.findColumnWithPropertyPath(path.slice(prefix.length));
-    if (column !== undefined) return column;
-  }
-  return undefined;
 }
 
 function unsupported(operator: string, path: string, advice: string): DqliteError {

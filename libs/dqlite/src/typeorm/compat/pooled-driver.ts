@@ -24,7 +24,7 @@ import {
   wasDeclaredAs,
 } from '../column-types.js';
 import { asHydrated } from './hydrated-values.js';
-import { holdsTime, translateDefault } from '../dialects/defaults.js';
+import { defaultInUtc, holdsTime, translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
   ENUM_TYPE,
@@ -62,6 +62,14 @@ export class PooledDriver extends AbstractSqliteDriver {
     super(dataSource);
     this.supportedDataTypes = [...this.supportedDataTypes, 'bool', 'citext', ...OWN_TYPES];
     this.withLengthColumnTypes = [...this.withLengthColumnTypes, ...OWN_TYPES];
+    // Every transaction is serializable, which satisfies the weaker levels of the original database.
+    if (portedFrom(dataSource)) {
+      this.supportedIsolationLevels = [
+        ...this.supportedIsolationLevels,
+        'READ COMMITTED',
+        'REPEATABLE READ',
+      ];
+    }
     this.mappedDataTypes = {
       ...this.mappedDataTypes,
       createDateDefault: NOW,
@@ -148,6 +156,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     }
     const isSameDefault =
       isSameSql(column.default, wanted.default) ||
+      isSameSql(column.default, defaultInUtc(String(wanted.default))) ||
       column.default === super.normalizeDefault(metadata) ||
       (column.default === TYPEORM_NOW_DEFAULT && wanted.default === NOW);
     if (isSameDefault) column.default = wanted.default;

@@ -144,10 +144,7 @@ class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder
     path: string,
     value: unknown,
   ): WhereClauseCondition {
-    const stored = storedCondition(this.expressionMap, path, value, (it) =>
-      this.createParameter(it),
-    );
-    return super.getWherePredicateCondition(path, stored);
+    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 
   /** TypeORM omits a serial column, unless `into()` lists it. */

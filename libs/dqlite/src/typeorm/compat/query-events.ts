@@ -78,7 +78,7 @@ export function toQueryFailedError(
   parameters: unknown[],
   thrown: unknown,
 ): QueryFailedError {
-  const error = toDriverError(toError(thrown), runner.dataSource, sql, parameters);
+  const error = toDriverError(toError(thrown), runner, sql, parameters);
   runner.dataSource.logger.logQueryError(error, sql, parameters, runner);
   return new QueryFailedError(sql, parameters, error);
 }

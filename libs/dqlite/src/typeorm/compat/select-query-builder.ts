@@ -15,6 +15,7 @@ import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialE
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
+import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { sentSql } from './display-sql.js';
@@ -105,13 +106,19 @@ export class DqliteSelectQueryBuilder<
     path: string,
     value: unknown,
   ): WhereClauseCondition {
-    const stored = storedCondition(this.expressionMap, path, value, (it) =>
-      this.createParameter(it),
-    );
+    const stored = storedCondition(this, path, value);
     const condition = super.getWherePredicateCondition(path, stored);
     // nestjs-paginate overwrites the operands of the result with those of the original operator.
     const isReplaced = InstanceChecker.isFindOperator(value) && stored !== value;
     return isReplaced ? { operator: 'brackets', condition } : condition;
+  }
+
+  /** @throws DqliteError `MISUSE` for a limit that the original database would reject or round */
+  protected override createLimitOffsetExpression(): string {
+    const { limit, offset, take, skip } = this.expressionMap;
+    // With a join, TypeORM applies `take` and `skip` in a builder of its own, which wraps this query.
+    if (portedFrom(this.dataSource)) requireRowCounts(limit, offset, take, skip);
+    return super.createLimitOffsetExpression();
   }
 
   /** @throws DqliteError `MISUSE` for `distinctOn()`, which TypeORM would ignore */
@@ -148,11 +155,14 @@ export class DqliteSelectQueryBuilder<
 }
 
 // TypeORM declares this method private. It counts the distinct concatenations of the selected columns, which omits
-// every row with a NULL. PostgreSQL counts those rows.
+// every row with a NULL, as MySQL does. PostgreSQL counts those rows. `portedFrom` rejects `||` on some columns.
 Object.defineProperty(DqliteSelectQueryBuilder.prototype, 'computeDistinctCountExpression', {
   value(this: SelectQueryBuilder<ObjectLiteral>, columns: readonly string[]): string {
-    const countsNull = columns.length > 1 && portedFrom(this.dataSource) === 'postgres';
-    const values = columns.map((column) => (countsNull ? `quote(${column})` : column));
+    const database = columns.length > 1 ? portedFrom(this.dataSource) : undefined;
+    const values = columns.map((column) => {
+      if (database === undefined) return column;
+      return database === 'mysql' ? `nullif(quote(${column}), 'NULL')` : `quote(${column})`;
+    });
     return SelectQueryBuilder.prototype['computeDistinctCountExpression'].call(this, values);
   },
 });

@@ -5,6 +5,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { typeName } from '../ported/declarations.js';
+import { checkEntities } from '../ported/entity-checks.js';
 import { type PortedFrom, portedFrom } from '../ported/ported-from.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
@@ -53,6 +54,7 @@ export class SqliteDataSource extends DataSource {
     }
     await checkBehavior();
     await super.buildMetadatas();
+    checkEntities(this);
     this.entityMetadatas.forEach(adaptEntity);
   }
 }

@@ -17,7 +17,10 @@ import { reportingCommit, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
+import { DqliteError } from '../../errors/index.js';
+import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
+import { uniqueKeysOf } from '../ported/violations.js';
 import {
   type BuiltQuery,
   queryAll,
@@ -48,7 +51,10 @@ export class DqliteUpdateQueryBuilder<
   }
 
   protected override createOrderByExpression(): string {
-    return isFromMysql(this) ? '' : super.createOrderByExpression();
+    const order = super.createOrderByExpression();
+    if (!isFromMysql(this)) return order;
+    if (order !== '' && this.expressionMap.limit !== 1) rejectComputedKeys(this.expressionMap);
+    return '';
   }
 
   protected override createLimitExpression(): string {
@@ -63,10 +69,7 @@ export class DqliteUpdateQueryBuilder<
     path: string,
     value: unknown,
   ): WhereClauseCondition {
-    const stored = storedCondition(this.expressionMap, path, value, (it) =>
-      this.createParameter(it),
-    );
-    return super.getWherePredicateCondition(path, stored);
+    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 }
 
@@ -107,10 +110,7 @@ export class DqliteSoftDeleteQueryBuilder<
     path: string,
     value: unknown,
   ): WhereClauseCondition {
-    const stored = storedCondition(this.expressionMap, path, value, (it) =>
-      this.createParameter(it),
-    );
-    return super.getWherePredicateCondition(path, stored);
+    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 }
 
@@ -118,8 +118,26 @@ function isFromMysql({ dataSource }: QueryBuilder<ObjectLiteral>): boolean {
   return portedFrom(dataSource) === 'mysql';
 }
 
+/** SQLite writes the rows in its own order. That matters only to a unique key, which is checked after each row. */
+function rejectComputedKeys({ mainAlias, valuesSet = {} }: QueryExpressionMap): void {
+  const isComputed = (value: unknown): boolean => typeof value === 'function';
+  // Without an entity, any column may be unique.
+  const name = mainAlias?.hasMetadata
+    ? uniqueKeysOf(mainAlias.metadata)
+        .flat()
+        .find((column) => isComputed(column.getEntityValue(valuesSet)))?.propertyPath
+    : Object.entries(valuesSet).find(([, value]) => isComputed(value))?.[0];
+  if (name === undefined) return;
+  throw new DqliteError('MISUSE', {
+    what: `orderBy() in an update that computes the unique column ${name}`,
+    reason:
+      'SQLite cannot update rows in a given order; update them one at a time, or move them to unused values first',
+  });
+}
+
 /** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */
 function limitedWhere({ expressionMap }: QueryBuilder<ObjectLiteral>, source: string): string {
+  requireRowCounts(expressionMap.limit);
   return ` WHERE _rowid_ IN (SELECT _rowid_ FROM ${source} LIMIT ${expressionMap.limit})`;
 }
 

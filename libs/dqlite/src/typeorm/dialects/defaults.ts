@@ -4,7 +4,9 @@ import { isPunctuation, tokens, unquoteString } from '../../client/sql/sql-token
 import { toLiteral } from '../../engine/rewrites/literals.js';
 import { NOW, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
-import { timestampSql } from '../ported/times.js';
+import { familyOf } from '../ported/stored-forms.js';
+import { localTimeOf, timestampSql } from '../ported/times.js';
+import type { ValueType } from '../ported/value-type.js';
 import { parseBoolean } from './arrays.js';
 import { columnError, mappedType } from './types.js';
 import { codecOf, isArrayColumn, valueTypeOf } from './values.js';
@@ -22,6 +24,9 @@ const CURRENT_TIME = new RegExp(
     String.raw`(?: ?(?<sign>[+-]) ?(?:interval )?'?(?<amount>\d+)'? (?<unit>second|minute|hour|day|month|year)s?'?)?$`,
   'i',
 );
+
+/** A local time, and the same text as UTC. The schema must not depend on the zone of the machine that generates it. */
+const LOCAL_LITERAL = /^coalesce\(strftime\('[^']*', '([^']*)', 'utc'\), ('[^']*')\)$/;
 
 /** MySQL entities often append the clause to the default. */
 const ON_UPDATE = /\s+on update\s+([\w()]+)$/i;
@@ -56,6 +61,16 @@ export function translateDefault(column: ColumnMetadata, sql: string): string {
   }
   const isQuoted = typeof given === 'string' && valueTypeOf(column) !== undefined;
   return toStoredLiteral(column, isQuoted ? unquoteString(sql) : given) ?? sql;
+}
+
+/** The local time that a translated default stores, if it is a literal. */
+export function localLiteralOf(sql: string): string | undefined {
+  return LOCAL_LITERAL.exec(sql)?.[1];
+}
+
+/** The form of a translated default that ignores the time zone. Existing tables may have it. */
+export function defaultInUtc(sql: string): string {
+  return sql.replace(LOCAL_LITERAL, '$2').replace("'now', 'localtime'", "'now'");
 }
 
 /** Whether every UPDATE of a row sets the column to the current time, as MySQL's `ON UPDATE` does. */
@@ -95,14 +110,29 @@ function translateExpression(column: ColumnMetadata, sql: string): string {
 
 function currentTime(column: ColumnMetadata, expression: string): string | undefined {
   const { type } = column;
+  const ported = valueTypeOf(column);
   const match = CURRENT_TIME.exec(expression);
-  if (match === null) return undefined;
+  if (match === null) return ported && localClock(ported, expression);
   const { sign, amount, unit } = match.groups ?? {};
-  const time = unit === undefined ? "'now'" : `'now', '${sign}${amount} ${unit.toLowerCase()}s'`;
+  const shift = unit === undefined ? '' : `, '${sign}${amount} ${unit.toLowerCase()}s'`;
+  const isLocal =
+    /^(?:date|time)$/.test(ported?.declaration.type ?? '') && !/utc/i.test(expression);
+  const time = `'now'${isLocal ? ", 'localtime'" : ''}${shift}`;
   if (type === 'date') return `date(${time})`;
   return (mappedType(type) ?? type) === 'time'
     ? `time(${time})`
-    : timestampSql(time, valueTypeOf(column)?.declaration.precision);
+    : timestampSql(time, ported?.declaration.precision);
+}
+
+/** SQLite has these keywords too, but computes them in UTC. */
+function localClock(type: ValueType, expression: string): string | undefined {
+  if (/^current_time$/i.test(expression)) {
+    return type.declaration.type === 'timetz' ? undefined : "time('now', 'localtime')";
+  }
+  if (!/^current_date$/i.test(expression)) return undefined;
+  return familyOf(type) === 'timestamp'
+    ? timestampSql("'now', 'localtime', 'start of day', 'utc'")
+    : "date('now', 'localtime')";
 }
 
 export function holdsTime({ type, isArray }: ColumnMetadata): boolean {
@@ -120,7 +150,6 @@ function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undef
     const isEmpty = value === '{}' || (Array.isArray(value) && value.length === 0);
     return isEmpty && (type === 'json' || type === 'jsonb') ? "'[]'" : undefined;
   }
-  // The schema must not depend on the time zone of the machine that generates it.
   const stored = codecOf(column)?.encode(
     holdsTime(column) && type !== 'date' ? toUtcDate(value) : value,
   );
@@ -130,6 +159,13 @@ function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undef
   if (stored instanceof Date) {
     if (Number.isNaN(stored.getTime())) throw columnError(column, 'its default is not a date');
     return toLiteral(formatUtc(stored));
+  }
+  const ported = valueTypeOf(column);
+  const isTimestamp = ported && familyOf(ported) === 'timestamp' && typeof value === 'string';
+  const local = isTimestamp ? localTimeOf(value, ported.declaration) : undefined;
+  if (local !== undefined && typeof stored === 'string') {
+    // strftime() returns NULL beyond the year 9999.
+    return `coalesce(${timestampSql(`${toLiteral(local)}, 'utc'`)}, ${toLiteral(stored)})`;
   }
   if (typeof stored === 'number' && stored !== Number(value)) return String(stored);
   return typeof stored === 'string' || Buffer.isBuffer(stored) ? toLiteral(stored) : undefined;

@@ -1,40 +1,82 @@
-/** Converts the values that SQL expressions assign to columns, as in `increment()`. */
-import type { Nodes } from '../../client/sql/sql-tree.js';
-import type { Column, Columns } from './scope.js';
+/** Converts the values that SQL expressions assign to columns, as in `increment()`, or rejects them. */
+import { isDeepStrictEqual } from 'node:util';
+import { strictName } from '../../client/sql/sql-names.js';
+import { contentsOf, type Nodes } from '../../client/sql/sql-tree.js';
+import { NOW } from '../column-types.js';
+import { defaultInUtc, holdsTime, localLiteralOf } from '../dialects/defaults.js';
+import { resolve } from './expression-types.js';
+import { type Column, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { selectedItems } from './select-list.js';
+import { serializedType } from './serialized.js';
 import type { StatementEditor } from './statement-editor.js';
+import { familyOf, isUtc, requireSupported } from './stored-forms.js';
 import { branchesOf, clausesOf } from './syntax.js';
-import type { ValueType } from './value-type.js';
+import { timestampSql } from './times.js';
+import { untranslated } from './untranslated.js';
+import { raiseInvalid } from './value-errors.js';
+import type { ComputedValue, Declaration, ValueType } from './value-type.js';
 
-/** The driver has converted the parameters that TypeORM creates, and an upsert assigns the values of its INSERT. */
-const CONVERTED = /^(?::orm_param_\d+|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
+/** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
+const CONVERTED =
+  /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
 
-/** @param previous SQL for the value that is replaced */
+/**
+ * @param previous SQL for the value that is replaced
+ * @throws DqliteError `MISUSE` if the expression may give another value than in the original database
+ */
 export function convertAssignment(
   column: Column | undefined,
   expression: Nodes,
   previous: string,
+  scope: Scope,
   editor: StatementEditor,
 ): void {
-  const type = column?.type;
+  const type = assignedType(column);
+  if (column === undefined || type === undefined) return;
   const text = editor.textOf(expression);
-  if (type === undefined || CONVERTED.test(text) || text === column?.defaultSql?.()) return;
-  if (editor.convert(expression, type.encode)) return;
-  if (/^\d+$/.test(text)) {
-    editor.replace(
-      expression,
-      editor.bind(() => type.encode(text)),
-    );
+  if (text === column.storedDefault?.()) {
+    editor.replace(expression, defaultSql(type, text, editor));
     return;
   }
   for (const branch of branchesOf(expression)) {
-    if (!CONVERTED.test(editor.textOf(branch))) editor.convert(branch, type.encode);
+    if (convertConstant(type, branch, editor)) continue;
+    const literals = branch.flatMap((node) => (node.kind === 'number' ? [node.text] : []));
+    const computed = { value: editor.editedTextOf(branch), previous, literals };
+    editor.replace(branch, storedSql(type, resolve(branch, scope), computed));
   }
-  const literals = expression.flatMap((node) => (node.kind === 'number' ? [node.text] : []));
-  editor.replace(expression, storedSql(type, editor.editedTextOf(expression), previous, literals));
+  if (column.missingKey)
+    editor.replace(expression, keySql(column, editor.editedTextOf(expression)));
 }
 
-/** Converts the parameters and string literals that the query of INSERT ... SELECT selects. */
+function assignedType(column: Column | undefined): ValueType | undefined {
+  return column?.type ?? (column?.origin && serializedType(column.origin));
+}
+
+/** @returns false unless the value is a parameter, a literal or the current time */
+function convertConstant(type: ValueType, value: Nodes, editor: StatementEditor): boolean {
+  const text = editor.textOf(value);
+  if (CONVERTED.test(text) || editor.convert(value, type.encode)) return true;
+  const isNow = text === NOW || text.toUpperCase() === 'CURRENT_TIMESTAMP';
+  if (isNow) editor.replace(value, currentTimeSql(type));
+  else if (/^\d+$/.test(text)) editor.replace(value, bindConstant(type, text, editor));
+  else return false;
+  return true;
+}
+
+/** A separate function, so that a cached plan does not keep the statement's nodes alive. */
+function bindConstant(type: ValueType, text: string, editor: StatementEditor): string {
+  return editor.bind(() => type.encode(text));
+}
+
+/** TypeORM assigns the current time to its date columns, whatever their type. */
+function currentTimeSql(type: ValueType): string {
+  const family = familyOf(type);
+  if (family === 'timestamp') return timestampSql("'now'", type.declaration.precision);
+  const value = family === 'text' ? NOW : timestampSql("'now', 'localtime'", 0);
+  return storedSql(type, { ...UNKNOWN, isSqlite: true }, { value, previous: 'NULL', literals: [] });
+}
+
+/** Converts the constants that the query of INSERT ... SELECT selects. */
 export function convertSelectedValues(
   columns: Columns,
   query: Nodes,
@@ -45,17 +87,33 @@ export function convertSelectedValues(
     // With `*`, the positions are unknown.
     if (items.length !== columns.length) continue;
     items.forEach(({ expression }, at) => {
-      const type = columns[at]?.type;
-      if (type !== undefined) editor.convert(expression, type.encode);
+      const type = assignedType(columns[at]);
+      for (const branch of branchesOf(expression)) if (type) editor.convert(branch, type.encode);
     });
   }
 }
 
-/** Converts the rows of INSERT ... SELECT. That needs an outer query, because the values may be aggregates. */
-export function convertInsertedRows(columns: Columns, query: Nodes, editor: StatementEditor): void {
+/**
+ * Converts the rows of INSERT ... SELECT. That needs an outer query, because the values may be aggregates.
+ *
+ * @param selected the result of the query
+ */
+export function convertInsertedRows(
+  columns: Columns,
+  selected: Columns,
+  query: Nodes,
+  editor: StatementEditor,
+): void {
   if (columns.length === 0) return;
   const names = columns.map((_, at) => `c${at}`);
-  const values = columns.map(({ type }, at) => storedSql(type, `c${at}`, 'NULL', []));
+  const values = columns.map((column, at) => {
+    const source = (selected.length === columns.length && selected[at]) || UNKNOWN;
+    const value = `c${at}`;
+    const type = assignedType(column);
+    const isConverted = type === undefined || CONVERTED.test(source.sql?.trim() ?? '');
+    const computed = { value, previous: 'NULL', literals: [] };
+    return keySql(column, isConverted ? value : storedSql(type, source, computed));
+  });
   // Without WHERE, SQLite would read ON CONFLICT as a join condition.
   editor.wrap(
     query,
@@ -64,14 +122,72 @@ export function convertInsertedRows(columns: Columns, query: Nodes, editor: Stat
   );
 }
 
-function storedSql(
-  type: ValueType | undefined,
-  sql: string,
-  previous: string,
-  literals: readonly string[],
-): string {
-  const stored = type?.encodeSql?.({ value: 'computed', previous: 'previous', literals });
-  if (stored === undefined) return sql;
+/**
+ * Adds the columns that an INSERT omits and that the table would fill wrongly. SQLite generates a key even if it has a
+ * default, and an existing table can have a default in UTC.
+ *
+ * @param insert the list of columns and the rows, or DEFAULT VALUES
+ */
+export function addOmitted(omitted: Columns, insert: Nodes, editor: StatementEditor): void {
+  const added = new Map<string, string>();
+  for (const column of omitted) {
+    const { name = '', origin, type, missingKey } = column;
+    if (!type || !(missingKey || (origin && holdsTime(origin) && !isUtc()))) continue;
+    const sql = origin?.entityMetadata.dataSource.driver.normalizeDefault(origin) ?? 'NULL';
+    if (!missingKey && defaultInUtc(sql) === sql) continue;
+    added.set(strictName(name), keySql(column, defaultSql(type, sql, editor)));
+  }
+  if (added.size === 0) return;
+  const [names, values] = [added.keys(), added.values()].map((it) => [...it].join(', '));
+  const [list, ...rows] = insert;
+  const listed = editor.textOf(contentsOf(list));
+  // Without WHERE, SQLite would read ON CONFLICT as a join condition.
+  const sql =
+    listed === ''
+      ? `(${names}) VALUES (${values})`
+      : `(${listed}, ${names}) SELECT *, ${values} FROM (${editor.editedTextOf(rows)}) WHERE true`;
+  editor.replace(insert, sql);
+}
+
+/** This process converts a local time, because the engine's rules for old and distant years are approximate. */
+function defaultSql(type: ValueType, sql: string, editor: StatementEditor): string {
+  const time = localLiteralOf(sql);
+  return time === undefined ? sql : bindConstant(type, time, editor);
+}
+
+/** Fails the statement for NULL, if SQLite would generate a key instead. */
+function keySql({ missingKey }: Column, value: string): string {
+  return missingKey ? `coalesce(${value}, ${raiseInvalid(missingKey)})` : value;
+}
+
+/** @param source describes the computed value */
+function storedSql(target: ValueType, source: Column, computed: ComputedValue): string {
+  const { value, previous, literals } = computed;
+  const isSameType = hasSameValues(assignedType(source)?.declaration, target.declaration);
+  if (isSameType && (source.origin || !target.encodeSql)) return value;
+  const { name } = target.declaration;
+  const family = familyOf(target);
+  requireSupported(source, family, `Setting ${name} from`);
+  const isInstant = source.isSqlite || (source.type && familyOf(source.type) === 'timestamp');
+  if (family === 'timestamp' && !isInstant && !isUtc()) {
+    throw untranslated(
+      `The expression for the column ${name}`,
+      "SQLite would read it as UTC; write CURRENT_TIMESTAMP or datetime('now', '+1 day') for the clock, datetime(value, 'utc') for a local time, or pass a parameter",
+    );
+  }
+  const stored = target.encodeSql?.({ value: 'computed', previous: 'previous', literals });
+  if (stored === undefined) {
+    throw untranslated(
+      `The expression for the column ${name}`,
+      'its result cannot be checked; pass the value as a parameter, or copy a column of the same type',
+    );
+  }
+  if (stored === 'computed') return value;
   // The subquery evaluates the expression once. It refers to the row, so SQLite runs it again for each row.
-  return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${sql} AS computed, ${previous} AS previous))`;
+  return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${value} AS computed, ${previous} AS previous))`;
+}
+
+function hasSameValues(first: Declaration | undefined, second: Declaration): boolean {
+  const [a, b] = [first, second].map((it) => ({ ...it, name: '' }));
+  return isDeepStrictEqual(a, b);
 }

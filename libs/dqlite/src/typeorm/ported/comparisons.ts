@@ -1,20 +1,17 @@
-/** Converts the values that a statement compares directly with a column. */
-import { itemsOf, keyword, type Nodes, type SqlNode } from '../../client/sql/sql-tree.js';
+/** Converts the values that a statement compares directly with a column, or rejects the comparison. */
+import { itemsOf, keyword, type Nodes } from '../../client/sql/sql-tree.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from './expression-types.js';
 import { EXACT_DIGITS } from './numbers.js';
 import { requireOrdered } from './ordering.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import { branchesOf, isSubquery, partsOfCase } from './syntax.js';
+import { familyOf, isEncoded, isUtc, unsupported } from './stored-forms.js';
+import { branchesOf, COMPARISON, isSubquery, operandAt, partsOfCase } from './syntax.js';
+import { onlyWords, wordSearch } from './word-search.js';
 import type { ValueType } from './value-type.js';
 
-const COMPARISON = /^(?:==?|!=|<>|[<>]=?|IS|IN|BETWEEN|LIKE)$/;
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
-
-/** What ends the operand of a comparison within one clause. */
-const BOUNDARY =
-  /^(?:,|AND|OR|NOT|ON|BY|AS|ASC|DESC|CASE|WHEN|THEN|ELSE|NULLS|DISTINCT|FROM|INNER|LEFT|RIGHT|FULL|CROSS|JOIN)$/;
 
 /** @param nodes one clause. Comparisons within its parentheses need another call. */
 export function convertComparisons(nodes: Nodes, scope: Scope, editor: StatementEditor): void {
@@ -23,13 +20,15 @@ export function convertComparisons(nodes: Nodes, scope: Scope, editor: Statement
   }
   nodes.forEach((node, at) => {
     const operator = keyword(node);
+    if (operator === 'NULLIF') convertOperands(itemsOf(nodes[at + 1]), '=', scope, editor);
     if (!COMPARISON.test(operator)) return;
     const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
     let next = at + 1;
     while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
     const right = operandAt(nodes, next, 1);
     if (operator === 'LIKE') {
-      editor.convert(right, withoutEscapes);
+      const search = wordSearch(left, right, scope);
+      editor.convert(search?.pattern ?? right, search ? onlyWords : withoutEscapes);
       return;
     }
     const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
@@ -52,15 +51,42 @@ function convertOperands(
     const values = rows.map((row) => row[at] ?? []);
     const branches = values.flatMap(branchesOf);
     const typeOf = (value: Nodes = []): ValueType | undefined => resolve(value, scope).type;
-    const type = typeOf(values.find(typeOf) ?? branches.find((it) => resolve(it, scope).name));
+    const type =
+      encodedType(branches, scope, editor) ??
+      typeOf(values.find(typeOf) ?? branches.find((it) => resolve(it, scope).name));
     if (type === undefined) return;
     if (BY_ORDER.test(operator)) requireOrdered(type);
     const conversion = operandConversion(type, editor.isWrite);
-    const parameters = branches.filter(([node]) => node?.kind === 'parameter');
-    for (const value of new Set([...values, ...parameters]))
+    const constants = branches.filter(([node]) => node?.kind === 'parameter' || isEncoded(type));
+    for (const value of new Set([...values, ...constants]))
       editor.convert(value, conversion, expands);
     for (const value of branches.filter(isArithmetic)) roundDecimal(value, typeOf(value), editor);
   });
+}
+
+/**
+ * The type of an operand whose stored form can be compared only with that of its own family.
+ *
+ * @throws DqliteError `MISUSE` if another operand belongs to a different family
+ */
+function encodedType(
+  operands: readonly Nodes[],
+  scope: Scope,
+  editor: StatementEditor,
+): ValueType | undefined {
+  const columns = operands.map((nodes) => ({ nodes, ...resolve(nodes, scope) }));
+  const encoded = columns.find(({ type }) => isEncoded(type))?.type;
+  if (encoded === undefined) return undefined;
+  for (const { nodes, type, isSqlite } of columns) {
+    if (type === undefined || isSqlite || nodes[0]?.kind === 'number') continue;
+    const [family, wanted] = [familyOf(type), familyOf(encoded)];
+    if (family === 'date' && wanted === 'timestamp' && isUtc()) {
+      editor.wrap(nodes, ' (', " || ' 00:00:00.000') ");
+    } else if (family !== wanted) {
+      throw unsupported(`Comparing a ${family} value with`, encoded);
+    }
+  }
+  return encoded;
 }
 
 /** As floats, `0.3 - 0.1` is less than 0.2. */
@@ -83,16 +109,6 @@ function isList([first, second]: Nodes): boolean {
     !isSubquery(first) &&
     keyword(first.nodes[0]) !== 'CASE'
   );
-}
-
-function operandAt(nodes: Nodes, start: number, step: 1 | -1): Nodes {
-  const operand: SqlNode[] = [];
-  for (let at = start; ; at += step) {
-    const node = nodes[at];
-    if (node === undefined || BOUNDARY.test(keyword(node))) break;
-    operand.push(node);
-  }
-  return step === 1 ? operand : operand.toReversed();
 }
 
 /** A pattern that is followed by ESCAPE is not a single node, and is therefore not checked. */

@@ -3,19 +3,19 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DateUtils } from '../compat/utilities.js';
 import { arrayCodec } from '../dialects/arrays.js';
 import { InvalidValue } from '../parameters.js';
+import { jsonType } from './json.js';
 import { booleanType, decimalType, floatType, integerType, yearType } from './numbers.js';
 import type { PortedFrom } from './ported-from.js';
 import {
   bytesType,
   enumType,
   ipAddressType,
-  jsonType,
   macAddressType,
   textType,
   uuidType,
 } from './strings.js';
 import { dateType, timestampType, timeType } from './times.js';
-import { type Declaration, needs, type ValueType, valueType } from './value-type.js';
+import { checked, type Declaration, needs, type ValueType, valueType } from './value-type.js';
 
 type Conversion = (column: Declaration) => ValueType;
 
@@ -159,16 +159,41 @@ function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
     decode,
   });
   return valueType(
-    { ...declaration, type: 'array', members: undefined },
+    {
+      ...declaration,
+      type: 'array',
+      members: undefined,
+      element: { type, members: declaration.members },
+    },
     {
       encode: stored.encode,
       operand: column.type === 'set' ? stored.encode : compared.encode,
       driverValue:
         type === 'enum' ? (it) => membersText(stored.decode(it), declaration) : stored.decode,
       decode: stored.decode,
+      ...(column.type !== 'set' && arraySql(element)),
       isUnordered: true,
     },
   );
+}
+
+/** A computed array is accepted if each element already has its stored form. */
+function arraySql({ declaration, encodeSql }: ValueType): Pick<ValueType, 'encodeSql'> {
+  const { type } = declaration;
+  const element = encodeSql?.({ value: 'atom', previous: 'NULL', literals: [] });
+  if (element === undefined || type === 'blob') return {};
+  const stored = type === 'bigint' ? 'CAST(CAST(atom AS integer) AS text)' : element;
+  const isNumber = type !== 'bigint' && /int|decimal|float|double/.test(type);
+  const types = type === 'boolean' ? "'true', 'false'" : isNumber ? "'integer', 'real'" : "'text'";
+  const form = type === 'boolean' ? 'true or false' : isNumber ? 'numbers' : 'strings';
+  const invalid = needs(declaration, `a JSON array of ${type} values, written as ${form}`);
+  return {
+    encodeSql({ value }) {
+      const others = `SELECT 1 FROM json_tree(${value}) WHERE type NOT IN ('array', 'null') AND (type NOT IN (${types}) OR atom IS NOT ${stored})`;
+      const isValid = `json_valid(${value}) AND json_type(${value}) = 'array' AND NOT EXISTS (${others})`;
+      return checked(isValid, `json(${value})`, invalid);
+    },
+  };
 }
 
 /** The drivers do not parse a set or an array of an enum. */

@@ -1,11 +1,12 @@
 /** Gives an error the code and the fields that it would have from the pg or mysql2 driver. */
-import type { DataSource } from 'typeorm';
+import type { QueryRunner } from 'typeorm';
 import { DqliteError, type DqliteErrorCode, isDqliteError } from '../../errors/index.js';
 import { parameterizedSql } from '../compat/display-sql.js';
 import { InvalidValue } from '../parameters.js';
 import { type PortedFrom, portedFrom } from './ported-from.js';
+import { NOT_TRANSLATED, suggestsOtherDialect } from './untranslated.js';
 import { raisedInvalid } from './value-errors.js';
-import { type Violation, violationOf } from './violations.js';
+import { mayBeTemporary, type Violation, violationOf } from './violations.js';
 import { parseWrite, type Write } from './written-values.js';
 
 type Codes = readonly [postgres: string, mysql: string, errno: number, sqlState: string];
@@ -29,31 +30,57 @@ const CODES: Readonly<Record<Violation['kind'], Codes>> = {
 /** Replaces an unknown name or value in a text, so that the patterns of applications still match. */
 const UNKNOWN = '?';
 
-/** @returns `error` itself without `portedFrom`, or if it is neither a constraint violation nor an invalid value */
+const SQLITE_CONSTRAINT_NOTNULL = 1299;
+
+/** @returns `error` itself without `portedFrom`, or if it means the same in every database */
 export function toDriverError(
   error: Error,
-  dataSource: DataSource,
+  runner: QueryRunner,
   sql: string,
   parameters: readonly unknown[],
 ): Error {
-  const from = portedFrom(dataSource);
+  const from = portedFrom(runner.dataSource);
   if (from === undefined || !isDqliteError(error)) return error;
   const { code, message } = error;
-  const { values } = parameterizedSql(sql, parameters);
-  if (code === 'CONSTRAINT') {
-    const write = parseWrite(sql, parameters);
-    const violation = violationOf(message, dataSource, write, values !== parameters);
-    return violation ? withDriverFields(copy(error, code, message), from, violation, write) : error;
-  }
-  if (code === 'INVALID_PARAMETER') {
-    const invalid = values.find((value) => value instanceof InvalidValue);
-    const kind = invalid && message.endsWith(invalid.reason) ? invalid.kind : 'syntax';
-    return withDriverFields(copy(error, code, message), from, { kind });
-  }
+  if (code === 'CONSTRAINT') return toViolationError(error, from, runner, sql, parameters);
   const raised = code === 'SQL' ? raisedInvalid(message) : undefined;
-  if (raised === undefined) return error;
-  const text = `A computed value cannot be stored: ${raised.reason}`;
-  return withDriverFields(copy(error, 'INVALID_PARAMETER', text), from, raised);
+  if (raised?.kind === 'null') {
+    const reason = `NOT NULL constraint failed: ${raised.reason}`;
+    const notNull = Object.assign(copy(error, 'CONSTRAINT', reason), {
+      sqliteCode: SQLITE_CONSTRAINT_NOTNULL,
+    });
+    return toViolationError(notNull, from, runner, sql, parameters);
+  }
+  if (raised !== undefined) {
+    const text = `A computed value cannot be stored: ${raised.reason}`;
+    return withDriverFields(copy(error, 'INVALID_PARAMETER', text), from, raised);
+  }
+  const text = suggestsOtherDialect(message) ? `${message}. ${NOT_TRANSLATED}` : message;
+  if (code !== 'INVALID_PARAMETER') return text === message ? error : copy(error, code, text);
+  const invalid = parameterizedSql(sql, parameters).values.find((it) => it instanceof InvalidValue);
+  const kind = invalid && message.endsWith(invalid.reason) ? invalid.kind : 'syntax';
+  return withDriverFields(copy(error, code, text), from, { kind });
+}
+
+function toViolationError(
+  error: DqliteError,
+  from: PortedFrom,
+  { dataSource, isTransactionActive }: QueryRunner,
+  sql: string,
+  parameters: readonly unknown[],
+): Error {
+  const { code, message, statementIndex } = error;
+  const write = parseWrite(sql, parameters);
+  const isBuilt = parameterizedSql(sql, parameters).values !== parameters;
+  const violation = violationOf(message, dataSource, write, isBuilt);
+  if (violation === undefined) return error;
+  const isInTransaction = isTransactionActive || statementIndex !== undefined;
+  if (from === 'postgres' && mayBeTemporary(violation, dataSource, write, isInTransaction)) {
+    const advice =
+      "SQLite cannot defer the constraint, so the duplicate may be temporary; move the row to an unused value first, and remove the option 'deferrable'";
+    return copy(error, 'MISUSE', `${message}. ${advice}`);
+  }
+  return withDriverFields(copy(error, code, message), from, violation, write);
 }
 
 /** Replaces the error's `code`, and keeps the catalog's code in `dqliteCode`. */

@@ -1,10 +1,14 @@
 /** The tables and views of a data source's entities. */
 import type { DataSource, EntityMetadata } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { NOW } from '../column-types.js';
 import { valueTypeOf } from '../dialects/values.js';
+import { InvalidValue } from '../parameters.js';
 import type { PortedFrom } from './ported-from.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
+import { familyOf } from './stored-forms.js';
 import { parseNodes } from './syntax.js';
 
 export function entityScope({ entityMetadatas }: DataSource, database: PortedFrom): Scope {
@@ -25,14 +29,40 @@ function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
   return entity.columns
     .filter(({ isVirtualProperty }) => !isVirtualProperty)
     .map((column) => {
+      const isView = entity.tableType === 'view';
+      const source = columnNamed(selected, column.databaseName.toLowerCase());
       let defaultSql: string | undefined;
       return {
         name: column.databaseName,
-        type: valueTypeOf(column) ?? columnNamed(selected, column.databaseName.toLowerCase())?.type,
-        isNullable: column.isNullable || entity.tableType === 'view',
-        defaultSql: () => (defaultSql ??= entity.dataSource.driver.normalizeDefault(column)),
+        type: valueTypeOf(column) ?? source?.type,
+        isNullable: column.isNullable || isView,
+        origin: isView ? source?.origin : column,
+        isSqlite: source?.isSqlite,
+        storedDefault: () => (defaultSql ??= storedDefault(column)),
+        missingKey: isAssignedRowid(column, entity)
+          ? new InvalidValue(`${entity.tableName}.${column.databaseName}`, 'null')
+          : undefined,
       };
     });
+}
+
+/** An expression that the driver has not translated is converted like any other. */
+function storedDefault(column: ColumnMetadata): string | undefined {
+  const sql = column.entityMetadata.dataSource.driver.normalizeDefault(column);
+  const isUnchanged = typeof column.default === 'function' && column.default() === sql;
+  const type = valueTypeOf(column);
+  const isTimestamp = sql === NOW && type !== undefined && familyOf(type) === 'timestamp';
+  return isUnchanged && !isTimestamp ? undefined : sql;
+}
+
+/** SQLite generates a missing `integer` primary key, whatever its other constraints. */
+function isAssignedRowid(column: ColumnMetadata, entity: EntityMetadata): boolean {
+  const { dataSource, primaryColumns, tablePath } = entity;
+  if (!column.isPrimary || primaryColumns.length > 1) return false;
+  const isGenerated = dataSource.entityMetadatas.some(
+    (it) => it.tablePath === tablePath && it.primaryColumns[0]?.isGenerated,
+  );
+  return !isGenerated && dataSource.driver.normalizeType(column) === 'integer';
 }
 
 /** `@ViewColumn()` declares no type, so the types come from the view's query. */

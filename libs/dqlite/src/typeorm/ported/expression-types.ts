@@ -1,25 +1,24 @@
 /** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
-import { keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
-import { DqliteError } from '../../errors/index.js';
+import { keyword, nameOf, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
 import type { PortedFrom } from './ported-from.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
+import { familyOf, isEncoded } from './stored-forms.js';
 import { branchesOf, identifier } from './syntax.js';
-import { dateType } from './times.js';
+import { dateType, timestampType } from './times.js';
 import { type ValueType, valueType } from './value-type.js';
 
 type MaybeType = ValueType | undefined;
 
-export const TIME_TYPE = /^(?:date|datetime|time(?:stamp)?(?:tz)?)$/i;
+/** Neither PostgreSQL nor MySQL has these. The JSON functions that MySQL shares are checked separately. */
+const SQLITE_FUNCTION =
+  /^(?:DATETIME|JULIANDAY|STRFTIME|UNIXEPOCH|PRINTF|QUOTE|TYPEOF|IIF|GLOB|JSONB?(?:_\w+)?)$/;
 
 /** The name in error messages. */
 const name = 'that the query computes';
 
-/**
- * @param expression its subqueries must have been visited
- * @throws DqliteError `MISUSE` for arithmetic on dates
- */
+/** @param expression its subqueries must have been visited */
 export function resolve(expression: Nodes, scope: Scope): Column {
   const [first, second, third] = expression;
   if (first === undefined) return UNKNOWN;
@@ -27,15 +26,49 @@ export function resolve(expression: Nodes, scope: Scope): Column {
   const branches = branchesOf(expression);
   if (branches[0] === expression) {
     const word = identifier(first);
-    if (word !== undefined && second === undefined) return scope.unqualified(word) ?? UNKNOWN;
+    if (word !== undefined && second === undefined) {
+      return clockColumn(keyword(first), scope.database) ?? scope.unqualified(word) ?? UNKNOWN;
+    }
     if (word !== undefined && keyword(second) === '.' && expression.length === 3) {
       return columnNamed(scope.source(word), identifier(third)) ?? UNKNOWN;
     }
-    return { type: computedType(expression, scope), isNullable: true };
+    const [selected] = (second === undefined && scope.subqueries.get(first)) || [];
+    const isCall = second?.kind === 'group' && third === undefined;
+    return {
+      type: computedType(expression, scope),
+      isNullable: true,
+      origin: selected?.origin,
+      isSqlite: isCall
+        ? isSqliteCall(keyword(first), second.nodes) && !isLocal(second.nodes)
+        : selected?.isSqlite,
+    };
   }
   if (branches.length === 1) return { ...resolve(branches.flat(), scope), isNullable: true };
   const columns = branches.map((it) => ({ ...resolve(it, scope), sql: it.map(keyword).join(' ') }));
   return { ...UNKNOWN, type: commonType(columns, scope.database) };
+}
+
+/** Whether only SQLite accepts the call, so that the application expects SQLite's result. */
+export function isSqliteCall(call: string, list: Nodes): boolean {
+  const hasSeveral = split(list).length > 1;
+  if (/^(?:MIN|MAX)$/.test(call)) return hasSeveral;
+  if (/^(?:DATE|TIME)$/.test(call)) return hasSeveral || nameOf(list[0]).toLowerCase() === 'now';
+  return SQLITE_FUNCTION.test(call);
+}
+
+/** Whether the modifiers of a date function yield a local time, which is never the form of a stored timestamp. */
+function isLocal(list: Nodes): boolean {
+  const zones = list
+    .map((node) => nameOf(node).toLowerCase())
+    .filter((it) => /^(?:localtime|utc)$/.test(it));
+  return zones.at(-1) === 'localtime';
+}
+
+function clockColumn(word: string, database: PortedFrom): Column | undefined {
+  const clock = { database, name: `that ${word} computes` };
+  if (word === 'CURRENT_DATE') return { ...UNKNOWN, type: dateType({ ...clock, type: 'date' }) };
+  if (word !== 'CURRENT_TIMESTAMP') return undefined;
+  return { ...UNKNOWN, type: timestampType({ ...clock, type: 'timestamptz' }) };
 }
 
 /** The type that holds the values of all these columns, as the result of UNION or CASE does. */
@@ -46,7 +79,8 @@ export function commonType(columns: Columns, database: PortedFrom): MaybeType {
   const isSame = kinds.size === 1 && !(database === 'mysql' && kinds.has('enum'));
   const scale = Math.max(...types.map(scaleOf));
   const isNumeric = scale >= 0 || ['number', 'float', 'double'].some((kind) => kinds.has(kind));
-  if (isSame && !kinds.has('decimal')) return types[0];
+  const isTimestamp = types.every((type) => type && familyOf(type) === 'timestamp');
+  if (isTimestamp || (isSame && !kinds.has('decimal'))) return types[0];
   return isNumeric ? numericType(types, scale, database) : undefined;
 }
 
@@ -83,6 +117,7 @@ function callType(call: string, list: Nodes, scope: Scope): MaybeType {
   const { type } = resolve(argument, scope);
   if (call === 'SUM' || call === 'AVG')
     return (type && totalType(call, type.declaration)) ?? anyNumber(database);
+  if (/^(?:NULLIF|LAG|LEAD|(?:FIRST|LAST|NTH)_VALUE)$/.test(call) && isEncoded(type)) return type;
   // TypeORM selects a jsonb column through json().
   return others.length === 0 && /^(?:MIN|MAX|ABS|LAG|LEAD|JSON)$/.test(call) ? type : undefined;
 }
@@ -92,14 +127,6 @@ function arithmeticType(expression: Nodes, scope: Scope): MaybeType {
   const terms = split(expression, /^[+-]$/)
     .filter((term) => term.length > 0)
     .map((term) => split(term, /^[*/%]$/).map((factor) => resolve(factor, scope).type));
-  const time = terms.flat().find((type) => TIME_TYPE.test(type?.declaration.type ?? ''));
-  if (time !== undefined) {
-    throw new DqliteError('MISUSE', {
-      what: `Arithmetic on the column ${time.declaration.name}`,
-      reason:
-        'SQLite stores dates and times as text; use julianday(), or compute the value in the application',
-    });
-  }
   if (expression.some((node) => /^[/%]$/.test(keyword(node)))) return anyNumber(scope.database);
   const scales = terms.map((factors) => factors.reduce((sum, type) => sum + scaleOf(type), 0));
   return numericType(terms.flat(), Math.max(...scales), scope.database);

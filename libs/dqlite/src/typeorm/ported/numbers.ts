@@ -217,7 +217,7 @@ export function floatType(column: Declaration): ValueType {
 }
 
 /** The shortest decimal that has the same single-precision value, which is what PostgreSQL prints. */
-function shortestSingle(float: number): number {
+export function shortestSingle(float: number): number {
   const single = Math.fround(float);
   for (let digits = 1; digits <= 9; digits += 1) {
     const candidate = Number(single.toPrecision(digits));

@@ -3,18 +3,27 @@ import { Equal, type FindOperator, In, Not, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
 import { sqliteCollation } from '../dialects/types.js';
-import { valueTypeOf } from '../dialects/values.js';
 import { InvalidValue } from '../parameters.js';
 import { quoteAlways } from '../../client/sql/sql-names.js';
 import { type Folding, likeToGlob, MAX_PATTERN_BYTES, textToGlob } from './patterns.js';
 import type { PortedFrom } from './ported-from.js';
+import type { ValueType } from './value-type.js';
+import { uniqueKeysOf } from './violations.js';
+
+export interface ConditionColumn {
+  /** The entity's column. For a view or a subquery, it is the column that provides the values, if there is one. */
+  readonly column: ColumnMetadata | undefined;
+  readonly type: ValueType | undefined;
+  /** Whether the value comes from an expression, which has no collation in SQLite. */
+  readonly isComputed: boolean;
+}
 
 /** What a find operator is applied to. */
 export interface Subject {
   readonly database: PortedFrom;
-  /** The property, or the subquery of a virtual column. */
+  /** The property, or an expression such as the subquery of a virtual column. */
   readonly path: string;
-  readonly column: ColumnMetadata | undefined;
+  readonly found: ConditionColumn | undefined;
   /** Creates a parameter and returns its placeholder. */
   readonly bind: (value: unknown) => string;
 }
@@ -38,7 +47,7 @@ const MATCHABLE: Readonly<Record<PortedFrom, RegExp>> = {
 
 /**
  * @param operator has no nested operator
- * @throws DqliteError `MISUSE` for a pattern on a column that does not hold text
+ * @throws DqliteError `MISUSE` for a pattern on a column that is unknown, or does not hold text
  */
 export function portOperator(operator: Operator, subject: Subject): Operator {
   const { type, value, multipleParameters } = operator;
@@ -51,7 +60,8 @@ export function portOperator(operator: Operator, subject: Subject): Operator {
   return type === 'not' ? Not(equal) : equal;
 }
 
-function foldingOf({ database, column }: Subject): Folding {
+function foldingOf({ database, found }: Subject): Folding {
+  const column = found?.column;
   const collation = column?.collation;
   if (database === 'postgres') return column?.type === 'citext' ? 'case' : 'none';
   if (collation === undefined) return 'case and accents';
@@ -60,16 +70,19 @@ function foldingOf({ database, column }: Subject): Folding {
 }
 
 function matchPattern(pattern: unknown, ignoresCase: boolean, subject: Subject): Operator {
-  const { database, path, column, bind } = subject;
-  const { type = 'text', length } = (column && valueTypeOf(column)?.declaration) ?? {};
-  if (!MATCHABLE[database].test(type)) {
+  const { database, path, found, bind } = subject;
+  const { type = 'text', length } = found?.type?.declaration ?? {};
+  const isUnknown = found === undefined && !path.endsWith(')');
+  if (isUnknown || !MATCHABLE[database].test(type)) {
     throw new DqliteError('MISUSE', {
       what: `${ignoresCase ? 'ILike' : 'Like'}() on ${path}`,
-      reason: `the column has the type ${type}; use another operator, or Raw()`,
+      reason: isUnknown
+        ? "the column's type and collation are unknown; declare an entity for its table, or use Raw()"
+        : `the column has the type ${type}; use another operator, or Raw()`,
     });
   }
   const own = foldingOf(subject);
-  const caseless = /^(?:C|POSIX)$/.test(column?.collation ?? '') ? 'ASCII case' : 'case';
+  const caseless = /^(?:C|POSIX)$/.test(found?.column?.collation ?? '') ? 'ASCII case' : 'case';
   const glob = toGlob(pattern, ignoresCase && own === 'none' ? caseless : own);
   // PostgreSQL matches a char with its padding.
   const text =
@@ -95,9 +108,9 @@ function fits(glob: string): boolean {
 function enumRange(
   type: string,
   limits: readonly unknown[],
-  { database, path, column }: Subject,
+  { database, path, found }: Subject,
 ): Operator | undefined {
-  const members = column && valueTypeOf(column)?.declaration.members?.map(String);
+  const members = found?.type?.declaration.members?.map(String);
   if (members === undefined) return undefined;
   if (database === 'mysql' && limits.some((limit) => typeof limit !== 'number')) return undefined;
   const positions = limits.map((it) =>
@@ -114,27 +127,30 @@ function enumRange(
 
 /** NOCASE folds only ASCII letters, so operands with other letters need a pattern. The rest can still use an index. */
 function equalIgnoringCase(operands: readonly unknown[], subject: Subject): Operator | undefined {
-  const { path, column, bind } = subject;
-  if (column === undefined || column.isArray || sqliteCollation(column) !== 'NOCASE')
-    return undefined;
+  const { database, path, found, bind } = subject;
+  if (found === undefined) return undefined;
+  const { column, type, isComputed } = found;
+  const ignoresCase = column ? sqliteCollation(column) === 'NOCASE' : database === 'mysql';
+  if (!ignoresCase || column?.isArray) return undefined;
   const matches = operands.flatMap((operand) => {
     if (typeof operand !== 'string' || !fits(operand) || !/(?!\p{ASCII})\p{Cased}/u.test(operand))
       return [];
     const glob = textToGlob(operand, foldingOf(subject));
     if (!fits(glob)) return [];
-    if (!isUnique(column)) return [`${path} GLOB ${bind(glob)}`];
+    if (!column || !isUnique(column)) return [`${path} GLOB ${bind(glob)}`];
     // The constraint admits both 'É' and 'é', but a unique value must never select two rows.
     const name = `"same".${quoteAlways(column.databaseName)}`;
     const select = `SELECT ${name} FROM ${quoteAlways(column.entityMetadata.tablePath)} "same" WHERE ${name}`;
     const text = bind(operand);
     return [`${path} = coalesce((${select} = ${text}), (${select} GLOB ${bind(glob)}), ${text})`];
   });
-  if (matches.length === 0) return undefined;
-  return Raw(() => `(${path} IN (${operands.map(bind).join(', ')}) OR ${matches.join(' OR ')})`);
+  const needsCollation = isComputed && /char$|^text$/.test(type?.declaration.type ?? 'text');
+  if (matches.length === 0 && !needsCollation) return undefined;
+  const text = needsCollation ? `${path} COLLATE NOCASE` : path;
+  const tests = [`${text} IN (${operands.map(bind).join(', ')})`, ...matches];
+  return Raw(() => `(${tests.join(' OR ')})`);
 }
 
 function isUnique(column: ColumnMetadata): boolean {
-  const { primaryColumns, uniques, indices } = column.entityMetadata;
-  const keys = [...uniques, ...indices.filter((it) => it.isUnique), { columns: primaryColumns }];
-  return keys.some(({ columns }) => columns.length === 1 && columns[0] === column);
+  return uniqueKeysOf(column.entityMetadata).some((key) => key.length === 1 && key[0] === column);
 }

@@ -25,6 +25,7 @@ export interface NamedStatement {
 interface Plan {
   readonly sql: string;
   readonly parameters: ReadonlyMap<string, Derivation>;
+  readonly results: Columns;
   readonly convertRow: RowConversion;
 }
 
@@ -35,19 +36,29 @@ const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
 /**
  * @returns the statement itself if the data source has no `portedFrom`
- * @throws DqliteError `MISUSE` if the statement relies on an order, a cast or arithmetic that SQLite cannot reproduce
+ * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce
  */
 export function portStatement(statement: NamedStatement, dataSource: DataSource): NamedStatement {
-  const database = portedFrom(dataSource);
-  if (database === undefined) return statement;
-  const planner =
-    planners.get(dataSource.entityMetadatas) ?? new Planner(entityScope(dataSource, database));
-  planners.set(dataSource.entityMetadatas, planner);
-  const plan = planner.plan(statement.sql);
+  const plan = plannerOf(dataSource)?.plan(statement.sql);
+  if (plan === undefined) return statement;
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
   for (const [name, derive] of plan.parameters) parameters[name] = derive(statement.parameters);
   return { ...plan, parameters };
+}
+
+/** The columns that a query returns. Empty if the data source has no `portedFrom`. */
+export function resultsOf(sql: string, dataSource: DataSource): Columns {
+  return plannerOf(dataSource)?.plan(sql).results ?? [];
+}
+
+function plannerOf(dataSource: DataSource): Planner | undefined {
+  const database = portedFrom(dataSource);
+  if (database === undefined) return undefined;
+  const planner =
+    planners.get(dataSource.entityMetadatas) ?? new Planner(entityScope(dataSource, database));
+  planners.set(dataSource.entityMetadatas, planner);
+  return planner;
 }
 
 class Planner {
@@ -66,6 +77,7 @@ class Planner {
     const plan = {
       sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
       parameters: editor.parameters,
+      results,
       convertRow: rowConversion(results),
     };
     const size = sql.length + plan.sql.length;

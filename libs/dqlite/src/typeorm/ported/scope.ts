@@ -1,5 +1,7 @@
 /** Resolves the names in a statement to the entities' columns. */
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { SqlNode } from '../../client/sql/sql-tree.js';
+import type { InvalidValue } from '../parameters.js';
 import type { PortedFrom } from './ported-from.js';
 import type { ValueType } from './value-type.js';
 
@@ -11,8 +13,14 @@ export interface Column {
   readonly name?: string | undefined;
   /** The SQL that selects a column of a result, unless it is `*`. */
   readonly sql?: string | undefined;
-  /** The SQL that TypeORM inserts if an entity has no value. */
-  readonly defaultSql?: () => string | undefined;
+  /** The column of a table whose values it has, unless SQL computes them. */
+  readonly origin?: ColumnMetadata | undefined;
+  /** Whether it is the result of a function that only SQLite has. The application then expects SQLite's result. */
+  readonly isSqlite?: boolean | undefined;
+  /** The SQL that TypeORM inserts if an entity has no value, provided that it yields the stored form. */
+  readonly storedDefault?: () => string | undefined;
+  /** The error for NULL, if SQLite would generate a key although the entity does not ask for one. */
+  readonly missingKey?: InvalidValue | undefined;
 }
 
 export type Columns = readonly Column[];
@@ -32,6 +40,8 @@ export class Scope {
   readonly sources = new Map<string, Columns | undefined>();
   /** The results of the subqueries that were visited. */
   readonly subqueries = new Map<SqlNode, Columns>();
+  /** The first nodes of the columns in which LIKE searches for words. */
+  readonly searched = new Set<SqlNode | undefined>();
   results: Columns = [];
   /** Whether the query follows UNION, INTERSECT or EXCEPT. */
   isCompound = false;

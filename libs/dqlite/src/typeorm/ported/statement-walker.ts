@@ -1,15 +1,22 @@
 /** Finds the places where a statement compares, assigns, sorts or returns a column. */
-import { type Group, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
-import { DqliteError } from '../../errors/index.js';
+import { type Group, is, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { sqliteCollation } from '../dialects/types.js';
 import { exactTotalSql } from './aggregates.js';
-import { convertAssignment, convertInsertedRows, convertSelectedValues } from './assignments.js';
+import {
+  addOmitted,
+  convertAssignment,
+  convertInsertedRows,
+  convertSelectedValues,
+} from './assignments.js';
 import { convertComparisons } from './comparisons.js';
-import { commonType, resolve, TIME_TYPE } from './expression-types.js';
+import { commonType, resolve } from './expression-types.js';
+import { toRowCount } from './limits.js';
+import { allowWordSearches, checkCall, checkOperators } from './operations.js';
 import { adjustOrder, requireOrdered } from './ordering.js';
 import { columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
 import { selectedColumns } from './select-list.js';
 import type { StatementEditor } from './statement-editor.js';
-import { clausesOf, identifier, isSubquery } from './syntax.js';
+import { clausesOf, identifier, isFunctionName, isSubquery } from './syntax.js';
 
 const NOT_AN_ALIAS = /^(?:ON|USING|INNER|LEFT|RIGHT|FULL|CROSS|NATURAL|DEFAULT)$/;
 
@@ -72,53 +79,63 @@ export class StatementWalker {
       ([name]) => columnNamed(table, identifier(name)) ?? UNKNOWN,
     );
     const rows = into.slice(start);
-    if (keyword(rows[0]) !== 'VALUES') {
+    if (keyword(rows[0]) === 'VALUES') {
+      for (const row of rows) {
+        itemsOf(row).forEach((value, at) => {
+          this.visitExpressions(value, scope);
+          convertAssignment(columns[at], value, 'NULL', scope, this.editor);
+        });
+      }
+    } else {
       convertSelectedValues(columns, rows, this.editor);
-      this.visit(rows, scope);
-      convertInsertedRows(columns, rows, this.editor);
-      return;
+      convertInsertedRows(columns, this.visit(rows, scope), rows, this.editor);
     }
-    for (const row of rows) {
-      itemsOf(row).forEach((value, at) => {
-        this.visitExpressions(value, scope);
-        convertAssignment(columns[at], value, 'NULL', this.editor);
-      });
-    }
+    // Without a list, the rows have a value for every column.
+    if (columns.length === 0 && !is(into[start - 1], 'DEFAULT')) return;
+    const omitted = table?.filter(({ name }) => !columnNamed(columns, name?.toLowerCase()));
+    addOmitted(omitted ?? [], into.slice(start - 1), this.editor);
   }
 
   private visitAssignment(assignment: Nodes, table: Columns | undefined, scope: Scope): void {
     const column = columnNamed(table, identifier(assignment[0]));
     const value = assignment.slice(2);
     this.visitExpressions(value, scope);
-    convertAssignment(column, value, this.editor.textOf(assignment.slice(0, 1)), this.editor);
+    const previous = this.editor.textOf(assignment.slice(0, 1));
+    convertAssignment(column, value, previous, scope, this.editor);
   }
 
   private visitClause(name: string, nodes: Nodes, scope: Scope): void {
     // The target of an upsert must keep the text of its index.
     if (name === 'CONFLICT') return;
     this.visitExpressions(nodes, scope);
+    if (name === 'LIMIT') for (const node of nodes) this.editor.convert([node], toRowCount);
     if (name !== 'ORDER') return;
     for (const term of split(nodes.slice(1))) adjustOrder(term, scope, this.editor);
   }
 
   private visitExpressions(nodes: Nodes, scope: Scope): void {
+    allowWordSearches(nodes, scope);
     nodes.forEach((node, at) => {
       if (node.kind !== 'group') return;
       if (isSubquery(node)) {
-        this.visitSubquery(node, scope);
+        // A subquery that fills its parentheses may be the list of an IN.
+        const isValue = nodes.length > 1 && !is(nodes[at - 1], 'IN', 'EXISTS');
+        if (!scope.subqueries.has(node)) this.visitOperand(node, isValue, scope);
         return;
       }
       // Windows and filters have clauses too.
       for (const [name, inner] of clausesOf(node.nodes)) this.visitClause(name, inner, scope);
-      if (at > 0) this.visitCall(nodes.slice(at - 1, at + 2), node.nodes, scope);
+      if (isFunctionName(nodes[at - 1]))
+        this.visitCall(nodes.slice(at - 1, at + 2), node.nodes, scope);
     });
+    checkOperators(nodes, scope);
     convertComparisons(nodes, scope, this.editor);
   }
 
   /** @param nodes the name of the function, its parentheses, and the next node */
   private visitCall(nodes: Nodes, argument: Nodes, scope: Scope): void {
     const [call = '', , next = ''] = nodes.map(keyword);
-    if (call === 'CAST') requireSqliteCast(keyword(split(argument, /^AS$/)[1]?.[0]));
+    checkCall(call, argument, scope, this.editor);
     const { type } = /^(?:MIN|MAX|SUM|AVG)$/.test(call) ? resolve(argument, scope) : UNKNOWN;
     if (type === undefined) return;
     if (call !== 'SUM' && call !== 'AVG') {
@@ -131,6 +148,13 @@ export class StatementWalker {
       );
       if (exact !== undefined) this.editor.replace(nodes.slice(0, 2), exact);
     }
+  }
+
+  /** SQLite does not pass the collation of a column through a subquery that yields one value. */
+  private visitOperand(subquery: Group, isValue: boolean, scope: Scope): void {
+    const [{ origin } = UNKNOWN, other] = this.visitSubquery(subquery, scope);
+    if (!isValue || other !== undefined || origin === undefined) return;
+    if (sqliteCollation(origin) === 'NOCASE') this.editor.wrap([subquery], '', ' COLLATE NOCASE ');
   }
 
   private visitSubquery(group: Group, scope: Scope): Columns {
@@ -172,14 +196,4 @@ export class StatementWalker {
       );
     });
   }
-}
-
-/** SQLite casts to a number if it does not know the type, so a date would become its year. */
-function requireSqliteCast(type: string): void {
-  if (!TIME_TYPE.test(type) && !/^(?:UUID|JSONB?)$/.test(type)) return;
-  throw new DqliteError('MISUSE', {
-    what: `CAST(... AS ${type})`,
-    reason:
-      'SQLite would convert the value to a number; remove the cast, or use date(), time() or json()',
-  });
 }

@@ -1,5 +1,6 @@
-/** The conversions of text, bytes, enums, uuids, network addresses and JSON. */
+/** The conversions of text, bytes, enums, uuids and network addresses. */
 import { isIP, SocketAddress } from 'node:net';
+import { raiseInvalid } from './value-errors.js';
 import {
   checked,
   type Declaration,
@@ -40,14 +41,13 @@ export function textType(column: Declaration): ValueType {
       if (!isPadded || typeof stored !== 'string') return stored;
       return stored + ' '.repeat(Math.max(0, (length ?? 0) - countCharacters(stored)));
     },
-    ...(length !== undefined && {
-      encodeSql({ value }) {
-        const trimmed = `rtrim(${value})`;
-        const size = `length(${countsBytes ? `CAST(${trimmed} AS blob)` : trimmed})`;
-        const stored = type === 'char' ? trimmed : `substr(${value}, 1, ${length})`;
-        return checked(`${size} <= ${length}`, stored, tooLong);
-      },
-    }),
+    encodeSql({ value }) {
+      if (length === undefined) return value;
+      const trimmed = `rtrim(${value})`;
+      const size = `length(${countsBytes ? `CAST(${trimmed} AS blob)` : trimmed})`;
+      const stored = type === 'char' ? trimmed : `substr(${value}, 1, ${length})`;
+      return checked(`${size} <= ${length}`, stored, tooLong);
+    },
   });
 }
 
@@ -63,6 +63,7 @@ function trimSpaces(text: string): string {
 
 export function bytesType(column: Declaration): ValueType {
   const { database, type, length = Infinity } = column;
+  const tooLong = needs(column, `at most ${length} bytes`, 'length');
   const operand = (value: unknown): unknown => {
     if (value instanceof Uint8Array) return value;
     if (typeof value !== 'string') return needs(column, 'a Buffer');
@@ -74,11 +75,18 @@ export function bytesType(column: Declaration): ValueType {
     encode(value) {
       const bytes = operand(value);
       if (!(bytes instanceof Uint8Array)) return bytes;
-      if (bytes.length > length) return needs(column, `at most ${length} bytes`, 'length');
+      if (bytes.length > length) return tooLong;
       return type === 'binary' ? Buffer.concat([bytes], length) : bytes;
     },
     operand,
     driverValue: (stored) => (typeof stored === 'string' ? Buffer.from(stored) : stored),
+    encodeSql({ value }) {
+      // SQLite's `||` returns text, even for two blobs.
+      const bytes = `CAST(${value} AS blob)`;
+      if (length === Infinity) return bytes;
+      const padded = `substr(CAST(${value} || zeroblob(${length}) AS blob), 1, ${length})`;
+      return checked(`length(${bytes}) <= ${length}`, type === 'binary' ? padded : bytes, tooLong);
+    },
   });
 }
 
@@ -101,9 +109,27 @@ export function enumType(column: Declaration): ValueType {
       return typeof value === 'number' ? String(members[value - 1] ?? '') : value;
     },
     decode: (stored) => byText.get(String(stored)) ?? stored,
+    encodeSql({ value }) {
+      // MySQL would read a number as the position of a member.
+      const key =
+        database === 'mysql'
+          ? `iif(typeof(${value}) = 'text', lower(rtrim(${value})), NULL)`
+          : `${value} || ''`;
+      const cases = [...byKey].map(
+        ([text, it]) => `WHEN ${hexText(text)} THEN ${hexText(String(it))}`,
+      );
+      return `CASE ${key} ${cases.join(' ')} ELSE ${raiseInvalid(invalid)} END`;
+    },
     isUnordered: database === 'postgres',
   });
 }
+
+/** TypeORM replaces parameter names even inside string literals. */
+function hexText(text: string): string {
+  return `CAST(x'${Buffer.from(text).toString('hex')}' AS text)`;
+}
+
+const UUID_GLOB = [8, 4, 4, 4, 12].map((digits) => '[0-9a-f]'.repeat(digits)).join('-');
 
 export function uuidType(column: Declaration): ValueType {
   if (column.database === 'mysql') return textType({ ...column, type: 'varchar' });
@@ -114,6 +140,12 @@ export function uuidType(column: Declaration): ValueType {
       const digits = text.replaceAll('-', '').toLowerCase();
       return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
     },
+    encodeSql: ({ value }) =>
+      checked(
+        `lower(${value}) GLOB '${UUID_GLOB}'`,
+        `lower(${value})`,
+        needs(column, 'a UUID with hyphens'),
+      ),
   });
 }
 
@@ -161,73 +193,4 @@ export function macAddressType(column: Declaration): ValueType {
         : needs(column, `a MAC address of ${size} bytes`);
     },
   });
-}
-
-export function jsonType(column: Declaration): ValueType {
-  const { database, type } = column;
-  const keepsText = database === 'postgres' && type === 'json';
-  const encode = (value: unknown): unknown => {
-    const text = typeof value === 'string' ? value : JSON.stringify(value);
-    if (parseJson(text) === undefined) return needs(column, 'valid JSON');
-    if (type === 'jsonb' && text.replaceAll('\\\\', '').includes('\\u0000')) {
-      return needs(column, 'JSON without NUL characters');
-    }
-    return keepsText ? text : withSortedKeys(text);
-  };
-  const decode = (stored: unknown): unknown => {
-    const value = parseJson(stored, database === 'mysql' ? keepDigits : undefined);
-    return value === undefined ? stored : value;
-  };
-  return valueType(column, {
-    encode,
-    operand(value) {
-      if (keepsText) return needs(column, "the type 'jsonb' to be compared");
-      // MySQL does not parse a string that is compared with JSON.
-      return encode(database === 'mysql' ? JSON.stringify(value) : value);
-    },
-    driverValue(stored) {
-      // A string that is valid JSON itself stays quoted, because `decode()` would parse it again.
-      const value = decode(stored);
-      return parseJson(value) === undefined ? value : stored;
-    },
-    decode,
-    isUnordered: true,
-  });
-}
-
-/** Like mysql2, returns a large integer as a string. Node passes the source text from version 22 on. */
-function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
-  return !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? source : value;
-}
-
-function parseJson(text: unknown, reviver?: typeof keepDigits): unknown {
-  try {
-    if (typeof text !== 'string') return undefined;
-    // A reviver is slow, and a shorter integer is exact.
-    return JSON.parse(text, reviver && /\d{16}/.test(text) ? reviver : undefined);
-  } catch {
-    return undefined;
-  }
-}
-
-const JSON_SCALAR = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-
-/** Both databases sort keys by length, and then by bytes. Numbers are parsed as tagged strings, to keep all digits. */
-function withSortedKeys(json: string): string {
-  const tagged = json.replace(JSON_SCALAR, (it) =>
-    it[0] === '"' ? `"s${it.slice(1)}` : `"n${it}"`,
-  );
-  return formatTagged(JSON.parse(tagged));
-}
-
-function formatTagged(value: unknown): string {
-  if (typeof value === 'string') {
-    return value.startsWith('n') ? value.slice(1) : JSON.stringify(value.slice(1));
-  }
-  if (typeof value !== 'object' || value === null) return String(value);
-  if (Array.isArray(value)) return `[${value.map(formatTagged).join(',')}]`;
-  const entries = Object.entries(value)
-    .map((entry) => ({ key: Buffer.from(entry[0]), text: entry.map(formatTagged).join(':') }))
-    .toSorted((a, b) => a.key.length - b.key.length || a.key.compare(b.key));
-  return `{${entries.map(({ text }) => text).join(',')}}`;
 }

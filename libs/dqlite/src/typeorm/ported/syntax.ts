@@ -1,4 +1,4 @@
-/** Finds the CASE expressions and the clauses in a query builder's statement. */
+/** Finds the CASE expressions, the operands and the clauses in a query builder's statement. */
 import {
   type Group,
   itemsOf,
@@ -56,6 +56,38 @@ export function branchesOf(expression: Nodes): Nodes[] {
   if (second !== undefined || first?.kind !== 'group' || isSubquery(first)) return [expression];
   if (keyword(first.nodes[0]) !== 'CASE') return branchesOf(first.nodes);
   return partsOfCase(first.nodes, /THEN|ELSE/).flatMap(branchesOf);
+}
+
+export const COMPARISON = /^(?:==?|!=|<>|[<>]=?|IS|IN|BETWEEN|LIKE)$/;
+export const ARITHMETIC = /^(?:[-+*/%&|~]|<<|>>)$/;
+
+/** What ends the operand of a comparison within one clause. */
+const BOUNDARY =
+  /^(?:,|AND|OR|NOT|ON|USING|BY|AS|ASC|DESC|CASE|WHEN|THEN|ELSE|NULLS|DISTINCT|FROM|INNER|LEFT|RIGHT|FULL|CROSS|JOIN)$/;
+
+function endsTerm(word: string): boolean {
+  return BOUNDARY.test(word) || COMPARISON.test(word) || ARITHMETIC.test(word) || word === '||';
+}
+
+/**
+ * The operand that begins at `start`, or ends there if `direction` is negative.
+ *
+ * @param isTerm whether it ends at the next operator. Otherwise, it is the whole operand of a comparison.
+ */
+export function operandAt(nodes: Nodes, start: number, direction: number, isTerm = false): Nodes {
+  const operand: SqlNode[] = [];
+  for (let at = start; ; at += Math.sign(direction)) {
+    const node = nodes[at];
+    if (node === undefined || (isTerm ? endsTerm(keyword(node)) : BOUNDARY.test(keyword(node))))
+      break;
+    operand.push(node);
+  }
+  return direction > 0 ? operand : operand.toReversed();
+}
+
+/** Whether the node before a pair of parentheses is the name of a function, and not a keyword. */
+export function isFunctionName(node: SqlNode | undefined): boolean {
+  return node?.kind === 'word' && !endsTerm(node.text);
 }
 
 const CLAUSE =

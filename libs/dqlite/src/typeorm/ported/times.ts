@@ -118,7 +118,7 @@ export function dateType(column: Declaration): ValueType {
       const date = toDate(stored);
       return date instanceof Date ? DateUtils.mixedDateToDateString(date) : stored;
     },
-    encodeSql: (computed) => checkedTime(computed, `date(${computed.value})`, invalid),
+    encodeSql: (computed) => checkedTime(computed, hasDay, `date(${computed.value})`, invalid),
   });
 }
 
@@ -149,7 +149,7 @@ export function timestampType(column: Declaration): ValueType {
       return typeof date === 'string' ? new Date(date) : date;
     },
     encodeSql: (computed) =>
-      checkedTime(computed, timestampSql(computed.value, precision), invalid),
+      checkedTime(computed, hasDay, roundedSql(computed.value, precision), invalid),
   });
 }
 
@@ -160,6 +160,25 @@ export function timestampSql(time: string, precision = 3): string {
   return `substr(${text}, 1, ${20 + precision}) || '${'0'.repeat(3 - precision)}'`;
 }
 
+function roundedSql(time: string, precision: number): string {
+  return timestampSql(
+    precision >= 3 ? time : `${time}, '+${5 / 10 ** (precision + 1)} seconds'`,
+    precision,
+  );
+}
+
+/** The text of a time without its zone, or undefined if the text is invalid, or the zone determines the instant. */
+export function localTimeOf(text: string, column: Declaration): string | undefined {
+  const time = parse(TIMESTAMP, text, column, true);
+  return time && zoneOf(time, column) === '' ? `${time.day} ${formatTime(time.timeUs)}` : undefined;
+}
+
+/** PostgreSQL ignores the zone in the text of a timestamp without time zone. */
+function zoneOf({ offset }: WrittenTime, { database, type }: Declaration): string {
+  const ignoresZone = database === 'postgres' && type !== 'timestamptz';
+  return offset === undefined || ignoresZone ? '' : offsetText(offset);
+}
+
 /** @returns NaN for an invalid value */
 function instantOf(value: unknown, column: Declaration, isWrite: boolean): Instant {
   if (value instanceof Date) {
@@ -167,11 +186,9 @@ function instantOf(value: unknown, column: Declaration, isWrite: boolean): Insta
   }
   const time = parse(TIMESTAMP, value, column, isWrite);
   if (time === undefined) return [Number.NaN, 0];
-  const { day, timeUs, offset } = time;
+  const { day, timeUs } = time;
   const fractionUs = timeUs % SECOND_US;
-  // PostgreSQL ignores the zone in the text of a timestamp without time zone.
-  const ignoresZone = column.database === 'postgres' && column.type !== 'timestamptz';
-  const zone = offset === undefined || ignoresZone ? '' : offsetText(offset);
+  const zone = zoneOf(time, column);
   return [Date.parse(`${day}T${formatTime(timeUs - fractionUs)}${zone}`), fractionUs];
 }
 
@@ -199,20 +216,30 @@ export function timeType(column: Declaration): ValueType {
       encodeSql: (computed) =>
         checkedTime(
           computed,
-          `rtrim(rtrim(substr(${timestampSql(computed.value, precision)}, 12), '0'), '.')`,
+          hasClock,
+          `rtrim(rtrim(substr(${roundedSql(computed.value, precision)}, 12), '0'), '.')`,
           invalid,
         ),
     }),
   });
 }
 
+/** SQLite's date functions also accept the 31st of February, a time alone, and a Julian day such as `day + 1`. */
+function hasDay(value: string): string {
+  return `date(substr(${value}, 1, 10), '+0 days') = substr(${value}, 1, 10)`;
+}
+
+function hasClock(value: string): string {
+  return `instr(${value}, ':')`;
+}
+
 function checkedTime(
   { value, previous }: ComputedValue,
+  hasPart: (value: string) => string,
   stored: string,
   invalid: InvalidValue,
 ): string {
-  // SQLite computes `day + 1` as a number, which its date functions would read as a Julian day.
-  const isTime = `typeof(${value}) = 'text' AND julianday(${value}) IS NOT NULL`;
+  const isTime = `${hasPart(value)} AND julianday(${value}) IS NOT NULL`;
   // Those functions would also drop the microseconds of an unchanged value.
   return `CASE WHEN ${value} = ${previous} THEN ${value} ELSE ${checked(isTime, stored, invalid)} END`;
 }

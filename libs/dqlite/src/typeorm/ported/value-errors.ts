@@ -4,7 +4,7 @@
  */
 import { type InvalidKind, InvalidValue } from '../parameters.js';
 
-const RAISED = /'invalid_(syntax|range|length|time|enum)_([\da-f]*)/;
+const RAISED = /'invalid_(syntax|range|length|time|enum|null)_([\da-f]*)/;
 
 /** @returns an SQL expression that fails the statement when it is evaluated */
 export function raiseInvalid({ kind, reason }: InvalidValue): string {

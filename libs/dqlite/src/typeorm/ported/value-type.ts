@@ -17,6 +17,8 @@ export interface Declaration {
   readonly scale?: number | undefined;
   readonly unsigned?: boolean;
   readonly members?: readonly (string | number)[] | undefined;
+  /** The type and the members of an array's elements. */
+  readonly element?: Pick<Declaration, 'type' | 'members'>;
 }
 
 /**
@@ -34,7 +36,10 @@ export interface ValueType extends Codec {
   operand(value: unknown, isWrite: boolean): unknown;
   /** What the database's driver returns for a stored value. `decode()` accepts both. */
   driverValue(stored: unknown): unknown;
-  /** The equivalent of `encode()` in SQL, for a value that the statement computes. */
+  /**
+   * The equivalent of `encode()` in SQL, for a value that the statement computes. Without it, a statement can assign
+   * only a constant, or a column of the same type.
+   */
   encodeSql?(computed: ComputedValue): string;
   /** Whether the stored values sort differently than in the original database. */
   readonly isUnordered?: boolean;

@@ -12,7 +12,6 @@ export interface Violation {
     | 'unique'
     | 'missingParent'
     | 'referenced'
-    | 'null'
     | 'omitted'
     | 'check'
     | 'upsertedTwice'
@@ -69,6 +68,31 @@ export function primaryKeyName({ dataSource, primaryColumns, tableName }: Entity
     primaryColumns[0]?.primaryKeyConstraintName ??
     dataSource.namingStrategy.primaryKeyName(tableName, primaryColumns.map(nameOf))
   );
+}
+
+/** The columns of the primary key, and of each unique constraint or index. */
+export function uniqueKeysOf(entity: EntityMetadata): (readonly ColumnMetadata[])[] {
+  const keys = [...entity.uniques, ...entity.indices.filter((it) => it.isUnique)];
+  return [entity.primaryColumns, ...keys.map(({ columns }) => columns)];
+}
+
+/**
+ * Whether PostgreSQL would have checked the unique constraint later, when the duplicate may be gone. It checks a
+ * deferrable constraint after the statement, and a deferred one before the commit.
+ */
+export function mayBeTemporary(
+  { kind, constraint, columns = [] }: Violation,
+  { entityMetadatas }: DataSource,
+  write: Write | undefined,
+  isInTransaction: boolean,
+): boolean {
+  const uniques = kind === 'unique' ? entityMetadatas.flatMap((it) => it.uniques) : [];
+  const deferrable = uniques.find(({ name }) => name === constraint)?.deferrable;
+  if (!deferrable) return false;
+  if (isInTransaction && deferrable === 'INITIALLY DEFERRED') return true;
+  const [row] = write?.verb === 'update' ? write.rows : [];
+  const names = columns.map((name) => name.toLowerCase());
+  return names.some((name) => row?.has(name) && row.get(name) === undefined);
 }
 
 function uniqueKeyName(entity: EntityMetadata, names: string[]): string | undefined {
