@@ -73,7 +73,10 @@ export const GROUPS = {
   database: {
     files: ['libs/dqlite/', 'test/cluster/', 'test/faults/', 'test/kill/'],
   },
-  ported: { files: ['test/ported/'], tools: ['mysql-server', 'postgresql-15'] },
+  ported: {
+    files: ['test/ported/'],
+    tools: ['mariadb-server-core', 'mysql-server', 'postgresql-15'],
+  },
   membership: {
     files: [
       'libs/microcluster/src/state/',

@@ -76,5 +76,6 @@ export function fromDebian(version, programs, folder = 'usr/bin') {
       await writeFile(join(target, 'bin', program), launcher(folder), { mode: 0o755 });
     }
   };
-  return { version, programs, install };
+  // The version names a folder, and the colon after an epoch would split the launcher's search paths.
+  return { version: version.replace(/^\d+:/, ''), programs, install };
 }

@@ -20,5 +20,6 @@ export const CI_TOOLS = {
   buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
   chromium,
   lintian: fromDebian('2.116.3', ['lintian']),
+  'mariadb-server-core': fromDebian('1:10.11', ['mariadbd'], 'usr/sbin'),
   'postgresql-15': fromDebian('15', ['initdb', 'postgres'], 'usr/lib/postgresql/15/bin'),
 };

@@ -1,8 +1,8 @@
-/** Real PostgreSQL and MySQL servers on the loopback interface. Install them with `node scripts/ci-tools.mjs`. */
+/** Real PostgreSQL, MySQL and MariaDB servers on the loopback interface. Install them with `node scripts/ci-tools.mjs`. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chown, cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chown, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -18,14 +18,16 @@ const TIMEOUT_MS = 150_000;
 const run = promisify(execFile);
 const POSTGRES = (await ciTool('postgres')) ?? '';
 const MYSQLD = (await ciTool('mysqld')) ?? '';
+const MARIADBD = (await ciTool('mariadbd')) ?? '';
 
 /** Skip the tests if this is false. */
-export const SERVERS_ARE_INSTALLED = POSTGRES !== '' && MYSQLD !== '';
+export const SERVERS_ARE_INSTALLED = [POSTGRES, MYSQLD, MARIADBD].every((it) => it !== '');
 
 /** `stopSignal` ends a server at once. SIGKILL would leak PostgreSQL's shared memory. */
 const TYPES = {
   postgres: { user: 'postgres', stopSignal: 'SIGQUIT', initialize: initializePostgres },
   mysql: { user: 'root', stopSignal: 'SIGKILL', initialize: initializeMysql },
+  mariadb: { user: 'root', stopSignal: 'SIGKILL', initialize: initializeMariadb },
 } as const;
 
 /**
@@ -42,17 +44,19 @@ export class DatabaseServer implements AsyncDisposable {
   private log = '';
 
   private constructor(
-    readonly type: ServerType,
+    readonly type: keyof typeof TYPES,
     private readonly address: string,
     private readonly folder: string,
   ) {}
 
-  static async start(type: ServerType): Promise<DatabaseServer> {
+  static async start(type: keyof typeof TYPES): Promise<DatabaseServer> {
     const address = await freeAddress();
     const server = new DatabaseServer(type, address, await mkdtemp(join(tmpdir(), `${type}-`)));
     try {
       await server.spawn();
-      await eventually('a connection', TIMEOUT_MS, () => server.execute(type, 'SELECT 1'));
+      await eventually('a connection', TIMEOUT_MS, () =>
+        server.execute(server.adminDatabase, 'SELECT 1'),
+      );
       return server;
     } catch (error) {
       await server[Symbol.asyncDispose]();
@@ -63,7 +67,7 @@ export class DatabaseServer implements AsyncDisposable {
   /** Creates an empty database, and returns its URL. */
   async createDatabase(): Promise<string> {
     const name = `test${++this.databases}`;
-    await this.execute(this.type, `CREATE DATABASE ${name}`);
+    await this.execute(this.adminDatabase, `CREATE DATABASE ${name}`);
     if (this.type === 'postgres') {
       await this.execute(name, 'CREATE EXTENSION citext; CREATE EXTENSION "uuid-ossp"');
     }
@@ -75,6 +79,10 @@ export class DatabaseServer implements AsyncDisposable {
       await once(this.child, 'exit', { signal: AbortSignal.timeout(TIMEOUT_MS) });
     }
     await rm(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  private get adminDatabase(): string {
+    return this.type === 'postgres' ? 'postgres' : 'mysql';
   }
 
   private async spawn(): Promise<void> {
@@ -159,4 +167,35 @@ async function initializeMysql(folder: string, password: string): Promise<string
   await writeFile(script, `ALTER USER root@localhost IDENTIFIED BY '${password}';\n`);
   const network = ['--bind-address=127.0.0.1', '--mysqlx=OFF', '--socket=mysql.sock'];
   return [MYSQLD, ...flags, `--init-file=${script}`, ...network];
+}
+
+/** Like {@link initializeMysql}. It runs the scripts of `mariadb-install-db`, which would need the client's programs. */
+async function initializeMariadb(folder: string, password: string): Promise<string[]> {
+  const base = join(MARIADBD, '../../root/usr');
+  const flags = [
+    '--no-defaults',
+    ...(process.getuid?.() === 0 ? ['--user=root'] : []),
+    `--basedir=${base}`,
+    `--datadir=${join(folder, 'data')}`,
+    '--character-set-server=utf8mb4',
+    '--innodb-flush-log-at-trx-commit=0',
+  ];
+  const scripts = ['mysql_system_tables.sql', 'mysql_system_tables_data.sql'].map((name) =>
+    readFile(join(base, 'share/mysql', name), 'utf8'),
+  );
+  const input = ['CREATE DATABASE mysql;', 'USE mysql;', ...(await Promise.all(scripts))];
+  await mkdir(join(folder, 'data'));
+  const bootstrap = run(MARIADBD, [...flags, '--bootstrap'], {
+    ...optionsIn(folder),
+    timeout: TIMEOUT_MS,
+  });
+  bootstrap.child.stdin?.end(input.join('\n'));
+  await bootstrap;
+  const script = join(folder, 'init.sql');
+  const accounts = ['localhost', '127.0.0.1'].map(
+    (it) => `root@'${it}' IDENTIFIED BY '${password}'`,
+  );
+  await writeFile(script, `ALTER USER ${accounts.join(', ')};\n`);
+  const network = ['--bind-address=127.0.0.1', `--socket=${join(folder, 'mysql.sock')}`];
+  return [MARIADBD, ...flags, `--init-file=${script}`, ...network];
 }

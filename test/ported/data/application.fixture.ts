@@ -189,8 +189,8 @@ export class Application implements AsyncDisposable {
   }
 }
 
-function typeOf(url: string): 'postgres' | 'mysql' {
-  return url.startsWith('mysql') ? 'mysql' : 'postgres';
+function typeOf(url: string): 'postgres' | 'mysql' | 'mariadb' {
+  return (['mysql', 'mariadb'] as const).find((type) => url.startsWith(type)) ?? 'postgres';
 }
 
 export async function query(url: string, sql: string): Promise<Record<string, unknown>[]> {

@@ -66,6 +66,26 @@ describe.skipIf(!SERVERS_ARE_INSTALLED)('microcluster data', () => {
     await server?.[Symbol.asyncDispose]();
   });
 
+  it('rejects a time zone in the URL, which the driver would ignore', async () => {
+    const result = await app.data([
+      'import',
+      '--replace',
+      '--from',
+      `${await createSource()}?timezone=Z`,
+    ]);
+    expect(result).toEqual({ code: 1, output: expect.stringContaining('Set the variable TZ') });
+    await expectNoChange();
+  });
+
+  it('reports a collation that ignores case', async () => {
+    const url = await createSource(`
+      CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+      ALTER TABLE author ALTER name TYPE varchar COLLATE loose`);
+    expect(await app.copy('import', '--replace', '--from', url)).toContain(
+      'author.name: case-insensitive (loose) in the source, case-sensitive in the cluster',
+    );
+  });
+
   it('reports the tables without an entity and the differences, and imports the rest', async () => {
     const output = await app.copy('import', '--replace', '--from', await createSource());
     expect(output.split('\nReading')[0]).toMatchInlineSnapshot(`

@@ -8,7 +8,7 @@ import { entityTables } from '../operations/transfer/entity-tables.js';
 import { explainFailure } from '../operations/transfer/explain-failure.js';
 import { exportData } from '../operations/transfer/export-data.js';
 import { importData } from '../operations/transfer/import-data.js';
-import { connect } from '../operations/transfer/server.js';
+import { connect, timeOffsetOf } from '../operations/transfer/server.js';
 import type { CopiedTable, Reporter } from '../operations/transfer/transfer.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { createInternalDataSource } from './data-sources.js';
@@ -63,6 +63,7 @@ export async function transferData(
   const { direction, type, url, socketPath, replace, exclude } = requestSchema.parse(input);
   const reporter = new IpcReporter();
   try {
+    const timeOffset = timeOffsetOf(type, new URL(url));
     // Only the conversions of `portedFrom` read a server's text. An application without it reads their results too.
     const { portedFrom } = args.typeorm;
     const typeorm = { ...args.typeorm, portedFrom: portedFrom ?? type };
@@ -81,6 +82,7 @@ export async function transferData(
       application,
       portedFrom,
       reporter,
+      timeOffset,
       server: server.createQueryRunner(),
       member: new MicroclusterClient({ socketPath }),
       engine: args.engine ?? 'dqlite',

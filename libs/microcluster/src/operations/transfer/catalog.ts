@@ -9,6 +9,13 @@ export interface CatalogColumn {
   readonly isNullable: boolean;
   readonly isComputed: boolean;
   readonly default: string | null;
+  /** null unless the column holds text. */
+  readonly collation: Collation | null;
+}
+
+export interface Collation {
+  readonly name: string;
+  readonly ignoresCase: boolean;
 }
 
 export interface CatalogKey {

@@ -79,6 +79,22 @@ export function serverTableOf(
   return findOnServer(candidates, tableName);
 }
 
+/** @throws InvalidValueError if the entities of one table have different tables on the server */
+export function onlySourceOf(
+  catalog: readonly ServerTable[],
+  { name, remote }: EntityTable,
+  server: DataSource,
+): ServerTable | undefined {
+  const entities = server.entityMetadatas.filter((it) =>
+    isSameName(it.tableName, remote.tableName),
+  );
+  const sources = [...new Set(entities.flatMap((it) => serverTableOf(catalog, it) ?? []))];
+  if (sources.length <= 1) return sources[0];
+  throw new InvalidValueError(
+    `The tables ${sources.map(({ path }) => path).join(' and ')} would become the one table ${name}, because the cluster has no schemas. Rename one of them.`,
+  );
+}
+
 /** PostgreSQL truncates a name to 63 bytes, and MySQL can ignore its case. */
 export function findOnServer<T extends { readonly name: string }>(
   list: readonly T[],

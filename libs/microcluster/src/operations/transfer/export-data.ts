@@ -89,7 +89,7 @@ class Export {
     this.reportSkipped(planned);
     reporter.list('Types to change in the entities', [...schema.replacedTypes]);
     reportTimeZone(
-      reporter,
+      this.transfer,
       planned.flatMap((it) => it.targetColumns.map(({ type }) => type)),
     );
 

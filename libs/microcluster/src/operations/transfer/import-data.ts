@@ -11,7 +11,13 @@ import { openFileDatabase } from '../backup/file-database.js';
 import { countRows } from '../import/import-checks.js';
 import { sendDatabase } from '../import/import-client.js';
 import type { ServerColumn, ServerTable, Snapshot } from './catalog.js';
-import { clusterTableOf, findOnServer, serverTableOf, type EntityTable } from './entity-tables.js';
+import {
+  clusterTableOf,
+  findOnServer,
+  onlySourceOf,
+  serverTableOf,
+  type EntityTable,
+} from './entity-tables.js';
 import { openMysqlSnapshot } from './mysql.js';
 import { openPostgresSnapshot } from './postgres.js';
 import { schemaDifferences } from './schema-differences.js';
@@ -98,7 +104,7 @@ class StagingFile {
     const planned: PlannedTable[] = [];
     const missing: string[] = [];
     for (const table of tables) {
-      const source = serverTableOf(catalog, table.remote);
+      const source = onlySourceOf(catalog, table, server.dataSource);
       if (source === undefined) missing.push(`${table.name}: not in the source, so it is skipped`);
       else planned.push(await this.createTable(table, source));
     }
@@ -119,7 +125,7 @@ class StagingFile {
     const differences = [...missing, ...planned.flatMap((it) => it.differences)];
     reporter.list("Differences between the source's schema and the cluster's", differences);
     reportTimeZone(
-      reporter,
+      this.transfer,
       planned.flatMap((it) => it.sourceColumns.map(({ type }) => type)),
     );
     return planned;
@@ -151,7 +157,7 @@ class StagingFile {
       columns: pairs.map(({ column }) => column),
       sourceColumns: pairs.map(({ from }) => from),
       converters: pairs.map(({ column, from }) =>
-        storedValueConverter(column, from.type, this.transfer.portedFrom !== undefined),
+        storedValueConverter(column, from.type, this.transfer),
       ),
       rows: await countServerRows(this.transfer.server, source),
       differences: schemaDifferences(table, source, cluster, definition),

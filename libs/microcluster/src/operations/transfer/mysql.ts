@@ -1,8 +1,10 @@
 /** Reads the catalog and the rows of a MySQL database. */
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
+import { shortestSingle } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import {
+  type Collation,
   groupKeys,
   type KeyRow,
   type Row,
@@ -13,13 +15,25 @@ import {
 import { LOCK_TIMEOUT_SECONDS } from './server.js';
 import { inBatches } from './transfer.js';
 
+/** Lifts the limits that would interrupt or truncate a long read. MySQL and MariaDB each lack some of them. */
+const SETTINGS: Readonly<Record<string, string | number>> = {
+  sql_mode: "''",
+  lock_wait_timeout: LOCK_TIMEOUT_SECONDS,
+  max_execution_time: 0,
+  max_statement_time: 0,
+  idle_transaction_timeout: 0,
+  idle_readonly_transaction_timeout: 0,
+  sql_big_selects: 1,
+  sql_select_limit: '18446744073709551615',
+};
+
 const TABLES = `
   SELECT table_name AS owner, table_type AS type FROM information_schema.tables
   WHERE table_schema = database() ORDER BY 1`;
 
 const COLUMNS = `
   SELECT table_name AS owner, column_name AS name, column_type AS type, is_nullable AS nullable,
-    column_default AS value, extra AS extra
+    column_default AS value, extra AS extra, collation_name AS \`collation\`
   FROM information_schema.columns WHERE table_schema = database() ORDER BY ordinal_position`;
 
 const UNIQUE_KEYS = `
@@ -41,11 +55,16 @@ const RULES = `
   FROM information_schema.triggers WHERE trigger_schema = database()`;
 
 type Owned<T> = (T & { readonly owner: string })[];
-type ColumnRow = Record<'name' | 'type' | 'nullable' | 'extra', string> & { value: string | null };
+type ColumnRow = Record<'name' | 'type' | 'nullable' | 'extra', string> &
+  Record<'value' | 'collation', string | null>;
 
 /** Keeps the session's time zone, so that a `timestamp` has the text that the application got. */
 export async function openMysqlSnapshot(server: QueryRunner): Promise<Snapshot> {
-  await server.query(`SET sql_mode = '', lock_wait_timeout = ${LOCK_TIMEOUT_SECONDS}`);
+  for (const [name, value] of Object.entries(SETTINGS)) {
+    await server.query(`SET SESSION ${name} = ${value}`).catch((error: { code?: string }) => {
+      if (error.code !== 'ER_UNKNOWN_SYSTEM_VARIABLE') throw error;
+    });
+  }
   await server.query('SET TRANSACTION ISOLATION LEVEL REPEATABLE READ');
   await server.query('START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
   return {
@@ -83,6 +102,7 @@ async function readCatalog(server: QueryRunner): Promise<ServerTable[]> {
         name: column.name,
         type: column.type,
         default: column.value,
+        collation: collationOf(column),
         isNullable: column.nullable === 'YES',
         isComputed: /(?:VIRTUAL|STORED) GENERATED/.test(column.extra),
         counter: column.extra.includes('auto_increment') ? path : null,
@@ -91,9 +111,23 @@ async function readCatalog(server: QueryRunner): Promise<ServerTable[]> {
   });
 }
 
+function collationOf({ collation: name }: ColumnRow): Collation | null {
+  return name === null ? null : { name, ignoresCase: name.endsWith('_ci') };
+}
+
 /** The part of a `mysql2` connection that is used here. */
 interface MysqlConnection extends EventEmitter {
   query(options: { sql: string; rowsAsArray: true; typeCast: false }): { stream(): Readable };
+}
+
+/** The server prints only six digits of such a column, so it is read with double precision. */
+function isSingle(type: string): boolean {
+  return /^float(?!\()/.test(type);
+}
+
+function parserOf(type: string): (bytes: Buffer) => unknown {
+  if (/^\w*(?:blob|binary)/.test(type)) return (bytes) => bytes;
+  return isSingle(type) ? (bytes) => String(shortestSingle(Number(String(bytes)))) : String;
 }
 
 async function* readRows(
@@ -103,9 +137,9 @@ async function* readRows(
 ): AsyncGenerator<Row> {
   const cells = columns.map(({ name, type }) => {
     const cell = server.dataSource.driver.escape(name);
-    return type.startsWith('bit') ? `${cell} + 0` : cell;
+    return type.startsWith('bit') ? `${cell} + 0` : isSingle(type) ? `${cell} + 0e0` : cell;
   });
-  const isBinary = columns.map(({ type }) => /^\w*(?:blob|binary)/.test(type));
+  const parsers = columns.map(({ type }) => parserOf(type));
   const connection: MysqlConnection = await server.connect();
   const sql = `SELECT ${cells.join(', ')} FROM ${path}`;
   const stream = connection.query({ sql, rowsAsArray: true, typeCast: false }).stream();
@@ -114,7 +148,7 @@ async function* readRows(
   connection.on('error', fail);
   try {
     for await (const row of stream as AsyncIterable<(Buffer | null)[]>) {
-      yield row.map((bytes, at) => (bytes === null || isBinary[at] ? bytes : bytes.toString()));
+      yield row.map((bytes, at) => bytes && parsers[at]?.(bytes));
     }
   } finally {
     connection.off('error', fail);

@@ -18,6 +18,10 @@ const SETTINGS = [
   `lock_timeout = '${LOCK_TIMEOUT_SECONDS}s'`,
 ];
 
+/** The setting exists from PostgreSQL 17 on. */
+const NO_TRANSACTION_TIMEOUT =
+  "SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'";
+
 const list = (query: string): string => `(SELECT coalesce(json_agg(x), '[]') FROM (${query}) x)`;
 const columnNames = (numbers: string): string =>
   `ARRAY(SELECT attname FROM unnest(${numbers}) k LEFT JOIN pg_attribute ON attrelid = c.oid AND attnum = k)`;
@@ -32,6 +36,9 @@ const COLUMNS = `
       CASE typtype WHEN 'd' THEN format_type(typbasetype, typtypmod) ELSE format_type(atttypid, atttypmod) END
     ) AS type,
     pg_get_expr(adbin, adrelid) AS "default",
+    (SELECT json_build_object('name', CASE typname WHEN 'citext' THEN typname ELSE collname END,
+      'ignoresCase', typname = 'citext' OR to_jsonb(l) @> '{"collisdeterministic": false}')
+      FROM pg_collation l WHERE l.oid = attcollation) AS "collation",
     (SELECT min(s.seqrelid::regclass::text) FROM pg_sequence s WHERE s.seqrelid IN (
       SELECT refobjid FROM pg_depend WHERE classid = 'pg_attrdef'::regclass AND objid = d.oid
       UNION ALL SELECT objid FROM pg_depend
@@ -65,7 +72,8 @@ const TABLES = `
   ORDER BY nspname, relname`;
 
 export async function beginPostgres(server: QueryRunner, mode: string): Promise<void> {
-  await server.query([`BEGIN ${mode}`, ...SETTINGS.map((it) => `SET LOCAL ${it}`)].join('; '));
+  const settings = SETTINGS.map((it) => `SET LOCAL ${it}`);
+  await server.query([`BEGIN ${mode}`, ...settings, NO_TRANSACTION_TIMEOUT].join('; '));
 }
 
 export async function readPostgresCatalog(server: QueryRunner): Promise<ServerTable[]> {

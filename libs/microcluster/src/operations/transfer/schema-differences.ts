@@ -11,6 +11,9 @@ import type {
 } from './catalog.js';
 import { findOnServer, type EntityTable } from './entity-tables.js';
 
+/** The types that MariaDB has in place of those that TypeORM declares for MySQL. */
+const MARIADB_TYPES: Readonly<Record<string, string>> = { json: 'longtext', 'varchar(36)': 'uuid' };
+
 /**
  * Types and defaults are compared with what the entity would declare on the source, because SQLite's declarations
  * omit details.
@@ -60,9 +63,11 @@ function columnDifferences(
   };
   compare(nullability(theirs), nullability(ours));
   if (wanted === undefined) return lines;
+  lines.push(...caseDifference(theirs, ours, wanted));
   const { type, enum: members, isArray, unsigned, generationStrategy } = wanted;
   if (type !== 'enum' && type !== 'set') {
-    compare(theirs.type, `${fullType.toLowerCase()}${unsigned ? ' unsigned' : ''}`, normalizeType);
+    const declared = `${fullType.toLowerCase()}${unsigned ? ' unsigned' : ''}`;
+    if (MARIADB_TYPES[declared] !== theirs.type) compare(theirs.type, declared, normalizeType);
   } else if (members !== undefined) {
     compare(theirs.type, `${type}(${members.map(quoteText).join(',')})${isArray ? '[]' : ''}`);
   }
@@ -75,6 +80,21 @@ function columnDifferences(
     normalizeDefault,
   );
   return lines;
+}
+
+/** An entity can inherit its collation from the database, so the cluster's own column is compared. */
+function caseDifference(theirs: ServerColumn, ours: CatalogColumn, wanted: TableColumn): string[] {
+  const { collation } = theirs;
+  // The members of these types have one spelling, and arrays and JSON are not compared as text.
+  const isText = !/^(?:enum|set|json)/.test(wanted.type) && !wanted.isArray;
+  if (!isText || collation === null || collation.ignoresCase === ours.collation?.ignoresCase)
+    return [];
+  const [source, cluster] = collation.ignoresCase
+    ? ['insensitive', 'sensitive']
+    : ['sensitive', 'insensitive'];
+  return [
+    `case-${source} (${collation.name}) in the source, case-${cluster} in the cluster; set the column's option "collation"`,
+  ];
 }
 
 function nullability({ isNullable }: CatalogColumn): string {

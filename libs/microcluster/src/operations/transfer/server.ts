@@ -41,6 +41,34 @@ export async function connect(
   }
 }
 
+/**
+ * The offset of the times without a zone, as mysql2's option `timezone` sets it.
+ *
+ * @returns undefined for the zone of this process
+ * @throws InvalidValueError if a parameter of the URL names a zone in any other way, which the drivers would ignore
+ */
+export function timeOffsetOf(type: ServerType, { searchParams }: URL): string | undefined {
+  let offset: string | undefined;
+  for (const [name, value] of searchParams) {
+    if (!/time_?zone|^tz$|utc/i.test(name)) continue;
+    // A plus sign in a URL means a space.
+    const zone = value.replace(/^ /, '+').replace(/^Z$/, '+00:00');
+    if (
+      type !== 'mysql' ||
+      name !== 'timezone' ||
+      !/^(?:local|[+-](?:0\d|1[0-4]):[0-5]\d)$/.test(zone)
+    ) {
+      const other =
+        type === 'mysql' ? ', or pass timezone=Z or an offset such as timezone=-05:00' : '';
+      throw new InvalidValueError(
+        `The URL's parameter ${name}=${value} has no effect. Set the variable TZ as for the application${other}.`,
+      );
+    }
+    offset = zone === 'local' ? undefined : zone;
+  }
+  return offset;
+}
+
 function optionsOf(type: ServerType, url: URL): DataSourceOptions {
   if (type === 'mysql') {
     return {

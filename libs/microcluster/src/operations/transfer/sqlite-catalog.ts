@@ -1,11 +1,15 @@
 /** Describes a table of a SQLite database. */
+import { nameOf, parseCreateTable } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
+import { isSameName } from '../../database/migration-generator/schema-model.js';
 import { executorOn, type AnyConnection } from '../../database/sql/any-connection.js';
-import { groupKeys, type CatalogTable } from './catalog.js';
+import { groupKeys, type CatalogTable, type Collation } from './catalog.js';
 
 const COLUMNS = `
   SELECT name, type, NOT ("notnull" OR pk) AS isNullable, hidden AS isComputed, dflt_value AS "default"
   FROM pragma_table_xinfo(?)`;
+
+const DEFINITION = "SELECT sql FROM sqlite_master WHERE type = 'table' AND name = ? COLLATE NOCASE";
 
 const KEYS = `
   SELECT 'foreign key' AS kind, id, "from" AS name, "table" AS parent, on_delete AS onDelete, on_update AS onUpdate
@@ -33,9 +37,19 @@ const keyRow = z.object({
 
 export async function describeTable(file: AnyConnection, name: string): Promise<CatalogTable> {
   const { query } = executorOn(file, {});
+  const [table] = z.array(z.object({ sql: z.string() })).parse(await query(DEFINITION, [name]));
+  const columns = z.array(columnRow).parse(await query(COLUMNS, [name]));
+  const { constraints } = parseCreateTable(table?.sql ?? '');
+  const collationOf = (column: string): Collation => {
+    const found = constraints.findLast(
+      (it) => it.kind === 'collation' && isSameName(it.owner ?? '', column),
+    );
+    const collation = found?.kind === 'collation' ? nameOf(found.value[0]).toUpperCase() : 'BINARY';
+    return { name: collation, ignoresCase: collation === 'NOCASE' };
+  };
   return {
     name,
-    columns: z.array(columnRow).parse(await query(COLUMNS, [name])),
+    columns: columns.map((it) => ({ ...it, collation: collationOf(it.name) })),
     keys: groupKeys(z.array(keyRow).parse(await query(KEYS, [name, name, name]))),
   };
 }

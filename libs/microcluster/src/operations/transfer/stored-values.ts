@@ -5,20 +5,21 @@ import { codecOf, InvalidValue } from '@microcluster/dqlite/internal';
 import type { ColumnType } from 'typeorm';
 import type { StoredValue } from '../../database/sql/table-rows.js';
 import type { ColumnMetadata } from './entity-tables.js';
+import type { Transfer } from './transfer.js';
 
 type Encoder = (value: unknown) => unknown;
+type Settings = Pick<Transfer, 'portedFrom' | 'timeOffset'>;
 
 /**
  * @param column belongs to a data source with `portedFrom`
- * @param isPorted whether the application has that option too
  * @returns a function that throws if the column cannot hold a value unchanged
  */
 export function storedValueConverter(
   column: ColumnMetadata,
   sourceType: string,
-  isPorted: boolean,
+  settings: Settings,
 ): (value: unknown) => StoredValue {
-  const encode = encoderOf(column, sourceType, isPorted);
+  const encode = encoderOf(column, sourceType, settings);
   // The entity's type can be narrower than the source's.
   const mayRound = /^(?:numeric|decimal|double|time|datetime)/.test(sourceType);
   const isJson = column.type === 'json' || column.type === 'jsonb';
@@ -40,15 +41,23 @@ export function storedValueConverter(
   };
 }
 
-function encoderOf(column: ColumnMetadata, sourceType: string, isPorted: boolean): Encoder {
+function encoderOf(
+  column: ColumnMetadata,
+  sourceType: string,
+  { portedFrom, timeOffset }: Settings,
+): Encoder {
   const encoderAs = (type: ColumnType): Encoder =>
     codecOf(Object.assign(Object.create(column), { type }))?.encode ?? ((value) => value);
   const { type, isArray } = column;
   // A timestamp without a zone would ignore the zone in the text.
   const isTimestamp = type === Date || /^(?:timestamp|datetime)/.test(String(type));
   if (isTimestamp && sourceType.includes('with time zone')) return encoderAs('timestamptz');
+  if (isTimestamp && timeOffset !== undefined) {
+    const encode = encoderAs(type);
+    return (value) => encode(String(value).replace(/^\S+$/, '$& 00:00') + timeOffset);
+  }
   // Only `portedFrom` hides the error of single precision when it reads the value.
-  if (type === 'float' && !isPorted) return encoderAs('double');
+  if (type === 'float' && portedFrom === undefined) return encoderAs('double');
   if (type !== 'simple-enum' || !isArray) return encoderAs(type);
   // On SQLite, TypeORM joins these elements with commas.
   const toJson = encoderAs('enum');

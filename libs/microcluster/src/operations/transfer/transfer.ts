@@ -18,6 +18,8 @@ export interface Transfer {
   readonly portedFrom: ServerType | undefined;
   /** A connection to PostgreSQL or MySQL. */
   readonly server: QueryRunner;
+  /** The offset of the server's times without a zone, such as `+00:00`. By default, they are local times. */
+  readonly timeOffset: string | undefined;
   readonly member: MicroclusterClient;
   readonly engine: SqlEngine['name'];
   /** The path for a temporary SQLite database. */
@@ -154,10 +156,12 @@ export function requireRowCount(table: string, expected: number, found: number):
   );
 }
 
-/** The drivers read and write such columns in the time zone of the process. */
-export function reportTimeZone(reporter: Reporter, types: readonly string[]): void {
+/** By default, the drivers read and write such columns in the time zone of the process. */
+export function reportTimeZone({ reporter, timeOffset }: Transfer, types: readonly string[]): void {
   if (!types.some((type) => /^(?:timestamp|datetime)(?!.* with time zone)/.test(type))) return;
   reporter.list('Time zone of timestamps without a zone (set TZ as for the application)', [
-    new Intl.DateTimeFormat().resolvedOptions().timeZone,
+    timeOffset
+      ? `UTC${timeOffset}, from the URL`
+      : new Intl.DateTimeFormat().resolvedOptions().timeZone,
   ]);
 }
