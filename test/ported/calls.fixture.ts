@@ -23,24 +23,13 @@ import {
   Raw,
 } from 'typeorm';
 import type { Column } from './columns.fixture.js';
+import { ASSIGNMENTS, FRAGMENTS } from './expressions.fixture.js';
 import type { ServerType } from './servers.fixture.js';
-import type { Tables } from './tables.fixture.js';
-
-/** The test passes as many operands as the function declares. Their type depends on the column. */
-export type Call = (t: Tables, a: never, b: never) => Promise<unknown>;
+import type { Call, Tables } from './tables.fixture.js';
 
 const affected = async (write: Promise<{ affected?: number | null }>): Promise<unknown> =>
   (await write).affected;
 const ignore = (): void => undefined;
-const assign = (t: Tables, sql: string, a?: unknown): Promise<unknown> =>
-  affected(
-    t.items
-      .createQueryBuilder()
-      .update()
-      .set({ v: () => sql })
-      .setParameters({ a })
-      .execute(),
-  );
 const having = (t: Tables, sql: string, a: unknown): Promise<unknown> =>
   t.select().select('i.n', 'n').groupBy('i.n').having(sql, { a }).orderBy('i.n').getRawMany();
 const ids = (rows: ObjectLiteral[]): unknown[] => rows.map((row) => row['id']);
@@ -52,6 +41,8 @@ export const CALLS = {
   storage: {
     insert: (t, v) => t.items.insert({ id: 99, v }).then((it) => it.identifiers),
     insertDefault: (t) => t.items.insert([{ id: 98 }, { id: 99, v: null }]).then(ignore),
+    insertOtherColumns: (t) =>
+      t.select().insert().into('item', ['id']).values({ id: 99 }).execute().then(ignore),
     saveNew: (t, v) => t.items.save({ id: 99, v }).then((it) => it.v),
     save: (t, v) => t.items.save({ id: 1, v }).then(ignore),
     update: (t, v) => affected(t.items.update(1, { v })),
@@ -77,10 +68,8 @@ export const CALLS = {
     updateEmbedded: (t, w) => affected(t.wrappers.update(1, { inner: { w } })),
     isNull: (t) => t.find(Not(IsNull())),
   },
-  expressions: {
-    assignParameter: (t, a) => assign(t, ':a', a),
-    assignItself: (t) => assign(t, 'v'),
-  },
+  expressions: ASSIGNMENTS,
+  fragments: FRAGMENTS,
   equality: {
     find: (t, a) => t.find(a),
     equal: (t, a) => t.find(Equal(a)),
@@ -109,6 +98,11 @@ export const CALLS = {
             `i.id IN ${it.subQuery().select('s.id').from('item', 's').where('s.v = :a', { a }).getQuery()}`,
         )
         .getCount(),
+    subqueryInParentheses: (t, a) =>
+      t.where(
+        `i.id IN (${t.select().subQuery().select('s.id').from('item', 's').where('s.v != :a').getQuery()})`,
+        { a },
+      ),
     embedded: (t, w) => t.wrappers.countBy({ inner: { w } }),
     fragmentEmbedded: (t, a) =>
       t.wrappers.createQueryBuilder('e').where('e.inner.w = :a', { a }).clone().getCount(),
@@ -134,6 +128,8 @@ export const CALLS = {
     deleteBelow: (t, a) =>
       affected(t.items.createQueryBuilder().delete().where('v < :a', { a }).execute()),
     ascending: (t) => t.items.find({ order: { v: 'ASC', id: 'ASC' } }),
+    sorted: (t) => t.search({ direction: 'ASC' }),
+    sortedPage: (t, a) => t.search({ condition: Not(a), direction: 'DESC', take: 3 }),
     descending: (t) => t.select().orderBy('i.v', 'DESC').addOrderBy('i.id').limit(3).getMany(),
     nullsFirst: (t) => t.select().orderBy('i.v', 'ASC', 'NULLS FIRST').addOrderBy('i.id').getMany(),
     byAlias: (t) =>
@@ -159,6 +155,21 @@ export const CALLS = {
       }),
     groupBy: (t) => t.select().select('MIN(i.id)', 'x').groupBy('i.v').orderBy('x').getRawMany(),
   },
+  limits: {
+    take: (t, take) => t.search({ take }),
+    takeAndSkip: (t, take, skip) => t.search({ take, skip }),
+    pageWithJoin: (t, take, skip) =>
+      t.items
+        .findAndCount({ relations: { children: true }, order: { id: 'DESC' }, take, skip })
+        .then(([rows, count]) => [ids(rows), count]),
+    limitOverTake: (t, a, b) => t.select().orderBy('i.id').limit(a).take(b).getMany(),
+    limitOfSubquery: (t, a) =>
+      t.where('i.id IN (SELECT id FROM (SELECT id FROM item ORDER BY id LIMIT :a) s)', { a }),
+    limitOfUpdate: (t, a) =>
+      affected(
+        t.items.createQueryBuilder().update({ n: 7 }).orderBy('id', 'DESC').limit(a).execute(),
+      ),
+  },
   extremes: {
     rawMax: (t) => t.raw('MAX(i.v)'),
     havingMin: (t, a) => having(t, 'MIN(i.v) >= :a', a),
@@ -166,8 +177,8 @@ export const CALLS = {
   arithmetic: {
     increment: (t, a) => affected(t.items.increment({ n: 0 }, 'v', a)),
     decrement: (t, a) => affected(t.items.decrement({ n: 0 }, 'v', a)),
-    add: (t, a) => assign(t, 'v + :a', a),
-    multiply: (t) => assign(t, 'v * 1.5'),
+    add: (t, a) => t.assign('v + :a', a),
+    multiply: (t) => t.assign('v * 1.5'),
     sum: (t) => t.items.sum('v'),
     average: (t) => t.items.average('v'),
     minimum: (t) => t.items.minimum('v'),
@@ -203,6 +214,8 @@ export const CALLS = {
   keys: {
     unique: (t, a, b) => t.pets.insert([{ v: a }, { v: b }]).then(ignore),
     notNull: (t) => t.pets.insert({ n: null }).then(ignore),
+    missingKey: (t) => t.owners.insert({ n: 1 }).then(ignore),
+    nullKey: (t) => t.owners.insert({ v: null }).then(ignore),
     check: (t) => t.pets.insert({ n: -1 }).then(ignore),
     async upsertUnique(t, a, b) {
       await t.pets.insert({ v: a });
@@ -250,7 +263,9 @@ export type Aspect = keyof typeof CALLS;
 export function aspectsOf({ traits }: Column, server: ServerType): Aspect[] {
   const applies: Record<Aspect, boolean> = {
     storage: true,
-    expressions: !traits.includes('document'),
+    expressions: true,
+    fragments: traits.some((it) => it === 'time' || it === 'array' || it === 'document'),
+    limits: traits.includes('key'),
     equality: !traits.includes('document'),
     order: !traits.includes('document'),
     extremes: traits.includes('number') || traits.includes('time'),

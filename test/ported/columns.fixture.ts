@@ -76,7 +76,7 @@ const COMMON = [
     values.DATES,
     ['time'],
     'timestamp',
-    { type: 'timestamp', precision: 0 },
+    { type: 'timestamp', precision: 0, default: '2026-03-01 08:00:00' },
     { type: 'date', utc: true, default: '2026-03-01' },
   ),
   columns(values.TIMES, ['time'], 'time', { type: 'time', precision: 1, default: '9:30' }),
@@ -98,6 +98,7 @@ const POSTGRES = [
   columns(values.DATES, ['time'], 'timestamptz', 'timestamp without time zone', {
     type: 'timestamp with time zone',
     precision: 2,
+    default: () => "'2026-07-01'",
   }),
   columns(values.TIMES, ['time'], 'timetz', 'time with time zone', 'time without time zone'),
   columns(values.BYTES, ['key'], 'bytea'),
@@ -139,7 +140,11 @@ const MYSQL = [
     { type: 'varchar', collation: 'utf8mb4_bin' },
     { type: 'varchar', collation: 'utf8mb4_unicode_ci' },
   ),
-  columns(values.DATES, ['time'], 'datetime', { type: 'datetime', precision: 6 }),
+  columns(values.DATES, ['time'], 'datetime', {
+    type: 'datetime',
+    precision: 6,
+    default: '1970-01-01',
+  }),
   columns(values.BYTES, [], 'blob', 'tinyblob', 'mediumblob', 'longblob', {
     type: 'binary',
     length: 4,

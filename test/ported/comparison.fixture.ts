@@ -3,16 +3,18 @@ import { inspect } from 'node:util';
 import { DataSource, type EntitySubscriberInterface } from 'typeorm';
 import { afterAll, beforeAll, vi } from 'vitest';
 import { databasesOn, ENGINES } from '../../libs/dqlite/test/typeorm-contract/engines.fixture.js';
-import type { Aspect, Call } from './calls.fixture.js';
+import type { Aspect } from './calls.fixture.js';
 import type { Options } from './columns.fixture.js';
+import type { PlaceName } from './places.fixture.js';
 import { DatabaseServer, type ServerType } from './servers.fixture.js';
-import { entitiesWith, Tables } from './tables.fixture.js';
+import { type Call, entitiesWith, Tables } from './tables.fixture.js';
 
 export interface Step {
   readonly name: string;
   readonly call: Call;
   readonly operands: readonly unknown[];
   readonly aspect?: Aspect;
+  readonly place?: PlaceName;
   /** Whether an operand is one of the column's unusual values. */
   readonly isUnusual?: boolean;
 }
@@ -21,7 +23,7 @@ interface Outcome {
   readonly result?: unknown;
   readonly error?: { readonly code: string; readonly message: string };
   /** The items after a call that writes. */
-  readonly items?: unknown;
+  readonly items?: Outcome;
 }
 
 export interface Mismatch extends Step {
@@ -35,8 +37,9 @@ export interface Mismatch extends Step {
 
 const CONSTRAINT_CODE =
   /^(?:23\d{3}|ER_(?:DUP_ENTRY|BAD_NULL|NO_REFERENCED_ROW|ROW_IS_REFERENCED|CHECK_CONSTRAINT).*)$/;
-/** The database lacks the operator or the syntax, so none of its applications makes the call. */
-const UNSUPPORTED_CODE = /^(?:42883|42704|ER_PARSE_ERROR)$/;
+/** The database lacks the operator, the cast or the syntax, so none of its applications makes the call. */
+const UNSUPPORTED_CODE =
+  /^(?:42883|42704|42725|42804|42846|ER_PARSE_ERROR|ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT)$/;
 
 /** Unlike `toEqual`, a comparison of these texts notices the order of keys, which shows in a JSON response. */
 export const show = (value: unknown): string =>
@@ -70,7 +73,9 @@ export function comparisonsWith(
       dropSchema: true,
       synchronize: true,
     });
-    return new Comparison(type, column, [await real.initialize(), ...ours]);
+    const sources = [await real.initialize(), ...ours];
+    await Promise.all(sources.map((it) => new Tables(it).addSample()));
+    return new Comparison(type, column, sources);
   };
 }
 
@@ -105,7 +110,8 @@ export class Comparison implements AsyncDisposable {
     if (step.aspect === 'keys')
       await Promise.all(this.sources.map((it) => new Tables(it).clearKeys()));
     this.loaded = rows;
-    const outcomes = await this.onAll((t) => step.call(t, ...(step.operands as [never, never])));
+    const operands = step.operands as [never, never];
+    const outcomes = await this.onAll((t) => step.call(t, ...operands), step.place);
     const items = this.loaded ? [] : await this.onAll((t) => t.all());
     const [real = {}, ...others] = outcomes.map((it, at): Outcome => ({
       ...it,
@@ -129,11 +135,11 @@ export class Comparison implements AsyncDisposable {
     await Promise.all(this.sources.map((it) => it.destroy()));
   }
 
-  private onAll(call: (t: Tables) => Promise<unknown>): Promise<Outcome[]> {
+  private onAll(call: (t: Tables) => Promise<unknown>, place?: PlaceName): Promise<Outcome[]> {
     return Promise.all(
       this.sources.map(async (source) => {
         try {
-          return { result: await call(new Tables(source)) };
+          return { result: await call(new Tables(source, place)) };
         } catch (error) {
           const { code, name, message } = error as NodeJS.ErrnoException;
           return { error: { code: code ?? name, message } };
@@ -144,7 +150,7 @@ export class Comparison implements AsyncDisposable {
 }
 
 function agree(real: Outcome, ours: Outcome): boolean {
-  if (real.error && UNSUPPORTED_CODE.test(real.error.code)) return true;
+  if (real.error && UNSUPPORTED_CODE.test(real.error.code)) return ours.items?.error === undefined;
   if (!real.error || !ours.error) return show(real) === show(ours);
   const codesAgree = real.error.code === ours.error.code || !CONSTRAINT_CODE.test(real.error.code);
   return codesAgree && show(real.items) === show(ours.items);

@@ -1,11 +1,11 @@
 /** Calls that gave ported applications other results. The real servers provide the expected values. */
 import { describe, expect, it } from 'vitest';
-import { type Call, CALLS } from './calls.fixture.js';
+import { CALLS } from './calls.fixture.js';
 import { LEVEL, type Options, PRICE } from './columns.fixture.js';
 import { comparisonsWith, show } from './comparison.fixture.js';
 import type { Difference } from './differences.fixture.js';
 import { SERVERS_ARE_INSTALLED } from './servers.fixture.js';
-import type { Tables } from './tables.fixture.js';
+import type { Call, Tables } from './tables.fixture.js';
 import { LEVELS, UUID } from './values.fixture.js';
 
 /** An example that names a difference must show it, so that the manual lists no difference that is gone. */
@@ -49,6 +49,17 @@ const errorFields: Call = (t, v) =>
       typeof it.detail,
       typeof it.constraint,
     ]);
+const insertKey: Call = (t, id) =>
+  t.items.insert({ id }).catch((it) => [it.code, it.errno, it.table, it.column, it.sqlMessage]);
+const copyKeys: Call = (t, columns) =>
+  t
+    .select()
+    .insert()
+    .into('item', columns)
+    .valuesFromSelect(t.select().select('i.v'))
+    .execute()
+    .then(() => undefined);
+const inLevel: Call = (t, level) => t.source.transaction(level, (manager) => manager.count('item'));
 const catchInTransaction: Call = (t) =>
   t.source.transaction(async (manager) => {
     await manager.insert('item', { id: 99 });
@@ -149,6 +160,16 @@ const COMMON: Example[] = [
   [unique(String), ['Abc'], insert, ['abc']],
   [unique(String), ['a'], errorFields, ['a']],
   [{ type: 'int', nullable: false }, [], insert, [null]],
+  ...[undefined, null].map((id): Example => ['int', [], insertKey, [id]]),
+  ['int', [7, null], copyKeys, [['id']]],
+  ['int', [7], copyKeys, [['n']]],
+  ['int', [1], inLevel, ['READ COMMITTED']],
+  ['int', [1], inLevel, ['REPEATABLE READ']],
+  ['int', [1, 2], CALLS.limits.pageWithJoin, [-1, 0]],
+  ['timestamp', MIDNIGHTS, where, ['i.v <= (SELECT s.day FROM sample s)']],
+  ['timestamp', INSTANTS, where, ["DATE(i.v) = '2026-03-01'"]],
+  [{ type: 'timestamp', precision: 0 }, [null], assign, ['(SELECT s.moment FROM sample s)']],
+  [String, [null], assign, ['(SELECT s.price FROM sample s)'], 'unchecked expressions'],
   ['int', [], idAfterClear],
   ['int', [], idAfterConflict, [], 'generated ids'],
 ];
@@ -170,6 +191,8 @@ const POSTGRES: Example[] = [
   ['jsonb', [{ n: 5 }], where, ["i.v ->> 'n' = :a", '5'], 'SQL text'],
   ['jsonb', [{ n: true }], where, ["i.v ->> 'n' = 'true'"], 'SQL text'],
   ['jsonb', [{ n: 5 }], CALLS.documents.jsonContains, [{ n: 5 }], 'unsupported operations'],
+  ['jsonb', [{ n: 5 }], assign, [`v || '{"a": 1}'`], 'unchecked expressions'],
+  ['int', [1, 2], CALLS.limits.take, [1.5], 'unsupported operations'],
   ['uuid', [UUID], find, [UUID.toUpperCase()]],
   ['uuid', [UUID.toUpperCase(), '12345678123446788234567812345678'], ascending],
   ['uuid', [], insert, ['nope']],
@@ -214,6 +237,8 @@ const MYSQL: Example[] = [
   [{ type: 'double', unsigned: true }, [0], decrement, [1]],
   [{ type: 'time', precision: 6 }, ['09:30:00.123456'], assign, ["coalesce(v, '10:00')"]],
   [String, ['a'], assign, ['upper(v)']],
+  [String, ['a'], assign, ["v || 'b'"], 'SQL text'],
+  ['json', [{ bb: { d: 1 } }], assign, ["JSON_SET(v, '$.a', 1.5, '$.bb.c', 'é')"]],
   ['int', [], insertResult],
   ['int', [1], query, ['UPDATE item SET v = 2'], 'SQL text'],
   ['int', [1, 2], query, ['SELECT v FROM item WHERE v IN (?)', [[1, 2]]], 'SQL text'],

@@ -7,8 +7,28 @@ import {
   type SelectQueryBuilder,
 } from 'typeorm';
 import type { Options } from './columns.fixture.js';
+import { type PlaceName, PLACES, type Search } from './places.fixture.js';
+import { LEVELS, UUID } from './values.fixture.js';
+
+/** The test passes as many operands as the function declares. Their type depends on the column. */
+export type Call = (t: Tables, a: never, b: never) => Promise<unknown>;
 
 type Rows = Repository<ObjectLiteral>;
+
+/** The columns of the table `sample`, with the values of its only row. */
+export const SAMPLES: Record<string, [Options, unknown]> = {
+  price: [{ type: 'decimal', precision: 10, scale: 2 }, '10.50'],
+  ratio: [{ type: 'double precision' }, 3],
+  flag: [{ type: Boolean }, true],
+  label: [{ type: String }, 'HIGH'],
+  phrase: [{ type: String }, '2026-03-01 08:00:00'],
+  code: [{ type: String }, UUID.toUpperCase()],
+  stage: [{ type: 'enum', enum: LEVELS, enumName: 'stage' }, 'high'],
+  day: [{ type: 'date' }, '2026-03-01'],
+  moment: [{ type: 'timestamp', precision: 3 }, new Date('2026-03-01T02:30:00.700Z')],
+  clock: [{ type: 'time', precision: 3 }, '09:30:00.750'],
+  document: [{ type: 'json' }, { bb: [1.5, { d: null, c: true }], a: 'é"' }],
+};
 
 export function entitiesWith(options: Options, isKey: boolean): EntitySchema[] {
   const id = { type: 'int', primary: true } as const;
@@ -41,8 +61,33 @@ export function entitiesWith(options: Options, isKey: boolean): EntitySchema[] {
     synchronize: false,
     columns: { id },
     embeddeds: { inner: { schema: inner, prefix: false } },
+    relations: { parent: { type: 'many-to-one', target: 'wrapper' } },
   });
-  if (!isKey) return [item, wrapper, note];
+  const stored = options.name ?? 'v';
+  // TypeORM guesses the types of these columns from their properties.
+  const listing = new EntitySchema<ObjectLiteral>({
+    name: 'listing',
+    type: 'view',
+    expression: `SELECT id, ${stored} AS v FROM item`,
+    columns: { id: { type: Number }, v: { type: String } },
+  });
+  const query = (alias: string): string =>
+    `SELECT x.${stored} FROM item x WHERE x.id = ${alias}.id`;
+  const report = new EntitySchema<ObjectLiteral>({
+    name: 'report',
+    tableName: 'item',
+    synchronize: false,
+    columns: { id, v: { type: String, name: 'copy', virtualProperty: true, query } },
+  });
+  const sample = new EntitySchema<ObjectLiteral>({
+    name: 'sample',
+    columns: {
+      id,
+      ...Object.fromEntries(Object.entries(SAMPLES).map(([name, [it]]) => [name, it])),
+    },
+  });
+  const common = [item, wrapper, listing, report, sample];
+  if (!isKey) return [...common, note];
   const owner = new EntitySchema<ObjectLiteral>({
     name: 'owner',
     columns: { v: { ...options, primary: true }, n },
@@ -57,11 +102,32 @@ export function entitiesWith(options: Options, isKey: boolean): EntitySchema[] {
       friends: { type: 'many-to-many', target: 'owner', joinTable: true },
     },
   });
-  return [item, wrapper, owner, pet];
+  return [...common, owner, pet];
 }
 
 export class Tables {
-  constructor(readonly source: DataSource) {}
+  /** @param place how `find()` and `search()` reach the column */
+  constructor(
+    readonly source: DataSource,
+    private readonly place: PlaceName = 'column',
+  ) {}
+
+  /** The text of a value, if TypeORM serializes it. A parameter of a fragment needs that form. */
+  serialize(value: unknown): unknown {
+    const { type } = this.items.metadata.findColumnWithPropertyName('v') ?? {};
+    if (/json/.test(String(type))) return JSON.stringify(value);
+    return type === 'simple-array' || type === 'set' ? String(value) : value;
+  }
+
+  /** Whether the real database can find a row by the value that TypeORM has read from it. */
+  isComparable(value: unknown): boolean {
+    const { type, transformer } = this.items.metadata.findColumnWithPropertyName('v') ?? {};
+    // pg does not send an array as JSON.
+    if (value === null || (type === 'jsonb' && Array.isArray(value))) return false;
+    return (
+      transformer === undefined && !/^(?:json|xml|set|simple-(?:json|array))$/.test(String(type))
+    );
+  }
 
   get items(): Rows {
     return this.source.getRepository('item');
@@ -95,6 +161,11 @@ export class Tables {
     await this.items.createQueryBuilder().insert().values(rows).updateEntity(false).execute();
   }
 
+  async addSample(): Promise<void> {
+    const values = Object.entries(SAMPLES).map(([name, [, value]]) => [name, value]);
+    await this.source.manager.insert('sample', { id: 1, ...Object.fromEntries(values) });
+  }
+
   async clearKeys(): Promise<void> {
     await this.pets.deleteAll();
     await this.owners.deleteAll();
@@ -105,7 +176,17 @@ export class Tables {
   }
 
   find(v: unknown): Promise<unknown[]> {
-    return this.items.find({ where: { v }, order: { id: 'ASC' } });
+    return this.search({ condition: v });
+  }
+
+  search(search: Search): Promise<unknown[]> {
+    return PLACES[this.place](this.source, search);
+  }
+
+  /** @returns the number of affected rows */
+  async assign(sql: string, a?: unknown): Promise<unknown> {
+    const update = this.items.createQueryBuilder().update({ v: () => sql });
+    return (await update.setParameters({ a }).execute()).affected;
   }
 
   where(fragment: string, parameters?: ObjectLiteral): Promise<unknown[]> {

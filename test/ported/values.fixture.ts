@@ -124,6 +124,22 @@ export const PATTERNS = fc.oneof(
   fc.string({ unit: fc.constantFrom(...'aAé%%%_*?[]^-', '\\%', '\\_', '\\a'), maxLength: 3 }),
 );
 
+export const LIMITS = fc.constantFrom(
+  0,
+  1,
+  2,
+  3,
+  '2',
+  100,
+  2 ** 53,
+  -1,
+  '-1',
+  -5,
+  1.5,
+  1e21,
+  Infinity,
+);
+
 export const UUIDS: Values = {
   usual: [UUID, UUID.toUpperCase(), `B${UUID.slice(1)}`, '12345678-1234-4678-8234-567812345678'],
   unusual: [...GARBAGE, '12345678123446788234567812345678', `{${UUID}}`, ` ${UUID}`, 7],
