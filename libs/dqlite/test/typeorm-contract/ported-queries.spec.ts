@@ -54,6 +54,7 @@ const REJECTED: [PortedFrom, Options, unknown, string][] = [
   ['postgres', { type: 'smallint' }, 70_000, 'from -32768 to 32767'],
   ['postgres', { type: 'date' }, '2026-02-31', 'a valid date'],
   ['mysql', TEXT, 'a'.repeat(256), 'at most 255 characters'],
+  ['mysql', { type: 'uuid', generated: 'uuid' }, `{${UUID}}`, 'at most 36 characters'],
 ];
 
 /** A column, its rows, a condition, and the ids that it selects. */

@@ -114,6 +114,8 @@ function defaultLength(
 ): number | undefined {
   if (type === 'char' || type === 'binary') return 1;
   if (database !== 'mysql') return undefined;
+  // TypeORM gives this length to a generated UUID, and to a column that refers to any UUID.
+  if (column.generationStrategy === 'uuid' || column.referencedColumn?.type === 'uuid') return 36;
   const name = type === 'varchar' || typeof column.type !== 'string' ? type : column.type;
   return MYSQL_LENGTHS.find(([types]) => types.test(name))?.[1];
 }
