@@ -31,6 +31,10 @@ const trigger = (event: string, body: string, name = 'g') =>
   `CREATE TRIGGER ${name} ${event} BEGIN ${body}; END;`;
 const A = t('a text');
 const AB = t('a text, b text');
+const LOG = 'CREATE TABLE log (n integer PRIMARY KEY, x text NOT NULL);';
+const APPEND = trigger('AFTER INSERT ON t', 'INSERT INTO log (x) VALUES (quote(NEW.id))');
+const logged = (condition: string) =>
+  AB + LOG + trigger(`AFTER UPDATE ON t ${condition}`, "INSERT INTO log (x) VALUES ('')");
 const COPY = trigger('AFTER INSERT ON t', 'UPDATE t SET b = NEW.a WHERE id = NEW.id');
 /** The statements of the previous release. */
 const WRITES = `INSERT INTO t (a) VALUES ('x'), ('x'), (NULL), ('now'); INSERT INTO t DEFAULT VALUES;
@@ -64,6 +68,8 @@ describe('a compatible change', () => {
     `${AB} CREATE UNIQUE INDEX i ON t (b) WHERE b IS NOT NULL`,
     AB + COPY + trigger('AFTER UPDATE OF b ON t', 'UPDATE t SET a = NEW.b', 'back'),
     AB + trigger('BEFORE UPDATE OF b ON t', "SELECT RAISE(ABORT, 'no')"),
+    A + LOG + APPEND,
+    A + LOG + APPEND + trigger('AFTER INSERT ON log', 'DELETE FROM log WHERE n < NEW.n', 'prune'),
   ])('passes, and the old statements run: %s', async (schema) => {
     const { current, changes } = await compare(A, schema);
 
@@ -81,6 +87,13 @@ describe('a compatible change', () => {
     [t("a CHECK (a IN ('p')) DEFAULT 'p'"), t("a CHECK (a IN ('q', 'p')) DEFAULT 'q'")],
     [t('a REFERENCES t'), t('a, FOREIGN KEY (a) REFERENCES "t" ("id") ON DELETE NO ACTION')],
     [A + view, AB + view],
+    [logged('WHEN OLD.a IS NOT NEW.a'), logged('WHEN NEW.b OR OLD.a IS NOT NEW.a')],
+    [logged('WHEN OLD.a IS NOT NEW.a'), logged('')],
+    [
+      `${A}${LOG}`,
+      `${A}${LOG} CREATE TABLE n (x REFERENCES t ON DELETE CASCADE);
+        ${trigger('AFTER DELETE ON n', "INSERT INTO log (x) VALUES ('')")}`,
+    ],
     [`${A} CREATE INDEX i ON t (a)`, A],
     [`${A} CREATE INDEX i ON t (a)`, `${A} CREATE INDEX i ON t (id, a) WHERE a > ''`],
   ])('passes: %s to %s', async (before, after) => {
@@ -144,6 +157,28 @@ describe('a change that makes an old statement fail', () => {
       t('a text, b UNIQUE') + COPY,
       t("a text, b NOT NULL DEFAULT ''") + COPY,
       t("a text, b CHECK (b IN ('p'))") + COPY,
+      ...[
+        '(x) VALUES (NEW.a)',
+        '(x) VALUES (a)',
+        '(x) VALUES (1, 2)',
+        "(n, x) VALUES (1, '')",
+        '(x) SELECT NULL',
+        "(x) VALUES (''), (NULL)",
+        'VALUES (1)',
+      ].map((rest) => A + LOG + trigger('AFTER INSERT ON t', `INSERT INTO log ${rest}`)),
+      ...[
+        '(x, y NOT NULL)',
+        '(x CHECK (x < 9))',
+        '(x, CHECK (0))',
+        '(x blob) STRICT',
+        '(x REFERENCES t (a))',
+        '(x, n integer PRIMARY KEY) WITHOUT ROWID',
+        '(x); CREATE UNIQUE INDEX i ON log (0 * x)',
+        `(x); ${trigger('BEFORE INSERT ON log', "SELECT RAISE(ABORT, 'no')", 'h')}`,
+        `(n integer PRIMARY KEY, x); INSERT INTO log VALUES (0, 0);
+          CREATE TABLE n (x REFERENCES log); INSERT INTO n VALUES (0);
+          ${trigger('AFTER INSERT ON log', 'DELETE FROM log', 'h')}`,
+      ].map((rest) => `${A} CREATE TABLE log ${rest}; ${APPEND}`),
     ].map((schema) => [schema, 'adds the trigger "g"']),
   ])('is reported: %s', async (schema, message) => {
     const { old, current, changes } = await compare(A, schema);
@@ -151,6 +186,18 @@ describe('a change that makes an old statement fail', () => {
     await old.run(WRITES);
     await expect(current.run(WRITES)).rejects.toThrow('SQLITE_');
     expect(changes.join('\n')).toContain(message);
+  });
+
+  it.each([
+    ['WHEN NEW.a OR NEW.b', 'WHEN NEW.a', 'changes the trigger'],
+    ['', 'WHEN NEW.a', 'changes the trigger'],
+    ['WHEN NEW.a', 'WHEN NEW.a AND NEW.b', 'changes the trigger'],
+    ['WHEN NEW.a', 'WHEN CASE WHEN 0 OR NEW.a OR 0 THEN 0 END', 'changes the trigger'],
+    ['WHEN NEW.a', 'WHEN NEW.a OR json(NEW.b)', 'a function that can fail'],
+  ])('is reported if a trigger goes from "%s" to "%s"', async (before, after, message) => {
+    const { changes } = await compare(logged(before), logged(after));
+
+    expect(changes).toEqual([expect.stringContaining(message)]);
   });
 
   const cascade = 'CREATE TABLE n (x PRIMARY KEY REFERENCES t ON DELETE CASCADE);';

@@ -6,7 +6,7 @@ import { isAccepted, type BreakingChange } from './constraint-changes.js';
 import { foreignKeyChanges } from './foreign-key-changes.js';
 import { isSameDefinition, type Definition, type SchemaSnapshot } from './schema-snapshot.js';
 import { describeColumn, tableChanges } from './table-changes.js';
-import { eventOf, firesOn, isSafeIndex, triggerRisk } from './writes.js';
+import { eventOf, firesMoreOften, firesOn, isSafeIndex, triggerRisk } from './writes.js';
 
 /**
  * The changes that can make a statement fail on `after` that worked on `before`, or that remove behavior. A rename is
@@ -32,16 +32,22 @@ export function breakingChanges(
     if (before.tables.has(old.table) && !after.tables.has(old.table)) continue;
     const current = after.definitions.get(id);
     if (current === undefined) changes.push(`drops ${describe(old)}`);
-    else if (!isSameDefinition(old, current)) changes.push(`changes ${describe(old)}`);
+    else if (!isKept(old, current)) changes.push(`changes ${describe(old)}`);
     else changes.push(...conflictingColumns(old, before, after));
   }
   for (const [id, added] of after.definitions) {
     const old = before.definitions.get(id);
-    const isNew = old === undefined || (old.type === 'index' && !isSameDefinition(old, added));
+    const isNew = old === undefined || (isKept(old, added) && !isSameDefinition(old, added));
     const risk = isNew ? riskOf(added, before, after) : undefined;
     if (risk !== undefined) changes.push(`adds ${describe(added)}, which may fail because ${risk}`);
   }
   return changes.filter((change) => !isAccepted(change, accepted));
+}
+
+/** Whether the previous release still gets what it expects from the object. The new version may still add a risk. */
+function isKept(old: Definition, current: Definition): boolean {
+  if (old.type === 'index' || isSameDefinition(old, current)) return true;
+  return old.type === 'trigger' && firesMoreOften(old, current);
 }
 
 function describe({ type, name }: Definition): string {
@@ -66,7 +72,7 @@ function riskOf(
     return isSafeIndex(table, added) ? undefined : 'its expression does not accept every value';
   }
   if (eventOf(added) === 'update' && !firesOn(added, [...old.columns.keys()])) return undefined;
-  return triggerRisk(table, added);
+  return triggerRisk(table, added, after);
 }
 
 /** A new column breaks an unchanged view or trigger that relies on the number of columns, or on a name being unique. */

@@ -82,7 +82,7 @@ function* risksOf(
       reason: `blocks deletes from ${parent} without ON DELETE CASCADE or SET NULL`,
       effect: `a delete from ${parent} fails if a row of ${child} refers to the row`,
     };
-  } else if (!allowsDelete(key, [...referencesOf(after).values()], new Set())) {
+  } else if (!allowsDelete(key, after, new Set())) {
     yield {
       reason: `can block deletes from ${parent} through a constraint or trigger of ${child}`,
       effect: `a delete from ${parent} can fail if a row of ${child} refers to the row`,
@@ -98,17 +98,19 @@ function* risksOf(
 }
 
 /** Whether the key's ON DELETE action succeeds, including everything that the action causes. */
-function allowsDelete(key: Reference, all: readonly Reference[], seen: Set<Table>): boolean {
+function allowsDelete(key: Reference, schema: SchemaSnapshot, seen: Set<Table>): boolean {
   const { table, columns, onDelete } = key;
   const event = onDelete === 'CASCADE' ? 'delete' : columns;
-  if (table.triggers.some((it) => firesOn(it, event) && triggerRisk(table, it) !== undefined)) {
+  if (
+    table.triggers.some((it) => firesOn(it, event) && triggerRisk(table, it, schema) !== undefined)
+  ) {
     return false;
   }
-  const children = all.filter(({ parent }) => parent === table.key);
+  const children = [...referencesOf(schema).values()].filter(({ parent }) => parent === table.key);
   if (onDelete === 'CASCADE') {
     if (seen.has(table)) return true;
     seen.add(table);
-    return children.every((child) => allowsDelete(child, all, seen));
+    return children.every((child) => allowsDelete(child, schema, seen));
   }
   const acceptsNull = (column: string): boolean =>
     table.columns.get(column)?.notNull === undefined &&
