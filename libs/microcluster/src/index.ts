@@ -92,6 +92,7 @@ export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';
 export { LocalFiles } from './operations/features/local-files.js';
+export { LocalWrites } from './operations/features/local-writes.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {

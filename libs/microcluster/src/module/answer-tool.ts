@@ -14,6 +14,7 @@ import {
 import { errorMessage } from '../errors/causes.js';
 import { buildExtensions } from '../protocol/extensions.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
+import { declaredClasses } from './application-classes.js';
 import { createInternalDataSource } from './data-sources.js';
 import { declaredFeatures } from './feature.module.js';
 
@@ -70,7 +71,7 @@ async function plan(
   return withCopy(database, args.engine ?? 'dqlite', Readable.from([]), signal, async (engine) => {
     const dataSource = await template.onEngine(engine).initialize();
     try {
-      return await planMigrations(dataSource, release, request);
+      return await planMigrations(dataSource, release, request, declaredClasses(modules));
     } finally {
       await dataSource.destroy();
     }

@@ -3,7 +3,7 @@ import type { Type } from '@nestjs/common';
 import type { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { getMetadataArgsStorage } from 'typeorm';
-import { isProvided } from '../compat/nest/container.js';
+import { isProvided, wrappersOf } from '../compat/nest/container.js';
 
 /** All controller classes of the application. */
 export function controllersIn(discovery: DiscoveryService): readonly Type[] {
@@ -11,6 +11,15 @@ export function controllersIn(discovery: DiscoveryService): readonly Type[] {
     .getControllers()
     .map(({ metatype }) => metatype)
     .filter((found) => isClass(found));
+}
+
+/** The classes of all providers and controllers. This works before they are instantiated, so it lacks those of factories. */
+export function declaredClasses(modules: ModulesContainer): readonly Type[] {
+  return [...modules.values()]
+    .flatMap(wrappersOf)
+    .map(({ metatype, instance }): unknown => metatype ?? Object(instance).constructor)
+    .filter((found) => isClass(found))
+    .filter(({ prototype }) => prototype !== undefined);
 }
 
 /** The entities that are registered with `TypeOrmModule.forFeature()`, recognized by their repository providers. */

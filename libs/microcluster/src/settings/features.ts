@@ -1,9 +1,11 @@
 /** Features: the parts of the database that libraries own, as declared with `MicroclusterModule.forFeature()`. */
 import { isDeepStrictEqual } from 'node:util';
+import type { Type } from '@nestjs/common';
+import type { EntityManager } from 'typeorm';
 import { z } from 'zod';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { StaticDaemonArgs } from './daemon-settings.js';
-import type { ExternalUpdate } from './schema-update.js';
+import type { ExternalUpdate, SqlExecutor } from './schema-update.js';
 
 /** The options of `MicroclusterModule.forFeature()`. */
 export interface FeatureOptions {
@@ -22,12 +24,31 @@ export interface FeatureOptions {
   readonly excludeFromBackup?: readonly string[];
   /** Small tables that accept new rows even while other inserts fail with `MEMORY_FULL`. Default: none. */
   readonly exemptFromMemoryLimit?: readonly string[];
+  /**
+   * Runs before the first pending migration of the application or of any feature, in their transaction. The function
+   * that it returns runs after the last one. Use it for schema objects that are derived from the application's tables:
+   * remove them first, and create them again afterward. The migration generator calls neither function.
+   */
+  readonly beforeMigrations?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
+  /**
+   * Returns the problems that fail `microcluster migration check`, by table. The generator rejects a migration that
+   * causes one.
+   *
+   * @param manager has the application's entities, and a scratch database with the result of the migrations
+   * @param classes the application's providers and controllers, which have no instances yet
+   */
+  readonly checkSchema?: (
+    manager: EntityManager,
+    classes: readonly Type[],
+  ) => Promise<ReadonlyMap<string, string>>;
 }
+
+type FeatureHook = 'beforeMigrations' | 'checkSchema';
 
 /** A validated feature, with the defaults filled in. */
 export type Feature = {
-  readonly [Key in keyof FeatureOptions]-?: NonNullable<FeatureOptions[Key]>;
-};
+  readonly [Key in Exclude<keyof FeatureOptions, FeatureHook>]-?: NonNullable<FeatureOptions[Key]>;
+} & { readonly [Key in FeatureHook]?: FeatureOptions[Key] | undefined };
 
 /** The number of migrations of each feature, by name. */
 export type FeatureVersions = ReadonlyMap<string, number>;
@@ -52,6 +73,10 @@ const optionsSchema = z.strictObject({
   restore: z.enum(['replace', 'keep']).default('replace'),
   excludeFromBackup: z.array(z.string()).default([]),
   exemptFromMemoryLimit: z.array(z.string()).default([]),
+  beforeMigrations: z
+    .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
+    .optional(),
+  checkSchema: z.custom<Feature['checkSchema']>(isFunction, 'must be a function').optional(),
 });
 
 /** @throws TypeError that lists every invalid option */

@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 /** Empty until the daemon is initialized. A data source reads the slot in each `initialize()`. */
 export class EngineSlot {
   private engine: SqlEngine | undefined;
-  private observer: TransactionObserver | undefined;
+  private readonly observers = new Set<TransactionObserver>();
 
   /** @throws MicroclusterError `NOT_INITIALISED` while the slot is empty */
   readonly current = (): SqlEngine => {
@@ -17,12 +17,16 @@ export class EngineSlot {
   };
 
   set(engine: SqlEngine | undefined): void {
-    const { observer } = this;
-    this.engine = engine && observer ? observeEngine(engine, observer) : engine;
+    this.engine =
+      engine &&
+      observeEngine(engine, (transaction) => {
+        for (const observer of this.observers) observer(transaction);
+      });
   }
 
-  /** Reports the transactions of every engine that is set from now on to `observer`. */
-  observe(observer: TransactionObserver): void {
-    this.observer = observer;
+  /** Reports the transactions of every engine to `observer`. @returns a function that ends this */
+  observe(observer: TransactionObserver): () => void {
+    this.observers.add(observer);
+    return () => void this.observers.delete(observer);
   }
 }

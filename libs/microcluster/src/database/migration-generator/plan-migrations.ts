@@ -1,5 +1,6 @@
 /** Compares the entities with the result of the migrations, and plans the migrations that are missing. */
 import { portedFrom } from '@microcluster/dqlite/internal';
+import type { Type } from '@nestjs/common';
 import { QueryFailedError, type DataSource, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
@@ -66,12 +67,14 @@ type Comparison = Omit<MigrationPlan, 'existing' | 'falseClaims'>;
 
 /**
  * @param dataSource has the application's entities, and an empty database that the caller discards
+ * @param classes the application's providers and controllers, for the features' checks
  * @throws ConfigurationError if an existing migration fails, or if `request` does not fit the entities
  */
 export function planMigrations(
   dataSource: DataSource,
   release: SchemaTarget,
   request: PlanRequest = {},
+  classes: readonly Type[] = [],
 ): Promise<MigrationPlan> {
   return sessionsOf(dataSource)(async (session) => {
     const { queryRunner: runner } = session;
@@ -84,7 +87,9 @@ export function planMigrations(
     const all = without(dataSource.entityMetadatas, ofFeatures);
     const entities = all.filter((it) => replay.isOwn(it.tableName));
     const taken = await describeTakenNames(runner, without(all, entities));
-    const planner = new Planner(runner, entities, replay);
+    const planner = new Planner(runner, entities, replay, () =>
+      checkFeatures(runner, release, classes),
+    );
     return {
       existing: release.external.map((it) => ({ name: it.name, kind: kindOf(it) })),
       falseClaims: replay.falseClaims,
@@ -100,6 +105,7 @@ class Planner {
     private readonly runner: QueryRunner,
     private readonly entities: readonly EntityMetadata[],
     private readonly replay: Replay,
+    private readonly featureProblems: () => Promise<ReadonlyMap<string, string>>,
   ) {}
 
   /** @param taken describes the entities whose table belongs to another owner */
@@ -124,8 +130,9 @@ class Planner {
     ];
     const isNeeded = differences.length > 0 || request.acceptDrop?.[0] !== undefined;
     const doubts = describeAssumedFormats(formats, false);
+    const ofFeatures = await this.featureProblems();
     const plan = {
-      problems: [...faults, ...(await brokenTriggers(runner, stored))],
+      problems: [...faults, ...(await brokenTriggers(runner, stored)), ...ofFeatures.values()],
       differences,
       blockers: [
         ...faults,
@@ -150,6 +157,10 @@ class Planner {
     const transition = transitionSchema(stored, target, declared, obsolete);
     const trials = await runTrials(runner, [stored, transition, target]).catch(describeFailedTrial);
     if (typeof trials === 'string') return { ...plan, blockers: [trials] };
+    const caused = [...(await this.featureProblems())]
+      .filter(([subject]) => !ofFeatures.has(subject))
+      .map(([, problem]) => `The migration would cause this problem: ${problem}`);
+    if (caused.length > 0) return { ...plan, blockers: caused };
     const accepted = request.acceptConstraints ? 'all' : leftoverConstraints(stored, declared);
     const split = splitMigrations({
       ...trials,
@@ -208,6 +219,20 @@ class Planner {
     this.replay.history.record('', effect);
     return renames;
   }
+}
+
+/** The results of the features' option `checkSchema`, by feature and table. */
+async function checkFeatures(
+  { manager }: QueryRunner,
+  { features = [] }: SchemaTarget,
+  classes: readonly Type[],
+): Promise<Map<string, string>> {
+  const problems = new Map<string, string>();
+  for (const { name, checkSchema } of features) {
+    for (const [table, problem] of (await checkSchema?.(manager, classes)) ?? [])
+      problems.set(`${name} ${table}`, problem);
+  }
+  return problems;
 }
 
 function describeBlockingView({ name }: { readonly name: string }): string {

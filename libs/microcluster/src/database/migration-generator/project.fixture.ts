@@ -2,6 +2,7 @@
 import { DqliteDataSource, type DqliteDataSourceOptions, SqliteEngine } from '@microcluster/dqlite';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Type } from '@nestjs/common';
 import { EntitySchema, type EntitySchemaOptions } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
 import { contract, expand, withoutMark } from '../../settings/migration-marks.js';
@@ -41,6 +42,7 @@ export function sql(...steps: MigrationStep[]): SchemaUpdate {
 export class Project implements Disposable {
   migrations: ExternalUpdate[];
   features: Feature[] = [];
+  classes: Type[] = [];
   options: Pick<DqliteDataSourceOptions, 'portedFrom' | 'entityPrefix' | 'namingStrategy'> = {};
   /** In memory, because the tests would otherwise spend most of their time in fsync. */
   private readonly folder = mkdtempSync('/dev/shm/microcluster-generator-');
@@ -52,7 +54,7 @@ export class Project implements Disposable {
 
   plan(entities: Entity[], request?: PlanRequest): Promise<MigrationPlan> {
     return this.open(`scratch-${this.databases++}`, entities, (source) =>
-      planMigrations(source, this.release(this.migrations), request),
+      planMigrations(source, this.release(this.migrations), request, this.classes),
     );
   }
 

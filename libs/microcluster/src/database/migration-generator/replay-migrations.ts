@@ -32,7 +32,9 @@ export async function replayMigrations(
   runner: QueryRunner,
   release: SchemaTarget,
 ): Promise<Replay> {
-  await applyMigrations(session, { ...release, external: [] });
+  // The new migrations will meet the schema without what these hooks add afterward.
+  const features = (release.features ?? []).map((it) => ({ ...it, beforeMigrations: undefined }));
+  await applyMigrations(session, { ...release, features, external: [] });
   const foreign = [...(await storedObjects(runner)), { name: runner.dataSource.metadataTableName }];
   const history = new SchemaHistory();
   const falseClaims: string[] = [];
@@ -66,6 +68,7 @@ export async function replayMigrations(
   try {
     await applyMigrations(session, {
       ...release,
+      features,
       external: release.external.map(withoutMark),
       observe: ({ version, migration }, apply) =>
         observe(version, release.external[version - 1] ?? migration, apply),

@@ -28,6 +28,7 @@ import { DatabaseEpoch } from '../tables/database-epoch.js';
 import { FeaturesTable, type StoredFeature } from '../tables/features-table.js';
 import { readSchemaVersions, recordSchemaVersion } from '../tables/schema-versions.js';
 import { INTERNAL_MIGRATIONS } from './core-schema.js';
+import { MigrationHooks } from './migration-hooks.js';
 import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
@@ -77,6 +78,7 @@ interface Run extends UnenforcedScope {
   readonly enforceClaims: boolean;
   readonly observe: NonNullable<MigrationOptions['observe']>;
   readonly falseClaims: string[];
+  readonly hooks: MigrationHooks;
 }
 
 /**
@@ -99,10 +101,13 @@ export async function applyMigrations(
     internal: await session.transaction(() => applyInternal(session, target, now)),
     ...(await session.transaction(async () => {
       const upTo = await target.upTo?.(session);
-      const run: Run = { session, guarded, upTo, enforceClaims, observe, falseClaims: [] };
+      const hooks = new MigrationHooks(session, declared);
+      const run: Run = { session, guarded, upTo, enforceClaims, observe, falseClaims: [], hooks };
       const features = await applyFeatures(run, declared);
+      const external = await applyApplication(run, target.external, now);
+      await hooks.end();
       return {
-        external: await applyApplication(run, target.external, now),
+        external,
         ...(features.length > 0 && { features }),
         ...(run.falseClaims.length > 0 && { falseClaims: run.falseClaims }),
       };
@@ -275,6 +280,7 @@ async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
   const { owner, version, migration } = pending;
   const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
   const apply = (): Promise<void> => observe(pending, () => execute(migration, session));
+  await run.hooks.begin();
   try {
     if (kindOf(migration) !== 'expand') return await run.guarded(apply);
     const accepted = declarationOf(migration, 'acceptedConstraints');

@@ -6,7 +6,7 @@ import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /**
  * An SQL expression for the database's epoch: an integer below 9 × 10⁹, which is 0 at first and grows by at least
- * 3,600 with every restore and recovery. Derive from it any number that must never go backwards. It is available to
+ * 3,600 with every restore, recovery, and import that affects a feature's tables. Derive from it any number that must never go backwards. It is available to
  * applications that have a feature.
  */
 export const DATABASE_EPOCH_SQL = '(SELECT epoch FROM core_database_epoch)';

@@ -9,6 +9,7 @@ import { ExtensionCommands } from '../../operations/features/extension-commands.
 import { ExtensionMethods } from '../../operations/features/extension-methods.js';
 import { NeededProviders } from '../../operations/features/needs-provider.js';
 import { LocalFiles } from '../../operations/features/local-files.js';
+import { LocalWrites } from '../../operations/features/local-writes.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
@@ -20,6 +21,7 @@ export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionChecks,
   ExtensionCommands,
   LocalFiles,
+  LocalWrites,
   provide(
     BusTransport,
     { args: DAEMON_ARGS, trust: TrustStore, peers: Peers, life: DaemonState },

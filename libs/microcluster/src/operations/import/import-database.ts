@@ -1,5 +1,7 @@
 /** Imports a SQLite database file into the cluster, in one transaction. */
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
+import { parseSql } from '@microcluster/dqlite/internal';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import {
   hasAutoincrement,
   type ContentsRecord,
@@ -14,11 +16,15 @@ import {
 } from '../../database/schema/read-contents.js';
 import { isVirtualTable } from '../../database/schema/virtual-tables.js';
 import { replaceCounters, writeContents } from '../../database/schema/write-contents.js';
+import { executorOn } from '../../database/sql/any-connection.js';
 import {
   BULK_STATEMENT_TIMEOUT_MS,
   inBulkTransaction,
 } from '../../database/sql/bulk-transaction.js';
+import { mentions } from '../../database/sql/sql-comparison.js';
 import { foldName, quoteName } from '../../database/sql/sql-literals.js';
+import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
 import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
 import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
@@ -84,6 +90,7 @@ class DatabaseImport {
     await withImportContext('the file', () => this.createMissingObjects(plan));
     await this.requireAllRows(expected);
     await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
+    await this.advanceEpoch(plan);
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
 
@@ -197,6 +204,17 @@ class DatabaseImport {
         `The table "${source.name}" has ${rows} rows in the file, but would have ${found} in the cluster. Check its ON CONFLICT clauses and the cluster's triggers.`,
       );
     }
+  }
+
+  /** For a feature, it is like a restore if the import fills its tables, or skips a trigger that maintains them. */
+  private async advanceEpoch({ tables, suspended }: ImportPlan): Promise<void> {
+    const executor = executorOn(this.connections.cluster, this.connections.limits);
+    const owned = (await new FeaturesTable(executor).schemas()).flatMap((it) => it.tables);
+    const isAffected = (name: string): boolean =>
+      tables.some(({ target }) => target?.name === name) ||
+      suspended.some(({ sql }) => mentions(parseSql(sql), name));
+    if (owned.some(isAffected))
+      await new DatabaseEpoch(executor).advanceForRestore(undefined, currentDate());
   }
 
   private advance(rows: number): void {
