@@ -1,6 +1,6 @@
 /** Declares and finds the methods that a service calls. */
 import 'reflect-metadata';
-import { Inject, Logger } from '@nestjs/common';
+import { Inject, Logger, type Type } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
 import { hasNestSchedule } from './compat/nest-schedule.js';
 import { ServiceError } from './service-error.js';
@@ -65,6 +65,20 @@ export class MethodKind<Options, Context> {
   /** Whether the method has the decorator in the instance's class or in a base class. */
   isDeclared(instance: object, key: string): boolean {
     return this.declaredOn(instance).some((entry) => entry.key === key);
+  }
+
+  /** The methods that {@link find} will return for instances of `classes`. */
+  declaredBy(
+    classes: readonly Type[],
+  ): Pick<DecoratedMethod<Options, Context>, 'options' | 'label'>[] {
+    return classes.flatMap(({ name, prototype }) =>
+      this.declaredOn(prototype)
+        .filter(
+          ({ target, key }) =>
+            !this.isReplacedBy(overridesOf(Object.create(prototype), target, key)),
+        )
+        .map(({ key, options }) => ({ options, label: `${name}.${key}` })),
+    );
   }
 
   /**

@@ -8,7 +8,7 @@ import { sharedController } from './signals.js';
 /** The leader's clock, in milliseconds since 1970. SQLite 3.40 has no `unixepoch('subsec')`. */
 export const NOW = `CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)`;
 
-export type Parameter = string | number | Buffer | null;
+export type Parameter = string | number | bigint | Buffer | null;
 
 export type Statement = [sql: string, parameters: Parameter[]];
 

@@ -52,14 +52,14 @@ export async function pause(ms: number, ...signals: (AbortSignal | undefined)[])
   unlink();
 }
 
-/** Waits for `work` for at most `ms`, or until `signal` aborts. A rejection is ignored. */
+/** Waits for `work` for at most `ms`, or until one of `signals` aborts. A rejection is ignored. */
 export async function waitAtMost(
   ms: number,
   work: Promise<unknown>,
-  signal?: AbortSignal,
+  ...signals: (AbortSignal | undefined)[]
 ): Promise<void> {
   const settled = new AbortController();
   const end = (): void => settled.abort(null);
   work.then(end, end);
-  await pause(ms, settled.signal, signal);
+  await pause(ms, settled.signal, ...signals);
 }

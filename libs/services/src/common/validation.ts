@@ -24,8 +24,10 @@ export function integer(min: number, max: number): z.ZodInt {
 /** The default outlasts a frozen writer, which can block all renewals for 40 s. */
 export const ttlSchema = integer(100, MAX_TIMER_MS).default(60_000);
 
+export const SHUTDOWN_GRACE_MS = 10_000;
+
 /** Nest waits 30 s for all `databaseClose` hooks by default, and aborting and releasing need some of that. */
-export const shutdownGraceSchema = integer(0, MAX_TIMER_MS).default(10_000);
+export const shutdownGraceSchema = integer(0, MAX_TIMER_MS).default(SHUTDOWN_GRACE_MS);
 
 export const signalSchema = z
   .instanceof(AbortSignal, { error: 'must be an AbortSignal' })

@@ -17,6 +17,7 @@ import { CANCELED, retryDelayMs } from './job-handler.js';
 import { JobHistory } from './job-history.js';
 import { JobRunner } from './job-runner.js';
 import { QueueNotices } from './queue-notices.js';
+import { UNLIMITED_ATTEMPTS } from './queue-options.js';
 
 /** Completed jobs share a statement, unless their results could make it very large. */
 const MAX_SHARED_RESULT_LENGTH = 1_024;
@@ -112,7 +113,9 @@ export class JobOutcomes {
     const { id, name, attempt, maxAttempts } = job;
     this.attempts.inc({ name, outcome: kind });
     if (kind === 'retried') {
-      const message = `Attempt ${attempt} of ${Math.max(maxAttempts, attempt + 1)} at the job "${name}" (${id}) failed: ${error}`;
+      const limit =
+        maxAttempts < UNLIMITED_ATTEMPTS ? ` of ${Math.max(maxAttempts, attempt + 1)}` : '';
+      const message = `Attempt ${attempt}${limit} at the job "${name}" (${id}) failed: ${error}`;
       this.logger.warn(message);
       if (isCrash) this.publish('job-interrupted', job, message);
       return;

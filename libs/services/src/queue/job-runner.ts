@@ -32,7 +32,7 @@ const MAX_STACK_LENGTH = 4_000;
 
 @Injectable()
 export class JobRunner implements OnModuleInit {
-  handlers: ReadonlyMap<string, Handler> = new Map();
+  private readonly byName = new Map<string, Handler>();
   private readonly logger = new Logger('ClusterQueue');
   private readonly namesWithLostResults = new Set<string>();
 
@@ -44,12 +44,30 @@ export class JobRunner implements OnModuleInit {
     private readonly runtime: ServiceRuntime,
   ) {}
 
+  get handlers(): ReadonlyMap<string, Handler> {
+    return this.byName;
+  }
+
   get names(): string[] {
     return [...this.handlers.keys()];
   }
 
   onModuleInit(): void {
-    this.handlers = JOB_HANDLERS.find(this.discovery, ({ options }) => options.name);
+    for (const handler of JOB_HANDLERS.find(this.discovery, ({ options }) => options.name).values())
+      this.register(handler);
+  }
+
+  /** Call this in `onModuleInit`. @throws ServiceError `MISUSE` if the name is taken */
+  register(handler: Handler): void {
+    const { name } = handler.options;
+    const other = this.byName.get(name);
+    if (other !== undefined) {
+      throw new ServiceError(
+        'MISUSE',
+        `${other.label}() and ${handler.label}() both handle the jobs "${name}". Rename one`,
+      );
+    }
+    this.byName.set(name, handler);
   }
 
   /**

@@ -1,5 +1,7 @@
 import { MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
+import { DiscoveryService } from '@nestjs/core';
+import { ServiceError } from '../common/service-error.js';
 import { parse } from '../common/validation.js';
 import { LeasesModule } from '../leases/leases.module.js';
 import { JobBacklog } from './job-backlog.js';
@@ -14,10 +16,41 @@ import { QUEUE_FEATURES } from './job-schema.js';
 import { JobTable } from './job-table.js';
 import { JobWaiters } from './job-waiters.js';
 import { QueueNotices } from './queue-notices.js';
-import { QUEUE_SETTINGS, queueSettingsSchema, type ClusterQueueOptions } from './queue-options.js';
+import {
+  QUEUE_SETTINGS,
+  queueSettingsSchema,
+  type ClusterQueueOptions,
+  type QueueSettings,
+} from './queue-options.js';
 import { QueueWorker } from './queue-worker.js';
 import { QueueOperations } from './queue.operations.js';
 import { RunningJobs } from './running-jobs.js';
+
+/** Holds the options of `ClusterQueueModule.forRoot()`. */
+const CONFIGURED = Symbol('configured queue settings');
+
+/** The queue itself. Reconcilers share it, and it has its default options unless the application gives others. */
+@Module({
+  imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
+  providers: [
+    { provide: QUEUE_SETTINGS, inject: [DiscoveryService], useFactory: findSettings },
+    JobTable,
+    JobInserts,
+    JobBacklog,
+    JobClaims,
+    JobHistory,
+    JobOutcomes,
+    JobWaiters,
+    RunningJobs,
+    JobRunner,
+    QueueNotices,
+    QueueWorker,
+    JobQueue,
+    QueueOperations,
+  ],
+  exports: [JobQueue, JobInserts, JobRunner, QueueNotices],
+})
+export class QueueCoreModule {}
 
 /** Provides `JobQueue` to all modules, and runs `@JobHandler()` methods. */
 @Module({})
@@ -27,25 +60,21 @@ export class ClusterQueueModule {
     return {
       module: ClusterQueueModule,
       global: true,
-      imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
+      imports: [QueueCoreModule],
       providers: [
-        { provide: QUEUE_SETTINGS, useValue: settings },
+        { provide: CONFIGURED, useValue: settings },
         { provide: JOB_HANDLERS.token, useValue: true },
-        JobTable,
-        JobInserts,
-        JobBacklog,
-        JobClaims,
-        JobHistory,
-        JobOutcomes,
-        JobWaiters,
-        RunningJobs,
-        JobRunner,
-        QueueNotices,
-        QueueWorker,
-        JobQueue,
-        QueueOperations,
       ],
-      exports: [JobQueue, JOB_HANDLERS.token],
+      exports: [QueueCoreModule, JOB_HANDLERS.token],
     };
   }
+}
+
+function findSettings(discovery: DiscoveryService): QueueSettings {
+  const [configured, second] = discovery.getProviders().filter(({ token }) => token === CONFIGURED);
+  if (second === undefined) return configured?.instance ?? queueSettingsSchema.parse({});
+  throw new ServiceError(
+    'MISUSE',
+    'ClusterQueueModule is imported twice. Call forRoot() of its module only once',
+  );
 }
