@@ -25,6 +25,8 @@ const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/module/lifecycle.spec.ts',
   'libs/microcluster/src/operations/backup/backup.spec.ts',
   'libs/microcluster/src/operations/recovery/load-archive.spec.ts',
+  'libs/services/src/changes/change-feed.spec.ts',
+  'libs/services/src/changes/handlers.spec.ts',
   'libs/services/src/common/decorated-methods.spec.ts',
   'libs/services/src/files/file-usage.spec.ts',
   'libs/services/src/files/files-http.spec.ts',

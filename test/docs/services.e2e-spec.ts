@@ -5,7 +5,16 @@ import { expect, it } from 'vitest';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-const SERVICES = ['schedule', 'locks', 'queue', 'files', 'throttler', 'cache', 'socket-io'];
+const SERVICES = [
+  'schedule',
+  'locks',
+  'queue',
+  'changes',
+  'files',
+  'throttler',
+  'cache',
+  'socket-io',
+];
 
 it('the examples of the services and of a library work', async () => {
   await using sandbox = await Sandbox.create();
@@ -32,6 +41,9 @@ it('the examples of the services and of a library work', async () => {
     'Generating the report for TIME',
     'updates: [{"device":"d1"}]',
     'Welcoming ann@example.org, attempt 1',
+    'Flashing 2.0 to d1',
+    'inventory: d1',
+    'events: {"reset":true}, then {"keys":[{"id":"d1"}]}',
     'logo: 206 image/png PNG',
     'logins: 20 allowed, then 429',
     'prices: 1,1,3',

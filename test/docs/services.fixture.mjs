@@ -1,5 +1,6 @@
 /** Uses each compiled example once, and prints the results. */
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { MicroclusterModule } from '@microcluster/nest';
@@ -23,16 +24,23 @@ async function withApp(metadata, options, use) {
   }
 }
 
-async function example(name, use, { isPublic = false } = {}) {
+async function example(name, use, { isPublic = false, ...metadata } = {}) {
   const exports = await import(`./dist/${name}/app.module.js`);
   const address = await freeAddress();
   const options = {
     ...(exports.configure && { configure: exports.configure }),
     ...(isPublic && { daemon: { servers: { web: { serverConfig: { address } } } } }),
   };
-  await withApp({ imports: [exports.AppModule] }, options, (app) =>
+  await withApp({ imports: [exports.AppModule], ...metadata }, options, (app) =>
     use(app, exports, `http://${address}`),
   );
+}
+
+async function until(read) {
+  for (const signal = AbortSignal.timeout(60_000); ; await setTimeout(10, undefined, { signal })) {
+    const value = await read();
+    if (value) return value;
+  }
 }
 
 const served = (name, use) => example(name, (_app, _exports, url) => use(url), { isPublic: true });
@@ -48,10 +56,32 @@ await example('locks', async (app, { Firmware }) => {
 
 await example('queue', async (app, { Users }) => {
   await app.get(Users).register('ann@example.org');
-  const signal = AbortSignal.timeout(60_000);
-  while ((await app.get(JobQueue).summaries())[0].completed === 0)
-    await setTimeout(10, undefined, { signal });
+  await until(async () => (await app.get(JobQueue).summaries())[0].completed > 0);
 });
+
+const { Inventory } = await import('./dist/changes/inventory.js');
+const { DevicesController } = await import('./dist/changes/devices.controller.js');
+await example(
+  'changes',
+  async (app, { Device }, url) => {
+    const firstEvent = async (headers) => {
+      const { body } = await fetch(`${url}/devices/changes`, { headers });
+      for await (const text of body.pipeThrough(new TextDecoderStream())) {
+        const [, id, data] = /id: (.*)\ndata: (.*)/.exec(text) ?? [];
+        if (id !== undefined) return { id, data };
+      }
+    };
+    const reset = await firstEvent({});
+    const devices = app.get(DataSource).getRepository(Device);
+    await devices.save({ id: 'd1', firmware: '2.0' });
+    await until(() => devices.existsBy({ installed: '2.0' }));
+    const inventory = await until(() => readFile('inventory.txt', 'utf8').catch(() => ''));
+    console.log(`inventory: ${inventory.trim()}`);
+    const resumed = await firstEvent({ 'last-event-id': reset.id });
+    console.log(`events: ${reset.data}, then ${resumed.data}`);
+  },
+  { isPublic: true, providers: [Inventory], controllers: [DevicesController] },
+);
 
 await served('files', async (url) => {
   await fetch(`${url}/logos/a`, {

@@ -314,6 +314,7 @@ describe('@microcluster/services', () => {
   const ENTRY_POINTS = [
     { entry: 'locks', module: 'ClusterLocksModule', peers: [] },
     { entry: 'queue', module: 'ClusterQueueModule', peers: [] },
+    { entry: 'changes', module: 'ClusterChangesModule', peers: [] },
     { entry: 'files', module: 'ClusterFilesModule', peers: [] },
     { entry: 'schedule', module: 'ClusterScheduleModule', peers: ['@nestjs/schedule'] },
     { entry: 'throttler', module: 'ClusterThrottlerModule', peers: ['@nestjs/throttler'] },

@@ -1,0 +1,208 @@
+/** Streams the keys of changed rows. */
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { inRootContext, performance } from '@microcluster/nest/timers';
+import { Injectable } from '@nestjs/common';
+import type { EntityTarget, ObjectLiteral } from 'typeorm';
+import { z } from 'zod';
+import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { ServiceDatabase, shuttingDown } from '../common/service-database.js';
+import { ServiceError } from '../common/service-error.js';
+import { ServiceRuntime } from '../common/service-runtime.js';
+import { aborted, forwardAbort, pause, sharedController, waitAtMost } from '../common/signals.js';
+import { parse, signalSchema } from '../common/validation.js';
+import { ChangeLog, isAfter, type LogPage, type Position } from './change-log.js';
+import { ChangeNotices } from './change-notices.js';
+import { entitySchema } from './decorators.js';
+import type { RowKey } from './row-keys.js';
+import { TRIGGER_COUNT } from './triggers.js';
+import { useOf } from './watch-problems.js';
+import { WatchedTables } from './watched-tables.js';
+
+/**
+ * Up to 1,000 rows that were inserted, updated or deleted, or a reset. After a reset, read all rows again. To resume
+ * after this batch, on any member, pass its `cursor` as `after`.
+ */
+export type ChangeBatch<Entity = ObjectLiteral> =
+  | { readonly cursor: string; readonly keys: RowKey<Entity>[]; readonly reset?: undefined }
+  | { readonly cursor: string; readonly keys?: undefined; readonly reset: true };
+
+export interface WatchOptions {
+  /** The cursor of the last batch that you have processed. Without one, the first batch is a reset. */
+  readonly after?: string | undefined;
+  /** Ends the watch, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const CURSOR_RULE = "must be a batch's cursor. To start with a reset, omit it";
+const optionsSchema = z.strictObject({
+  after: z
+    .string(CURSOR_RULE)
+    // Nest numbers an SSE error event itself. A browser resumes with that number, and gets a reset.
+    .regex(/^(?:\d{1,15}-\d{1,15}|\d*)$/, CURSOR_RULE)
+    .nullish(),
+  signal: signalSchema,
+});
+
+/** The time between two notices for one table. Its watches share the reads that start during it, by cursor. */
+interface Round {
+  readonly ended: AbortController;
+  readonly reads: Map<string, Promise<LogPage>>;
+}
+
+/** Gives access to the changes of the tables that a migration has passed to `watchTable()`. */
+@Injectable()
+export class ChangeFeed {
+  private readonly rounds = new Map<string, Round>();
+  /** Aborts when the current or the next session stops. */
+  private stopping = sharedController();
+
+  /** @internal */
+  constructor(
+    private readonly log: ChangeLog,
+    private readonly tables: WatchedTables,
+    private readonly database: ServiceDatabase,
+    private readonly dataSource: DqliteDataSource,
+    private readonly runtime: ServiceRuntime,
+    notices: ChangeNotices,
+  ) {
+    notices.on(({ concerns }) => {
+      for (const [source, { ended }] of this.rounds) {
+        if (!concerns(source)) continue;
+        this.rounds.delete(source);
+        ended.abort(null);
+      }
+    });
+    runtime.register(async ({ stopping }) => {
+      await aborted(stopping);
+      this.stopping.abort(shuttingDown());
+      this.stopping = sharedController();
+    });
+  }
+
+  /**
+   * Yields a batch after each committed change. It reads the next batch only when you ask for it, and continues through
+   * a failover.
+   *
+   * @throws the reason of `signal`; the database's error if there is no quorum; ServiceError `SHUTTING_DOWN`,
+   * `INVALID_ARGUMENT`, or `MISUSE` in a transaction and for a table that is not watched
+   *
+   * @example
+   * for await (const batch of changes.watch(Device, { after: cursor, signal })) {
+   *   await (batch.reset ? reloadAll() : reload(batch.keys));
+   *   cursor = batch.cursor;
+   * }
+   */
+  watch<Entity extends ObjectLiteral>(
+    entity: EntityTarget<Entity>,
+    options: WatchOptions = {},
+  ): AsyncIterableIterator<ChangeBatch<Entity>> {
+    const returned = new AbortController();
+    const batches = this.batches(entity, options, returned.signal);
+    return {
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+      next: () =>
+        batches.next().catch((error: unknown) => {
+          if (!returned.signal.aborted) throw error;
+          return { done: true, value: undefined };
+        }),
+      // A generator's own `return()` would wait for the pending `next()`, and so for the next change.
+      return() {
+        returned.abort(null);
+        return batches.return();
+      },
+    };
+  }
+
+  private async *batches<Entity extends ObjectLiteral>(
+    entity: EntityTarget<Entity>,
+    options: WatchOptions,
+    returned: AbortSignal,
+  ): AsyncGenerator<ChangeBatch<Entity>, void> {
+    const { after, signal } = parse(optionsSchema, options, 'options of watch()');
+    const use = useOf(
+      this.dataSource,
+      parse(entitySchema, entity, 'argument of watch()'),
+      'watch()',
+    );
+    this.rejectUnusable();
+    const signals = [signal, returned, this.stopping.signal, this.database.closed];
+    const verify = () => withSignal(signals, (any) => this.tables.require(use, any));
+    const table = await verify();
+    for (let position = parseCursor(after ?? ''); ;) {
+      throwIfAborted(signals);
+      const round = this.roundOf(table.source);
+      const reading = this.read(round, table.source, position);
+      await waitAtMost(Infinity, reading, ...signals);
+      throwIfAborted(signals);
+      const page = await reading;
+      if (page.triggers < TRIGGER_COUNT) await verify();
+      const keys = page.hasGap ? [] : page.keys.map((key) => table.toEntityKey<Entity>(key));
+      const isReset = page.hasGap || page.hasReset || keys.includes(undefined);
+      position = isReset ? page.head : page.next;
+      const cursor = formatCursor(position);
+      if (isReset) yield { cursor, reset: true };
+      else if (keys.length > 0) yield { cursor, keys: keys as RowKey<Entity>[] };
+      // All watches poll at the same moments, so that they share that read too.
+      const untilPollMs = POLL_INTERVAL_MS - (performance.now() % POLL_INTERVAL_MS);
+      if (!isAfter(page.head, position)) await pause(untilPollMs, round.ended.signal, ...signals);
+    }
+  }
+
+  private rejectUnusable(): void {
+    if (this.runtime.isOpen && this.runtime.session === undefined) throw shuttingDown();
+    if (!this.database.isInTransaction()) return;
+    throw new ServiceError(
+      'MISUSE',
+      'No change can commit while this transaction is open. Call watch() outside it',
+    );
+  }
+
+  private roundOf(source: string): Round {
+    const round = this.rounds.get(source) ?? { ended: sharedController(), reads: new Map() };
+    this.rounds.set(source, round);
+    return round;
+  }
+
+  private read({ reads }: Round, source: string, after: Position | undefined): Promise<LogPage> {
+    const read = () =>
+      this.database.idempotent(() => this.log.read([source], after, after ? undefined : 0), {
+        signal: this.database.closed,
+      });
+    // Until the startup hooks have finished, only their own queries are admitted.
+    if (this.runtime.session === undefined) return read();
+    const cursor = after ? formatCursor(after) : '';
+    const reading = reads.get(cursor) ?? inRootContext(read).finally(() => reads.delete(cursor));
+    reads.set(cursor, reading);
+    return reading;
+  }
+}
+
+function formatCursor({ epoch, revision }: Position): string {
+  return `${epoch}-${revision}`;
+}
+
+function parseCursor(cursor: string): Position | undefined {
+  const [epoch = 0, revision] = cursor.split('-').map(Number);
+  return revision === undefined ? undefined : { epoch, revision };
+}
+
+type Signals = readonly (AbortSignal | undefined)[];
+
+function throwIfAborted(signals: Signals): void {
+  for (const signal of signals) signal?.throwIfAborted();
+}
+
+/** Runs `work` with a signal that aborts with any of `signals`, and then rejects with that signal's own reason. */
+async function withSignal<T>(signals: Signals, work: (any: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
+  const unlink = forwardAbort(controller, ...signals);
+  try {
+    return await work(controller.signal);
+  } catch (error) {
+    throw controller.signal.aborted ? controller.signal.reason : error;
+  } finally {
+    unlink();
+  }
+}

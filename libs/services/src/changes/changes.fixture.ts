@@ -1,0 +1,92 @@
+/** An application with a watched table `devices`, and an unwatched table `log`. */
+import { expand } from '@microcluster/nest';
+import { TestCluster } from '@microcluster/testing';
+import { Injectable } from '@nestjs/common';
+import { EntitySchema } from 'typeorm';
+import { onTestFinished } from 'vitest';
+import { appModule, of, startMember } from '../services.fixture.js';
+import { ChangeFeed, ClusterChangesModule, watchTable } from './index.js';
+
+export const Device = new EntitySchema({
+  name: 'Device',
+  tableName: 'devices',
+  columns: {
+    id: { type: Number, primary: true },
+    firmware: { type: 'text', nullable: true },
+    status: { type: 'text', nullable: true },
+  },
+});
+
+export const statements =
+  (...list: string[]) =>
+  async (sql) => {
+    for (const statement of list) await sql.execute(statement);
+  };
+
+export const CREATE_DEVICES = statements(
+  'CREATE TABLE devices (id INTEGER PRIMARY KEY, firmware TEXT COLLATE NOCASE UNIQUE, status TEXT)',
+  'CREATE TABLE log (entry TEXT)',
+);
+
+/** One statement that inserts the devices from `first` to `last`. */
+export const insertDevices = (first: number, last: number) =>
+  `WITH RECURSIVE n (id) AS (SELECT ${first} UNION ALL SELECT id + 1 FROM n WHERE id < ${last})
+    INSERT INTO devices (id) SELECT id FROM n`;
+
+/** A provider whose method `run` has `decorator`. It gets the decorator's argument and its own instance. */
+export function provider(decorator, run, name = 'Handler') {
+  class Handler {
+    @decorator
+    run(context) {
+      return run(context, this);
+    }
+  }
+  Object.defineProperty(Handler, 'name', { value: name });
+  Injectable()(Handler);
+  return Handler;
+}
+
+/** The arguments of `appModule()`. */
+export function release({
+  providers = [],
+  imports = [ClusterChangesModule.forRoot()],
+  watched = {},
+  later = [],
+  ...daemon
+} = {}) {
+  const migrations = [CREATE_DEVICES, expand(watchTable('devices', watched)), ...later];
+  return [
+    { imports, providers },
+    { entities: [Device], migrations, ...daemon },
+  ] as const;
+}
+
+export function start(options = {}) {
+  const [metadata, daemon] = release(options);
+  return startMember(metadata, {}, daemon);
+}
+
+/** Starts a cluster whose members can be restarted with another release. */
+export async function startReleases(first, options = {}) {
+  let current = first;
+  const cluster = await TestCluster.create(() => appModule(...release(current)), options);
+  onTestFinished(() => cluster.close());
+  const restart = async (number: number, next, whileStopped = () => undefined) => {
+    current = next;
+    await cluster.stop(number);
+    await whileStopped();
+    await cluster.start(number);
+    return of(cluster.member(number));
+  };
+  return { cluster, restart, first: of(cluster.member(1)) };
+}
+
+/** @returns a function that resolves with the next batch */
+export function watch({ get }, options = {}, entity = Device) {
+  const iterator = get(ChangeFeed).watch(entity, options);
+  onTestFinished(() => void iterator.return());
+  return async () => (await iterator.next()).value;
+}
+
+export const currentCursor = async (member) => (await watch(member)()).cursor;
+export const ids = ({ keys }) => keys?.map(({ id }) => id) ?? 'reset';

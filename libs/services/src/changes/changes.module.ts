@@ -1,0 +1,59 @@
+import { MicroclusterModule, type FeatureOptions } from '@microcluster/nest';
+import { Module, type DynamicModule } from '@nestjs/common';
+import { ServicesCommonModule } from '../common/common.module.js';
+import { QueueCoreModule } from '../queue/queue.module.js';
+import { ChangeFeed } from './change-feed.js';
+import { ChangeHandlers } from './change-handlers.js';
+import { ChangeLog, createLog } from './change-log.js';
+import { ChangeNotices } from './change-notices.js';
+import { ChangesOperations } from './changes.operations.js';
+import { CHANGE_HANDLERS, RECONCILERS } from './decorators.js';
+import { createReconcilers, ReconcilerJobs, RECONCILERS_TABLE } from './reconciler-jobs.js';
+import { Reconcilers } from './reconcilers.js';
+import { LOG } from './triggers.js';
+import { checkSchema } from './watch-problems.js';
+import { beforeMigrations } from './watch-table.js';
+import { WatchedTables } from './watched-tables.js';
+
+export const CHANGES_FEATURE: FeatureOptions = {
+  name: 'changes',
+  migrations: [createLog, createReconcilers],
+  // A restore begins a new epoch, in which no earlier position is valid.
+  excludeFromBackup: [LOG, RECONCILERS_TABLE],
+  exemptFromMemoryLimit: [RECONCILERS_TABLE],
+  beforeMigrations,
+  checkSchema,
+};
+
+const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token];
+
+/** A static module, so that a library and the application can both call `forRoot()`. */
+@Module({
+  imports: [ServicesCommonModule, QueueCoreModule, MicroclusterModule.forFeature(CHANGES_FEATURE)],
+  providers: [
+    ...TOKENS.map((provide) => ({ provide, useValue: true })),
+    WatchedTables,
+    ChangeLog,
+    ChangeNotices,
+    ChangeFeed,
+    ChangeHandlers,
+    ReconcilerJobs,
+    Reconcilers,
+    ChangesOperations,
+  ],
+  exports: [ChangeFeed, ...TOKENS],
+})
+class ChangesCoreModule {}
+
+/** Provides `ChangeFeed` to all modules, and runs `@Reconcile()` and `@OnChange()` methods. */
+@Module({})
+export class ClusterChangesModule {
+  static forRoot(): DynamicModule {
+    return {
+      module: ClusterChangesModule,
+      global: true,
+      imports: [ChangesCoreModule],
+      exports: [ChangesCoreModule],
+    };
+  }
+}

@@ -1,0 +1,65 @@
+/** The log stores a primary key as the SQL literals of its values, such as `7,'eth0'`. JSON would lose blobs and digits. */
+import type { DataSource, EntityMetadata, FindOptionsWhere } from 'typeorm';
+import type { Parameter } from '../common/service-database.js';
+
+/** The primary columns of an entity, as `find()` returns them. It can be the `where` of a find method. */
+export type RowKey<Entity> = Partial<Entity> & FindOptionsWhere<Entity>;
+
+const LITERALS = /X?'[^']*(?:''[^']*)*'|[^,]+/g;
+
+export function quoteName(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+/** SQLite ignores the case of ASCII letters in a name. */
+export function foldName(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
+}
+
+/** The SQL expression for the key of `row`. */
+export function keySql(row: string, columns: readonly string[]): string {
+  return columns.map((column) => `quote(${row}.${quoteName(column)})`).join(` || ',' || `);
+}
+
+/** The values of a key, as a query would return them. */
+export function parseKey(key: string): Parameter[] {
+  return (key.match(LITERALS) ?? []).map((literal) => {
+    if (literal.startsWith("'")) return literal.slice(1, -1).replaceAll("''", "'");
+    if (literal.startsWith('X')) return Buffer.from(literal.slice(2, -1), 'hex');
+    if (literal === 'NULL') return null;
+    const number = Number(literal.replace('Inf', 'Infinity'));
+    return /^-?\d+$/.test(literal) && !Number.isSafeInteger(number) ? BigInt(literal) : number;
+  });
+}
+
+/** Converts the logged keys of one table to an entity's properties. */
+export class EntityKeys {
+  /** The table's name in the log. */
+  readonly source: string;
+
+  /** @param columns the table's primary key, whose order can differ from the entity's */
+  constructor(
+    private readonly dataSource: DataSource,
+    private readonly entity: EntityMetadata,
+    readonly columns: readonly string[],
+  ) {
+    this.source = foldName(entity.tableName);
+  }
+
+  /** @returns `undefined` for a key that was logged before a migration changed the primary key */
+  toEntityKey<Entity>(key: string): RowKey<Entity> | undefined {
+    const values = parseKey(key);
+    if (values.length !== this.columns.length) return undefined;
+    const names = this.columns.map(foldName);
+    const result = {};
+    for (const column of this.entity.primaryColumns) {
+      const stored = values[names.indexOf(foldName(column.databaseName))];
+      // An embedded entity can have several primary columns.
+      const owner = (column.embeddedMetadata?.parentPropertyNames ?? []).reduce<
+        Record<string, object>
+      >((parent, name) => (parent[name] ??= {}) as Record<string, object>, result);
+      owner[column.propertyName] = this.dataSource.driver.prepareHydratedValue(stored, column);
+    }
+    return result as RowKey<Entity>;
+  }
+}

@@ -1,0 +1,219 @@
+/** Watched tables in handwritten and generated migrations. */
+import { describe, expect, it } from 'vitest';
+import {
+  Project,
+  sql,
+  table,
+} from '../../../microcluster/src/database/migration-generator/project.fixture.js';
+import { parseFeature } from '../../../microcluster/src/settings/features.js';
+import { contract, expand } from '../../../microcluster/src/settings/migration-marks.js';
+import { provider } from './changes.fixture.js';
+import { CHANGES_FEATURE } from './changes.module.js';
+import { OnChange, watchTable } from './index.js';
+
+const TEXT = { type: 'text', nullable: true } as const;
+const devices = (columns = {}) => [table('devices', { a: TEXT, b: TEXT, ...columns })];
+const HANDLERS = [provider(OnChange('devices'), () => undefined)];
+
+/** A project whose database has one device, and has been migrated. */
+async function watched(options?) {
+  const project = Object.assign(new Project(), {
+    features: [parseFeature(CHANGES_FEATURE)],
+    classes: HANDLERS,
+  });
+  await project.generate(devices());
+  project.migrations.push(sql('INSERT INTO devices (id) VALUES (1)'));
+  project.migrations.push(expand(watchTable('devices', options)));
+  await project.query('DELETE FROM cluster_changes');
+  /** Applies the pending migrations, and runs the statements. @returns the new entries of the log */
+  const logged = (...statements: string[]) =>
+    project.run([], async (source) => {
+      for (const statement of statements) await source.query(statement);
+      const rows = await source.query('DELETE FROM cluster_changes RETURNING row_key');
+      return rows.map(({ row_key: key }) => key ?? 'reset');
+    });
+  const faults = async (entities) => {
+    const { problems, falseClaims, differences } = await project.plan(entities);
+    return [...problems, ...falseClaims, ...differences];
+  };
+  return Object.assign(project, { logged, faults });
+}
+
+it('keeps the text of its triggers, which generated migrations expect', async () => {
+  using project = await watched({ columns: ['a', 'b'] });
+  const rows = await project.query(
+    `SELECT sql FROM sqlite_master WHERE type = 'trigger' AND tbl_name = 'devices' ORDER BY name`,
+  );
+
+  const log = (row) =>
+    `INSERT INTO cluster_changes (source, row_key) VALUES ('devices', quote(${row}."id"));`;
+  const differs = (name) => `old."${name}" IS NOT new."${name}" COLLATE BINARY`;
+  const create = 'CREATE TRIGGER "cluster_changes_devices';
+  expect(rows.map((row) => row.sql.replaceAll(/\s+/g, ' '))).toEqual([
+    `${create}_delete" AFTER DELETE ON "devices" BEGIN ${log('old')} END`,
+    `${create}_insert" AFTER INSERT ON "devices" BEGIN ${log('new')} END`,
+    `${create}_key" AFTER UPDATE ON "devices" WHEN ${differs('id')} BEGIN ${log('old')} ${log('new')} END`,
+    `${create}_update" AFTER UPDATE ON "devices" WHEN ${differs('a')} OR ${differs('b')} BEGIN ${log('new')} END`,
+  ]);
+});
+
+describe('a table that is watched without columns', () => {
+  it('logs a column that is added later, and still ignores equal values', async () => {
+    using project = await watched();
+    await project.generate(devices({ c: TEXT }));
+    project.migrations.push(expand(sql('ALTER TABLE devices ADD COLUMN d text')));
+
+    expect(await project.logged('UPDATE devices SET a = a, c = c, d = d')).toEqual([]);
+    expect(await project.logged('UPDATE devices SET c = 1', 'UPDATE devices SET d = 1')).toEqual([
+      '1',
+      '1',
+    ]);
+    expect(await project.faults(devices({ c: TEXT, d: TEXT }))).toEqual([]);
+  });
+
+  it('can lose and rename columns, and logs what a migration updates', async () => {
+    using project = await watched();
+    const plan = await project.generate([table('devices', { a: TEXT })]);
+    project.migrations.push(sql('ALTER TABLE devices RENAME a TO c', 'UPDATE devices SET c = 1'));
+
+    expect(plan.migrations.map(({ kind }) => kind)).toEqual(['contract']);
+    expect(plan.warnings.join()).not.toContain('trigger');
+    expect(await project.logged('UPDATE devices SET c = 1')).toEqual(['1']);
+    expect(await project.faults([table('devices', { c: TEXT })])).toEqual([]);
+  });
+});
+
+describe.each([undefined, { columns: ['a'] }])('a table that is watched with %j', (options) => {
+  it('keeps its triggers in a rebuild, which causes a reset because it can change values', async () => {
+    using project = await watched(options);
+    const next = devices({ a: { type: 'text', default: 'filled' } });
+    await project.generate(next);
+
+    expect(await project.logged(`UPDATE devices SET a = 'x'`)).toEqual(['reset', '1']);
+    expect(await project.faults(next)).toEqual([]);
+  });
+
+  it('accepts an online rebuild and a cascading foreign key', async () => {
+    using project = await watched(options);
+    const owner = { type: 'many-to-one', target: 'owners', onDelete: 'CASCADE' } as const;
+    const columns = { a: { ...TEXT, default: 'new' }, b: TEXT };
+    await project.generate([table('owners'), ...devices()]);
+    const { migrations } = await project.generate([
+      table('owners'),
+      table('devices', columns, { relations: { owner } }),
+    ]);
+    await project.logged('INSERT INTO owners VALUES (7)', 'UPDATE devices SET ownerId = 7');
+
+    expect(migrations.map(({ kind }) => kind)).toEqual(['expand']);
+    expect(await project.logged('DELETE FROM owners')).toEqual(['1']);
+  });
+
+  it('needs watchTable() again after a rename', async () => {
+    using project = await watched(options);
+    project.classes = [];
+    const next = [{ ...devices()[0], tableName: 'machines' }];
+    await project.generate(next, { rename: ['devices=machines'] });
+    const call = options ? "watchTable('machines', { columns: ['a'] })" : "watchTable('machines')";
+    expect(await project.faults(next)).toEqual([
+      expect.stringContaining(`Append this line to the migrations: ${call},`),
+    ]);
+
+    project.migrations.push(watchTable('machines', options));
+
+    expect(await project.faults(next)).toEqual([]);
+    expect(await project.logged('UPDATE machines SET a = 1')).toEqual(['reset', '1']);
+  });
+
+  it('needs watchTable() again after a handwritten rebuild', async () => {
+    using project = await watched(options);
+    project.migrations.push(
+      sql(
+        'CREATE TABLE copy (id integer PRIMARY KEY AUTOINCREMENT NOT NULL, a text, b text)',
+        'INSERT INTO copy SELECT * FROM devices',
+        'DROP TABLE devices',
+        'ALTER TABLE copy RENAME TO devices',
+      ),
+    );
+    expect((await project.faults(devices())).join()).toContain('which is not watched');
+
+    project.migrations.push(expand(watchTable('devices', options)));
+
+    expect(await project.faults(devices())).toEqual([]);
+    expect(await project.logged()).toEqual(['reset']);
+  });
+});
+
+describe('the option columns', () => {
+  it('can grow in an expand, and shrink only in a contract', async () => {
+    using project = await watched({ columns: ['a'] });
+    project.migrations.push(expand(watchTable('devices', { columns: ['b', 'a'] })));
+    project.migrations.push(expand(watchTable('devices')));
+    expect(await project.faults(devices())).toEqual([]);
+
+    project.migrations.push(expand(watchTable('devices', { columns: ['b'] })));
+
+    expect(await project.faults(devices())).toEqual([
+      expect.stringContaining('changes the trigger "cluster_changes_devices_update"'),
+    ]);
+  });
+
+  it('keeps the generator from dropping a watched column', async () => {
+    using project = await watched({ columns: ['a', 'b'] });
+    const next = [table('devices', { a: TEXT })];
+    await expect(project.generate(next)).rejects.toThrow('first append a contract(watchTable())');
+
+    project.migrations.push(contract(watchTable('devices', { columns: ['a'] })));
+    await project.generate(next);
+
+    expect(await project.faults(next)).toEqual([]);
+    expect(await project.logged('UPDATE devices SET a = 1')).toEqual(['reset', '1']);
+  });
+
+  it('follows a renamed column', async () => {
+    using project = await watched({ columns: ['a'] });
+    const next = [table('devices', { c: TEXT, b: TEXT })];
+    await project.generate(next, { rename: ['devices.a=c'] });
+    await project.logged();
+
+    expect(await project.faults(next)).toEqual([]);
+    expect(await project.logged('UPDATE devices SET b = 1', 'UPDATE devices SET c = 1')).toEqual([
+      '1',
+    ]);
+  });
+});
+
+describe('bad input', () => {
+  it.each([
+    ['device', undefined, 'there is no table "device"'],
+    ['v', undefined, 'A view or a virtual table cannot be watched'],
+    ['f', undefined, 'A view or a virtual table cannot be watched'],
+    ['n', undefined, 'has no primary key'],
+    ['devices', { columns: ['x'] }, 'has no column "x". Choose from "id", "a", "b"'],
+  ])('fails the migration: %s %j', async (name, options, message) => {
+    using project = await watched();
+    project.migrations.push(
+      sql(
+        'CREATE VIEW v AS SELECT 1',
+        'CREATE VIRTUAL TABLE f USING fts5 (a)',
+        'CREATE TABLE n (a)',
+      ),
+      watchTable(name, options),
+    );
+
+    await expect(project.plan(devices())).rejects.toThrow(message);
+  });
+
+  it('fails the migration without the module', async () => {
+    using project = await watched();
+    project.features = [];
+
+    await expect(project.plan(devices())).rejects.toThrow('needs ClusterChangesModule.forRoot()');
+  });
+
+  it('fails the call', () => {
+    expect(() => watchTable(undefined)).toThrow('table name in watchTable()');
+    expect(() => watchTable('t', { columns: [] })).toThrow('list only the primary key');
+    expect(() => watchTable('t', { columns: 'a' })).toThrow('must be a list of names');
+    expect(() => watchTable('t', ['a'])).toThrow('options of watchTable()');
+  });
+});

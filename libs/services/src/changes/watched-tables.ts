@@ -1,0 +1,38 @@
+/** Checks the cluster's tables against the code of this member that depends on their changes. */
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { Injectable } from '@nestjs/common';
+import { ServiceDatabase } from '../common/service-database.js';
+import { ServiceError } from '../common/service-error.js';
+import { EntityKeys, foldName } from './row-keys.js';
+import { readTables, type StoredTable } from './triggers.js';
+import { describeProblem, findProblems, type Use, type WatchProblem } from './watch-problems.js';
+
+@Injectable()
+export class WatchedTables {
+  /** The doctor reports these tables even after they have lost all their triggers. */
+  private readonly verified = new Map<string, Use>();
+
+  constructor(
+    private readonly database: ServiceDatabase,
+    private readonly dataSource: DqliteDataSource,
+  ) {}
+
+  /** @throws ServiceError `MISUSE` if the entity's changes are not logged; the database's error */
+  async require(use: Use, signal?: AbortSignal): Promise<EntityKeys> {
+    const source = foldName(use.entity.tableName);
+    const tables = await this.database.idempotent(() => this.read([source]), { signal });
+    const problem = findProblems(tables, [use]).get(source);
+    if (problem !== undefined) throw new ServiceError('MISUSE', describeProblem(problem));
+    this.verified.set(source, use);
+    return new EntityKeys(this.dataSource, use.entity, tables.get(source)?.key ?? []);
+  }
+
+  async problems(): Promise<WatchProblem[]> {
+    const uses = [...this.verified.values()];
+    return [...findProblems(await this.read([...this.verified.keys()]), uses).values()];
+  }
+
+  private read(names: readonly string[]): Promise<Map<string, StoredTable>> {
+    return readTables((sql, parameters) => this.database.query(sql, parameters), names);
+  }
+}
