@@ -8,6 +8,7 @@ import {
   Query,
   Res,
   Sse,
+  SseSignal,
   StandardSchemaValidationPipe,
   UsePipes,
   type MessageEvent,
@@ -15,7 +16,7 @@ import {
 import { CoreApi, ServeUnix } from '@microcluster/nest';
 import { FileStore, serveFile } from '@microcluster/services/files';
 import type { FastifyReply } from 'fastify';
-import { map, type Observable } from 'rxjs';
+import { from, map, type Observable } from 'rxjs';
 import { z } from 'zod';
 import { DocumentList } from './document-list.js';
 import type { Document } from './document.entity.js';
@@ -54,8 +55,8 @@ export class DocumentsController {
 
   /** Sends the whole list as a server-sent event, now and after each change. */
   @Sse('live')
-  watchList(): Observable<MessageEvent> {
-    return this.list.watch().pipe(map((documents) => ({ data: documents })));
+  watchList(@SseSignal() signal: AbortSignal): Observable<MessageEvent> {
+    return from(this.list.watch(signal)).pipe(map((documents) => ({ data: documents })));
   }
 
   @Get('summaries')

@@ -1,7 +1,8 @@
 /** The documents feature of `microd --services`: an upload, a queued job, a lock, a scheduled job and a live list. */
 import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { MicroclusterModule } from '@microcluster/nest';
+import { expand, MicroclusterModule } from '@microcluster/nest';
+import { ClusterChangesModule, watchTable } from '@microcluster/services/changes';
 import { ClusterFilesModule } from '@microcluster/services/files';
 import { ClusterLocksModule } from '@microcluster/services/locks';
 import { ClusterQueueModule } from '@microcluster/services/queue';
@@ -30,7 +31,13 @@ const SUMMARY_TTL_MS = 3_000;
       migrations: [createDocuments],
       entities: [Document, Summary],
     }),
+    // A second migration of `documents` would wait for members of release 0.1 that do not know `expand()`.
+    MicroclusterModule.forFeature({
+      name: 'documents-live',
+      migrations: [expand(watchTable('documents'))],
+    }),
     TypeOrmModule.forFeature([Document]),
+    ClusterChangesModule.forRoot(),
     ClusterFilesModule.forRoot(),
     ClusterLocksModule.forRoot({ ttlMs: JOB_TTL_MS }),
     ClusterQueueModule.forRoot({ leaseTtlMs: JOB_TTL_MS }),

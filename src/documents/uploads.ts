@@ -3,7 +3,6 @@ import { Injectable } from '@nestjs/common';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { FileStore } from '@microcluster/services/files';
 import { JobQueue } from '@microcluster/services/queue';
-import { DocumentList } from './document-list.js';
 import { Document } from './document.entity.js';
 import { COUNT_WORDS, type CountWordsData } from './word-counter.js';
 
@@ -13,7 +12,6 @@ export class Uploads {
     private readonly dataSource: DqliteDataSource,
     private readonly files: FileStore,
     private readonly queue: JobQueue,
-    private readonly list: DocumentList,
   ) {}
 
   /**
@@ -31,7 +29,6 @@ export class Uploads {
       await manager.save(Document, { name, bytes: file.size, words: null, countedBy: null });
       return this.queue.add(COUNT_WORDS, { name, stallMs } satisfies CountWordsData);
     });
-    this.list.announceChange();
     return id;
   }
 }

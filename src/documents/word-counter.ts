@@ -7,7 +7,6 @@ import { ClusterState } from '@microcluster/nest';
 import { FileStore } from '@microcluster/services/files';
 import { Locks } from '@microcluster/services/locks';
 import { JobHandler, UnrecoverableError, type Job } from '@microcluster/services/queue';
-import { DocumentList } from './document-list.js';
 import { Document } from './document.entity.js';
 
 export const COUNT_WORDS = 'count-words';
@@ -24,7 +23,6 @@ export class WordCounter {
     private readonly dataSource: DqliteDataSource,
     private readonly files: FileStore,
     private readonly locks: Locks,
-    private readonly list: DocumentList,
     private readonly cluster: ClusterState,
   ) {}
 
@@ -43,7 +41,6 @@ export class WordCounter {
         await manager.update(Document, { name }, { words, countedBy: this.cluster.name });
       });
     });
-    this.list.announceChange();
   }
 
   private async wordsIn(name: string): Promise<number> {
