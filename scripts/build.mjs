@@ -28,6 +28,7 @@ const TEST_PROGRAMS = [
 ];
 /** The files of the repository that those programs import, other than the libraries. */
 const TEST_PROGRAM_IMPORTS = [
+  'test/faults/cluster/changes.mjs',
   'test/faults/cluster/common.mjs',
   'test/faults/cluster/local-reads.mjs',
   'test/faults/cluster/queue.mjs',

@@ -27,6 +27,8 @@ import { createWorkload, Session, type Workload, type WorkloadName } from './wor
 /** A cluster without faults must recover within this time. */
 const RECOVERY_TIMEOUT_MS = 120_000;
 
+const OPERATIONS_PER_RESTORE = 20;
+
 /** A seeded run begins with these steps, unless it excludes their faults. */
 const OPENING_STEPS = [
   // The skew lasts, so all other faults happen while the clocks differ.
@@ -113,6 +115,9 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     await cluster.clocks.synchronize();
     await cluster.settled();
     await finalReads(cluster, workloads);
+    const restorable = workloads.filter((workload) => workload.beforeBackup !== undefined);
+    if (restorable.length > 0 && options.signal?.aborted !== true)
+      await restoreUnderLoad(cluster, restorable, random, options.log);
     for (const { what, lose, count = 0, times } of [
       { what: 'killed', lose: killed, count: options.leaderKills, times: unavailabilityMs },
       { what: 'cut off', lose: cutOff, count: options.leaderCuts, times: cutOffMs },
@@ -199,6 +204,33 @@ async function inject(
   for (const step of steps) {
     if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
     await nemesis.carryOut(step, signal);
+  }
+}
+
+/** The second restore starts the database's counters from the same values as the first, so they catch up. */
+async function restoreUnderLoad(
+  cluster: FaultCluster,
+  workloads: readonly Workload[],
+  random: Random,
+  log: RunOptions['log'],
+): Promise<void> {
+  for (const workload of workloads) workload.beforeBackup?.();
+  const file = await cluster.backUp();
+  const succeeded = (): number => workloads.reduce((sum, { counts }) => sum + counts.ok, 0);
+  const perform = (operations: number): Promise<void> => {
+    const target = succeeded() + operations;
+    return eventually(`${operations} operations`, RECOVERY_TIMEOUT_MS, () => {
+      if (succeeded() < target) throw new Error(`${target - succeeded()} are missing`);
+    });
+  };
+  for (const round of [1, 2]) {
+    log(`restore ${round}`);
+    await underLoad(new Clients(cluster.members, workloads, random), async () => {
+      await perform(OPERATIONS_PER_RESTORE);
+      await cluster.restore(file);
+      await perform(round * round * OPERATIONS_PER_RESTORE);
+    });
+    await finalReads(cluster, workloads);
   }
 }
 

@@ -11,6 +11,7 @@ import {
   runDaemon,
 } from '@microcluster/nest';
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { ChangesController, ChangesModule } from './changes.mjs';
 import { codeOf, writeBallast } from './common.mjs';
 import { createLocalTables, LocalReadsController } from './local-reads.mjs';
 import { ServicesController, ServicesModule } from './services.mjs';
@@ -311,11 +312,17 @@ Module({
         workload: {
           coreApi: true,
           serveUnix: true,
-          resources: [WorkloadController, LocalReadsController, ServicesController],
+          resources: [
+            WorkloadController,
+            LocalReadsController,
+            ServicesController,
+            ChangesController,
+          ],
         },
       },
     }),
     ServicesModule,
+    ChangesModule,
   ],
   controllers: [WorkloadController, LocalReadsController],
 })(ApplicationModule);

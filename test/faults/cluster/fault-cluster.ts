@@ -110,6 +110,17 @@ export class FaultCluster implements AsyncDisposable {
     );
   }
 
+  /** @returns the backup's file */
+  async backUp(): Promise<string> {
+    const file = join(this.directory, 'backup');
+    await this.anywhere('a backup', ({ daemon }) => daemon.control('backup', file, '--yes'));
+    return file;
+  }
+
+  async restore(file: string): Promise<void> {
+    await this.anywhere('a restore', ({ daemon }) => daemon.control('restore', file, '--yes'));
+  }
+
   async join(member: Member, token: string): Promise<void> {
     const { code, err } = await member.daemon.tryJoin(token, member);
     if (code !== 0) throw new Error(`${member.name} did not join: ${err}`);

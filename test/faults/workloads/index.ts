@@ -1,5 +1,6 @@
 /** The workloads by name. */
 import { BankWorkload } from './bank.js';
+import { ChangesWorkload } from './changes.js';
 import { ListWorkload } from './lists.js';
 import { LocalWorkload } from './local.js';
 import { LocksWorkload } from './locks.js';
@@ -20,6 +21,7 @@ const WORKLOADS = {
   schedule: (clock: Clock, executions: ReadExecutions) => new ScheduleWorkload(clock, executions),
   locks: (clock: Clock) => new LocksWorkload(clock),
   queue: (clock: Clock, executions: ReadExecutions) => new QueueWorkload(clock, executions),
+  changes: (clock: Clock, executions: ReadExecutions) => new ChangesWorkload(clock, executions),
   local: (clock: Clock) => new LocalWorkload(clock),
 } as const;
 

@@ -15,6 +15,8 @@ export interface Workload {
   readonly extraPauseMs: number;
   /** Prepares the cluster before the clients start. Throws if that fails, and may then be called again. */
   prepare?(session: Session): Promise<void>;
+  /** If this exists, the workload continues after its final reads, while the cluster restores a backup. */
+  beforeBackup?(): void;
   /** One operation of one client. */
   act(session: Session, random: Random): Promise<void>;
   /** A final linearizable read of all data. Throws if the read fails. */

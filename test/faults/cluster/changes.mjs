@@ -1,0 +1,150 @@
+/** A watched table, a cache that follows it on each member, and a reconciler that copies its rows to a file. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Body, Controller, Inject, Module, Post } from '@nestjs/common';
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { CoreApi, MicroclusterModule, OnDatabaseOpen, ServeUnix } from '@microcluster/nest';
+import {
+  ChangeFeed,
+  ClusterChangesModule,
+  Reconcile,
+  watchTable,
+} from '@microcluster/services/changes';
+import { EntitySchema, In } from 'typeorm';
+import { decorate, record } from './common.mjs';
+
+const Row = new EntitySchema({
+  name: 'watched',
+  columns: { id: { type: Number, primary: true }, value: { type: Number } },
+});
+
+const WRITES = {
+  put: 'INSERT INTO watched VALUES (?1, ?2) ON CONFLICT DO UPDATE SET value = ?2',
+  update: 'UPDATE watched SET value = ?2 WHERE id BETWEEN ?1 AND ?1 + 2',
+  delete: 'DELETE FROM watched WHERE id = ?1 AND value <> ?2',
+};
+const UNFINISHED = `SELECT (SELECT count(*) FROM cluster_jobs WHERE name GLOB 'reconcile:*' AND state <> 'completed')
+  + (SELECT count(*) FROM cluster_reconcilers WHERE json_extract(state, '$.listedTo') IS NOT NULL) AS count`;
+/** A client's watch is short, so that it soon resumes on another member. */
+const FOLLOW_MS = 300;
+const RETRY_MS = 200;
+/** Leaves time for a change between a run's read and its end. */
+const RECONCILE_MS = 30;
+
+class Changes {
+  /** @type {Record<number, number>} */
+  cache = {};
+
+  /**
+   * @param {DqliteDataSource} dataSource
+   * @param {ChangeFeed} feed
+   */
+  constructor(dataSource, feed) {
+    this.dataSource = dataSource;
+    this.feed = feed;
+  }
+
+  /** @param {import('@microcluster/services/changes').ReconcileRequest} request */
+  async reconcile({ key, assertHeld }) {
+    const seen = await this.dataSource.transaction(async (manager) => {
+      await assertHeld();
+      const value = (await manager.findOneBy(Row, key))?.value ?? null;
+      return { id: key.id, value, at: Number(process.hrtime.bigint()) / 1e6 };
+    });
+    record({ kind: 'reconciled', ...seen });
+    await sleep(RECONCILE_MS);
+  }
+
+  /** @param {import('@microcluster/nest').HookContext} context */
+  startCache({ signal }) {
+    void this.keepCache(signal);
+  }
+
+  /** After an error, it resumes from its cursor. A reset would hide a missed change. */
+  async keepCache(signal) {
+    for (let after; !signal.aborted; await sleep(RETRY_MS)) {
+      try {
+        for await (const batch of this.feed.watch(Row, { after, signal })) {
+          const { cursor, isReset, ids, rows } = await this.load(batch);
+          for (const id of ids) delete this.cache[id];
+          this.cache = Object.assign(isReset ? {} : this.cache, rows);
+          after = cursor;
+        }
+      } catch {
+        // The member has no quorum, or is shutting down.
+      }
+    }
+  }
+
+  async write({ statement, id, value }) {
+    await this.dataSource.query(WRITES[statement], [id, value]);
+    return { kind: 'written' };
+  }
+
+  async follow({ after }) {
+    const signal = AbortSignal.timeout(FOLLOW_MS);
+    try {
+      for await (const batch of this.feed.watch(Row, { after, signal }))
+        return await this.load(batch);
+    } catch (error) {
+      if (error !== signal.reason) throw error;
+    }
+    return { kind: 'timeout' };
+  }
+
+  read() {
+    return this.dataSource.withOptions({ consistency: 'linearizable' }, async () => {
+      const [{ count }] = await this.dataSource.query(UNFINISHED);
+      return { kind: 'read', table: await this.rows({}), cache: this.cache, unfinished: count };
+    });
+  }
+
+  async load({ cursor, reset: isReset = false, keys = [] }) {
+    const ids = keys.map(({ id }) => id);
+    const rows = await this.rows(isReset ? {} : { id: In(ids) });
+    return { kind: 'batch', cursor, isReset, ids, rows };
+  }
+
+  async rows(where) {
+    const rows = await this.dataSource.manager.findBy(Row, where);
+    return Object.fromEntries(rows.map(({ id, value }) => [id, value]));
+  }
+}
+Inject(DqliteDataSource)(Changes, undefined, 0);
+Inject(ChangeFeed)(Changes, undefined, 1);
+decorate(Changes, 'reconcile', Reconcile(Row, { concurrency: 8 }));
+decorate(Changes, 'startCache', OnDatabaseOpen());
+
+export class ChangesController {
+  /** @param {Changes} calls */
+  constructor(calls) {
+    this.calls = calls;
+  }
+
+  /** @param {import('../workloads/changes.js').ChangesCall} call */
+  changes(call) {
+    return this.calls[call.kind](call);
+  }
+}
+Inject(Changes)(ChangesController, undefined, 0);
+Body()(ChangesController.prototype, 'changes', 0);
+decorate(ChangesController, 'changes', Post('changes'));
+Controller('1.0/workload')(ChangesController);
+CoreApi()(ChangesController);
+ServeUnix()(ChangesController);
+
+export class ChangesModule {}
+Module({
+  imports: [
+    ClusterChangesModule.forRoot(),
+    MicroclusterModule.forFeature({
+      name: 'watched',
+      entities: [Row],
+      migrations: [
+        (sql) => sql.execute('CREATE TABLE watched (id INTEGER PRIMARY KEY, value INTEGER)'),
+        watchTable('watched'),
+      ],
+    }),
+  ],
+  controllers: [ChangesController],
+  providers: [Changes],
+})(ChangesModule);
