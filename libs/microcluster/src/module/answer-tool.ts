@@ -14,7 +14,6 @@ import {
 import { errorMessage } from '../errors/causes.js';
 import { buildExtensions } from '../protocol/extensions.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
-import { declaredClasses } from './application-classes.js';
 import { createInternalDataSource } from './data-sources.js';
 import { declaredFeatures } from './feature.module.js';
 
@@ -60,10 +59,12 @@ async function plan(
   modules: ModulesContainer,
 ): Promise<MigrationPlan> {
   const template = await createInternalDataSource({ args, modules, slot: new EngineSlot() });
+  const { all: features, classes } = declaredFeatures(modules);
   const release = {
     extensions: buildExtensions(args.apiExtensions),
     external: args.migrations,
-    features: declaredFeatures(modules).all,
+    features,
+    classes,
   };
   const database = await mkdtemp(path.join(directory, 'database-'));
   // The tool kills this process at its deadline.
@@ -71,7 +72,7 @@ async function plan(
   return withCopy(database, args.engine ?? 'dqlite', Readable.from([]), signal, async (engine) => {
     const dataSource = await template.onEngine(engine).initialize();
     try {
-      return await planMigrations(dataSource, release, request, declaredClasses(modules));
+      return await planMigrations(dataSource, release, request);
     } finally {
       await dataSource.destroy();
     }

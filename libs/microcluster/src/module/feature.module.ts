@@ -3,6 +3,7 @@ import { Module, type DynamicModule } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { providedValues } from '../compat/nest/container.js';
 import { Features, type Feature } from '../settings/features.js';
+import { declaredClasses } from './application-classes.js';
 
 const FEATURE = Symbol('feature');
 
@@ -18,5 +19,5 @@ export class MicroclusterFeatureModule {
 
 /** The features that the application's modules declare. A lazily loaded module cannot add one. */
 export function declaredFeatures(modules: ModulesContainer): Features {
-  return new Features(providedValues<Feature>(modules, FEATURE));
+  return new Features(providedValues<Feature>(modules, FEATURE), declaredClasses(modules));
 }

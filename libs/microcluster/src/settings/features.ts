@@ -31,8 +31,8 @@ export interface FeatureOptions {
    */
   readonly beforeMigrations?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
-   * Returns the problems that fail `microcluster migration check`, by table. The generator rejects a migration that
-   * causes one.
+   * Returns the problems that fail `microcluster migration check` and the dry run of an upgrade, by table. The
+   * generator rejects a migration that causes one.
    *
    * @param manager has the application's entities, and a scratch database with the result of the migrations
    * @param classes the application's providers and controllers, which have no instances yet
@@ -98,9 +98,13 @@ export class Features {
 
   /**
    * @param declared may contain the same feature several times
+   * @param classes the application's providers and controllers, for `checkSchema`
    * @throws TypeError if two different features have the same name
    */
-  constructor(declared: readonly Feature[] = []) {
+  constructor(
+    declared: readonly Feature[] = [],
+    readonly classes: readonly Type[] = [],
+  ) {
     const byName = new Map<string, Feature>();
     for (const feature of declared) {
       if (!isDeepStrictEqual(byName.get(feature.name) ?? feature, feature)) {

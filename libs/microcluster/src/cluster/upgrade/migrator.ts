@@ -13,6 +13,8 @@ import {
   type MigrationOptions,
   type SchemaTarget,
 } from '../../database/schema/migrations.js';
+import { featureProblems } from '../../database/schema/feature-problems.js';
+import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
 import type { SqlSession } from '../../database/sql/sql-session.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
@@ -65,14 +67,19 @@ export class Migrator {
   }
 
   /** Applies the migrations to a copy, with the checks of an upgrade. */
-  dryRunIn(
+  async dryRunIn(
     session: SqlSession,
     progress: DryRunProgress,
     options?: MigrationOptions,
   ): Promise<DryRunResult> {
-    return measureDeletions(session, progress, (observed) =>
+    const result = await measureDeletions(session, progress, (observed) =>
       this.applyIn(session, { ...options, ...observed, enforceClaims: true }),
     );
+    const runner = session.queryRunner;
+    const [problem] = runner ? (await featureProblems(runner, this.target)).values() : [];
+    if (problem !== undefined)
+      throw SchemaUpdateError.incomplete(this.target.external.length, problem);
+    return result;
   }
 
   /** Runs `work` with a session on `engine`, and closes the engine. */

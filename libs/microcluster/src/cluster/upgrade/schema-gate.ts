@@ -90,7 +90,8 @@ export class SchemaGate implements MarkedRelease {
     private readonly onUpgraded: OnUpgraded = () => undefined,
     private readonly features: Features = new Features(),
   ) {
-    const target = { extensions, external: args.migrations, features: features.all };
+    const { all, classes } = features;
+    const target = { extensions, external: args.migrations, features: all, classes };
     this.migrator = new Migrator(dataSource, target, args.logger);
     this.trials = new UpgradeTrials({ args, dataSource, migrator: this.migrator }, this);
     this.kinds = new Map(

@@ -1,10 +1,10 @@
 /** Compares the entities with the result of the migrations, and plans the migrations that are missing. */
 import { portedFrom } from '@microcluster/dqlite/internal';
-import type { Type } from '@nestjs/common';
 import { QueryFailedError, type DataSource, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
 import { trackMigration } from '../migration-checks/track-migration.js';
+import { featureProblems } from '../schema/feature-problems.js';
 import type { SchemaTarget } from '../schema/migrations.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
@@ -67,14 +67,12 @@ type Comparison = Omit<MigrationPlan, 'existing' | 'falseClaims'>;
 
 /**
  * @param dataSource has the application's entities, and an empty database that the caller discards
- * @param classes the application's providers and controllers, for the features' checks
  * @throws ConfigurationError if an existing migration fails, or if `request` does not fit the entities
  */
 export function planMigrations(
   dataSource: DataSource,
   release: SchemaTarget,
   request: PlanRequest = {},
-  classes: readonly Type[] = [],
 ): Promise<MigrationPlan> {
   return sessionsOf(dataSource)(async (session) => {
     const { queryRunner: runner } = session;
@@ -87,9 +85,7 @@ export function planMigrations(
     const all = without(dataSource.entityMetadatas, ofFeatures);
     const entities = all.filter((it) => replay.isOwn(it.tableName));
     const taken = await describeTakenNames(runner, without(all, entities));
-    const planner = new Planner(runner, entities, replay, () =>
-      checkFeatures(runner, release, classes),
-    );
+    const planner = new Planner(runner, entities, replay, () => featureProblems(runner, release));
     return {
       existing: release.external.map((it) => ({ name: it.name, kind: kindOf(it) })),
       falseClaims: replay.falseClaims,
@@ -105,7 +101,7 @@ class Planner {
     private readonly runner: QueryRunner,
     private readonly entities: readonly EntityMetadata[],
     private readonly replay: Replay,
-    private readonly featureProblems: () => Promise<ReadonlyMap<string, string>>,
+    private readonly checkFeatures: () => Promise<ReadonlyMap<string, string>>,
   ) {}
 
   /** @param taken describes the entities whose table belongs to another owner */
@@ -130,7 +126,7 @@ class Planner {
     ];
     const isNeeded = differences.length > 0 || request.acceptDrop?.[0] !== undefined;
     const doubts = describeAssumedFormats(formats, false);
-    const ofFeatures = await this.featureProblems();
+    const ofFeatures = await this.checkFeatures();
     const plan = {
       problems: [...faults, ...(await brokenTriggers(runner, stored)), ...ofFeatures.values()],
       differences,
@@ -157,7 +153,7 @@ class Planner {
     const transition = transitionSchema(stored, target, declared, obsolete);
     const trials = await runTrials(runner, [stored, transition, target]).catch(describeFailedTrial);
     if (typeof trials === 'string') return { ...plan, blockers: [trials] };
-    const caused = [...(await this.featureProblems())]
+    const caused = [...(await this.checkFeatures())]
       .filter(([subject]) => !ofFeatures.has(subject))
       .map(([, problem]) => `The migration would cause this problem: ${problem}`);
     if (caused.length > 0) return { ...plan, blockers: caused };
@@ -219,20 +215,6 @@ class Planner {
     this.replay.history.record('', effect);
     return renames;
   }
-}
-
-/** The results of the features' option `checkSchema`, by feature and table. */
-async function checkFeatures(
-  { manager }: QueryRunner,
-  { features = [] }: SchemaTarget,
-  classes: readonly Type[],
-): Promise<Map<string, string>> {
-  const problems = new Map<string, string>();
-  for (const { name, checkSchema } of features) {
-    for (const [table, problem] of (await checkSchema?.(manager, classes)) ?? [])
-      problems.set(`${name} ${table}`, problem);
-  }
-  return problems;
 }
 
 function describeBlockingView({ name }: { readonly name: string }): string {

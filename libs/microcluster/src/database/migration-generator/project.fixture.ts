@@ -54,7 +54,7 @@ export class Project implements Disposable {
 
   plan(entities: Entity[], request?: PlanRequest): Promise<MigrationPlan> {
     return this.open(`scratch-${this.databases++}`, entities, (source) =>
-      planMigrations(source, this.release(this.migrations), request, this.classes),
+      planMigrations(source, this.release(this.migrations), request),
     );
   }
 
@@ -115,7 +115,7 @@ export class Project implements Disposable {
   }
 
   private release(external: ExternalUpdate[]): SchemaTarget {
-    return { extensions: [], external, features: this.features };
+    return { extensions: [], external, features: this.features, classes: this.classes };
   }
 
   private async open<T>(

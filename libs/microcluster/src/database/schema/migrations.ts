@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { Type } from '@nestjs/common';
 import type { MigrationInterface } from 'typeorm';
 import type { Feature } from '../../settings/features.js';
 import { declarationOf } from '../../settings/migration-declarations.js';
@@ -57,6 +58,8 @@ export interface SchemaTarget extends MigrationOptions {
   /** The application's migrations in order. Version n is the nth entry. */
   readonly external: readonly ExternalUpdate[];
   readonly features?: readonly Feature[];
+  /** The application's providers and controllers, for the features' `checkSchema`. */
+  readonly classes?: readonly Type[];
   /** The time to record with each applied migration. Default: now. */
   readonly now?: Date;
 }

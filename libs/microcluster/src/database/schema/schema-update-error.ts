@@ -33,6 +33,12 @@ export class SchemaUpdateError extends Error {
     return new SchemaUpdateError(message, kind, version, true, { cause });
   }
 
+  /** A feature has found a problem in the result of the migrations up to `version`. */
+  static incomplete(version: number, problem: string): SchemaUpdateError {
+    const message = `This release would not work after its migrations, so nothing was changed. ${problem}`;
+    return new SchemaUpdateError(message, 'external', version, true);
+  }
+
   /** The database has migrations that this release does not know. */
   static tooNew(
     kind: SchemaKind,
