@@ -64,12 +64,11 @@ export class ServiceRuntime implements OnModuleDestroy {
       stopping.abort(shuttingDown());
       closing.abort(shuttingDown());
     });
-    const unlink = forwardAbort(closed, this.database.closed);
+    // Some work outlasts the workers, and `stop()` is skipped if a test kills the member.
+    closed.signal.addEventListener('abort', forwardAbort(closed, this.database.closed));
     const session = { stopping: stopping.signal, closing: closing.signal, closed: closed.signal };
     this.current = { session, stopping, closed };
-    this.done = Promise.all(
-      this.workers.map((worker) => inRootContext(() => worker(session))),
-    ).finally(unlink);
+    this.done = Promise.all(this.workers.map((worker) => inRootContext(() => worker(session))));
   }
 
   /** This is the first step of a shutdown. Work that started later might use providers that are already destroyed. */

@@ -4,7 +4,8 @@ import { Test } from '@microcluster/testing';
 import { ConsoleLogger, Injectable } from '@nestjs/common';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ServiceDatabase } from '../common/service-database.js';
-import { appModule, startMember } from '../services.fixture.js';
+import { ServiceRuntime } from '../common/service-runtime.js';
+import { appModule, startCluster, startMember } from '../services.fixture.js';
 import { LeaseExpiry } from './lease-expiry.js';
 import { LeaseNotices } from './lease-notices.js';
 import { LeaseTable } from './lease-table.js';
@@ -217,4 +218,13 @@ it('removes only the leases of its earlier processes when a member restarts', as
     await table.insert({ ...OF_OTHER_MEMBER, key: process ?? 'store', member: 'n3', process });
   await table.removeEarlier('n3', 'current');
   expect(await renewals()).toEqual({ current: 0, other: 0, store: 0 });
+});
+
+it('stops renewing when a member ends without its close hook', async () => {
+  const cluster = await startCluster({ imports: [LeasesModule] }, { members: 1 });
+  const { closed } = cluster.member(1).get(ServiceRuntime).session;
+
+  await cluster.kill(1);
+
+  await expect.poll(() => closed.aborted).toBe(true);
 });
