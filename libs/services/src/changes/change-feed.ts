@@ -138,12 +138,12 @@ export class ChangeFeed {
       throwIfAborted(signals);
       const page = await reading;
       if (page.triggers < TRIGGER_COUNT) await verify();
-      const keys = page.hasGap ? [] : page.keys.map((key) => table.toEntityKey<Entity>(key));
-      const isReset = page.hasGap || page.hasReset || keys.includes(undefined);
+      const isReset = page.hasGap || page.hasReset;
+      const keys = isReset ? [] : page.keys.map((key) => table.toEntityKey<Entity>(key));
       position = isReset ? page.head : page.next;
       const cursor = formatCursor(position);
       if (isReset) yield { cursor, reset: true };
-      else if (keys.length > 0) yield { cursor, keys: keys as RowKey<Entity>[] };
+      else if (keys.length > 0) yield { cursor, keys };
       // All watches poll at the same moments, so that they share that read too.
       const untilPollMs = POLL_INTERVAL_MS - (performance.now() % POLL_INTERVAL_MS);
       if (!isAfter(page.head, position)) await pause(untilPollMs, round.ended.signal, ...signals);

@@ -95,6 +95,9 @@ export class ChangeHandlers implements OnModuleInit {
   }
 
   private async step(handler: Handler): Promise<number> {
+    // The loop starts before `verify()` has run.
+    if (handler.position === undefined)
+      for (const use of handler.uses) await this.tables.require(use);
     const untilRetryMs = (): number => (handler.failure?.retryAt ?? Infinity) - performance.now();
     const { hasGap, hasReset, keys, head } = await this.log.read(
       handler.sources,

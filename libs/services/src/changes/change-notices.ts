@@ -2,6 +2,7 @@
 import { ClusterBus, ClusterState, LocalWrites } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { BackgroundLoops } from '../common/background-loop.js';
+import { SMALL_CLUSTER } from '../common/contention.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { pause } from '../common/signals.js';
 import { ChangeLog, isAfter, type Position, type Progress } from './change-log.js';
@@ -63,7 +64,9 @@ export class ChangeNotices {
     this.unreadWrites -= writes;
     this.announced = progress;
     if (progress.sources?.length !== 0) this.bus.emit(TOPIC, progress);
-    if (writes > 1) await pause(Math.min(writes, MAX_PAUSE_MS), closing);
+    // Every member reads the log after a notice, so a larger cluster gets fewer of them.
+    const factor = Math.max(1, this.cluster.trustedMembers.length / SMALL_CLUSTER);
+    if (writes > 1) await pause(Math.min(writes, MAX_PAUSE_MS) * factor, closing);
     return Infinity;
   }
 }

@@ -121,6 +121,20 @@ it('is added in an online upgrade, and sees the writes of members without it', a
   await expect.poll(() => reconciled.get(1)).toBe('rolled back');
 }, 120_000);
 
+it('rejects an upgrade whose handler has no watched table, before it migrates', async () => {
+  const old = { imports: [], migrations: [CREATE_DEVICES] };
+  const { cluster, restart } = await startReleases(old, { members: 2 });
+  const migrations = [CREATE_DEVICES, statements('DROP TABLE log')];
+
+  await expect(restart(1, { providers: recorders().providers, migrations })).rejects.toThrow(
+    /nothing was changed.*expand\(watchTable\('devices'\)\)/,
+  );
+
+  const { sql } = await restart(1, old);
+  expect(await sql('SELECT * FROM log')).toEqual([]);
+  expect(cluster.running).toHaveLength(2);
+}, 120_000);
+
 it('keeps a bounded log while no member runs the module, and delivers its deletes later', async () => {
   const { providers, reconciled } = recorders();
   const { restart } = await startReleases({}, { members: 1 });

@@ -42,8 +42,8 @@ function diagnoseTable({ problem, repair }: WatchProblem): CheckFinding {
     severity: 'critical',
     scope: 'cluster',
     problem,
-    summary: 'A watched table lacks a trigger, so changes are missed',
-    repair,
+    summary: 'The triggers of a watched table are missing or outdated',
+    repair: `A member with a handler for this table cannot restart until a release repairs it. ${repair}`,
   };
 }
 

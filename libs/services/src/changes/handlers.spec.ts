@@ -255,13 +255,15 @@ describe.each([
   ['Reconcile', Reconcile],
   ['OnChange', OnChange],
 ])('the start of an application with @%s() fails', (name, decorator) => {
-  const providers = [provider(decorator(Device), () => undefined)];
+  const runs = [];
+  const providers = [provider(decorator(Device), (context) => runs.push(context))];
 
   it('with the line to add if the table is not watched', async () => {
     captureLog();
     await expect(start({ providers, migrations: [CREATE_DEVICES] })).rejects.toThrow(
       /Handler.run\(\) needs the changes .* to the migrations: expand\(watchTable\('devices'\)\),/,
     );
+    expect(runs).toEqual([]);
   });
 
   it('if the entity has another primary key than the table', async () => {

@@ -1,13 +1,15 @@
 /** Turns the log's entries, and the rows of a table, into the jobs of a reconciler. */
 import { createHash } from 'node:crypto';
-import type { SchemaUpdate } from '@microcluster/nest';
+import { DqliteDataSource, isDqliteError } from '@microcluster/dqlite';
+import type { SchemaUpdate, SqlExecutor } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
 import { newJobId } from '../queue/job-id.js';
-import { JobInserts, type NewJob } from '../queue/job-inserts.js';
+import { upsertOf, type NewJob } from '../queue/job-inserts.js';
 import { QueueNotices } from '../queue/queue-notices.js';
 import { ChangeLog, PAGE_SIZE, type Position } from './change-log.js';
 import { keySql, parseKey, quoteName, type EntityKeys } from './row-keys.js';
+import { LOG } from './triggers.js';
 
 export const RECONCILERS_TABLE = 'cluster_reconcilers';
 
@@ -16,6 +18,18 @@ export const createReconcilers: SchemaUpdate = async (sql) => {
     `CREATE TABLE ${RECONCILERS_TABLE} (name TEXT PRIMARY KEY NOT NULL, state TEXT NOT NULL)`,
   );
 };
+
+/** The start of the name of each reconciler of a table. */
+export function jobPrefix(source: string): string {
+  return `reconcile:${source}:`;
+}
+
+/** After a change of the primary key, a stored key would identify no row, or the wrong one. */
+export async function discardKeys(sql: SqlExecutor, source: string): Promise<void> {
+  await sql.execute(`UPDATE ${LOG} SET row_key = NULL WHERE source = ?`, [source]);
+  for (const table of ['cluster_jobs', RECONCILERS_TABLE])
+    await sql.execute(`DELETE FROM ${table} WHERE instr(name, ?) = 1`, [jobPrefix(source)]);
+}
 
 /** How far the jobs of a reconciler have been added. */
 interface State {
@@ -72,7 +86,7 @@ export class ReconcilerJobs {
   constructor(
     private readonly database: ServiceDatabase,
     private readonly log: ChangeLog,
-    private readonly inserts: JobInserts,
+    private readonly dataSource: DqliteDataSource,
     private readonly notices: QueueNotices,
   ) {}
 
@@ -122,13 +136,11 @@ export class ReconcilerJobs {
 
   private async list({ source, columns }: EntityKeys, after: string): Promise<string[]> {
     const values = parseKey(after);
-    // A migration may have changed the primary key since the last page.
-    const isContinued = values.length === columns.length;
     const rows = await this.database.query<{ key: string }>(
       `SELECT ${keySql('t', columns)} AS key FROM ${quoteName(source)} AS t
-        WHERE ${isContinued ? `(${qualified(columns)}) > (${values.map(() => '?').join(', ')})` : 'true'}
+        WHERE ${values.length > 0 ? `(${qualified(columns)}) > (${values.map(() => '?').join(', ')})` : 'true'}
         ORDER BY ${qualified(columns)} LIMIT ${PAGE_SIZE}`,
-      isContinued ? values : [],
+      values,
     );
     return rows.map(({ key }) => key);
   }
@@ -145,14 +157,23 @@ export class ReconcilerJobs {
     const jobs = [...new Set([...changed, ...listed])].map((key) =>
       jobFor(name, key, isChanged.has(key)),
     );
-    const isStored = await this.database.transaction(async (manager) => {
-      const parameters = [name, expected, JSON.stringify(state)];
-      const { affected } = await this.database.execute(COMPARE_AND_SET, parameters, manager);
-      if (affected > 0) await this.inserts.insert(jobs, manager);
-      return affected > 0;
-    });
-    if (isStored && jobs.length > 0) this.notices.announce();
-    return isStored;
+    const [sql, parameters] = upsertOf(jobs);
+    try {
+      // A transaction would hold the write lock during its round trips.
+      await this.dataSource.batch([
+        {
+          sql: COMPARE_AND_SET,
+          parameters: [name, expected, JSON.stringify(state)],
+          expectAffected: 1,
+        },
+        { sql, parameters },
+      ]);
+    } catch (error) {
+      if (isDqliteError(error, 'UNEXPECTED_ROW_COUNT')) return false;
+      throw error;
+    }
+    if (jobs.length > 0) this.notices.announce();
+    return true;
   }
 }
 

@@ -21,7 +21,7 @@ import {
   type ReconcileRequest,
   type ReconcileSettings,
 } from './decorators.js';
-import { ReconcilerJobs, type KeyData } from './reconciler-jobs.js';
+import { jobPrefix, ReconcilerJobs, type KeyData } from './reconciler-jobs.js';
 import { foldName, type EntityKeys } from './row-keys.js';
 import { useOf, type Use } from './watch-problems.js';
 import { WatchedTables } from './watched-tables.js';
@@ -72,7 +72,7 @@ export class Reconcilers implements OnModuleInit {
   /** The name includes the table, so that a job never reaches a method that expects another table's key. */
   private nameOf({ label, options }: Method): string {
     const { entity } = useOf(this.dataSource, options.entities[0], `${label}()`);
-    return `reconcile:${foldName(entity.tableName)}:${options.name ?? label}`;
+    return jobPrefix(foldName(entity.tableName)) + (options.name ?? label);
   }
 
   private register(name: string, method: Method): void {
@@ -97,7 +97,6 @@ export class Reconcilers implements OnModuleInit {
 
   private async reconcile(reconciler: Running, { call }: Method, job: RunningJob): Promise<void> {
     const key = (await this.tableOf(reconciler)).toEntityKey((job.data as KeyData).key);
-    if (key === undefined) return;
     const request: ReconcileRequest = {
       key,
       get signal() {

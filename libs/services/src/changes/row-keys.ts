@@ -2,7 +2,7 @@
 import type { DataSource, EntityMetadata, FindOptionsWhere } from 'typeorm';
 import type { Parameter } from '../common/service-database.js';
 
-/** The primary columns of an entity, as `find()` returns them. It can be the `where` of a find method. */
+/** The primary columns of an entity, as `find()` returns them. It lacks the other properties, and can be the `where` of a find method. */
 export type RowKey<Entity> = Partial<Entity> & FindOptionsWhere<Entity>;
 
 const LITERALS = /X?'[^']*(?:''[^']*)*'|[^,]+/g;
@@ -46,10 +46,8 @@ export class EntityKeys {
     this.source = foldName(entity.tableName);
   }
 
-  /** @returns `undefined` for a key that was logged before a migration changed the primary key */
-  toEntityKey<Entity>(key: string): RowKey<Entity> | undefined {
+  toEntityKey<Entity>(key: string): RowKey<Entity> {
     const values = parseKey(key);
-    if (values.length !== this.columns.length) return undefined;
     const names = this.columns.map(foldName);
     const result = {};
     for (const column of this.entity.primaryColumns) {

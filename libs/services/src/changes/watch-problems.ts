@@ -7,8 +7,8 @@ import { foldName, quoteName } from './row-keys.js';
 import {
   faultyTriggers,
   readTables,
-  TRIGGER_COUNT,
   triggerName,
+  triggerNames,
   watchedColumns,
   type StoredTable,
 } from './triggers.js';
@@ -88,7 +88,7 @@ function problemOf(table: StoredTable | undefined, use: Use | undefined): WatchP
   if (table === undefined || Object.keys(table.triggers).length === 0) {
     return {
       problem: `${use?.user} needs the changes of the table ${quoteName(name)}, which is not watched`,
-      repair: `Append this line to the migrations: expand(${describeCall(name)}),`,
+      repair: `${table ? 'Append' : 'Add the migration that creates the table, and then append'} this line to the migrations: expand(${describeCall(name)}),`,
     };
   }
   return triggerProblem(table) ?? (use && keyProblem(table, use.entity));
@@ -97,30 +97,36 @@ function problemOf(table: StoredTable | undefined, use: Use | undefined): WatchP
 function triggerProblem(table: StoredTable): WatchProblem | undefined {
   const faulty = faultyTriggers(table);
   if (faulty.length === 0) return undefined;
+  const update = triggerName(table.name, 'update');
   const call = describeCall(table.name, watchedColumns(table));
   const subject = `The watched table ${quoteName(table.name)}`;
-  // The previous release may depend on a trigger that exists, so `expand()` could not replace it.
-  if (Object.keys(table.triggers).length + faulty.length > TRIGGER_COUNT) {
+  const stored = Object.keys(table.triggers);
+  const missing = faulty.filter((name) => !stored.includes(name));
+  // The previous release may depend on a trigger, so `expand()` can only add one, or add columns to it.
+  const isReplaced = (name: string): boolean =>
+    !triggerNames(table.name).includes(name) || (name !== update && faulty.includes(name));
+  const line = stored.some(isReplaced) ? call : `expand(${call})`;
+  if (missing.length === 0 || stored.some(isReplaced)) {
     return {
-      problem: `${subject} has triggers for an earlier name or definition, so changes can be missed`,
-      repair: `Append this line to the migrations: ${call},`,
+      problem: `${subject} has triggers for another name, key or set of columns, so changes can be missed`,
+      repair: `Append this line to the migrations: ${line},`,
     };
   }
-  const advice = faulty.includes(triggerName(table.name, 'update'))
-    ? `Repeat the option columns if it had one. To drop a watched column, first append a contract(watchTable()) without it`
-    : undefined;
   return {
-    problem: `${subject} lacks the trigger ${faulty.map(quoteName).join(' and ')}, so changes are missed`,
-    repair: `Append this line to the migrations: expand(${call}),${advice ? `\n  ${advice}` : ''}`,
+    problem: `${subject} lacks the trigger ${missing.map(quoteName).join(' and ')}, so changes are missed`,
+    repair: missing.includes(update)
+      ? `Before you drop a watched column, append contract(${call.slice(0, -1)}, { columns })) with the other columns. Otherwise append expand(${call}) with its earlier options`
+      : `Append this line to the migrations: ${line},`,
   };
 }
 
-function keyProblem({ name, key }: StoredTable, entity: EntityMetadata): WatchProblem | undefined {
+function keyProblem(table: StoredTable, entity: EntityMetadata): WatchProblem | undefined {
+  const { name, key } = table;
   const declared = entity.primaryColumns.map(({ databaseName }) => databaseName);
   const [stored, wanted] = [key, declared].map((it) => it.map(foldName).toSorted().join());
   if (stored === wanted) return undefined;
   return {
     problem: `The watched table ${quoteName(name)} has the primary key (${key.join(', ')}), but ${entity.name} has (${declared.join(', ')})`,
-    repair: 'Give both the same primary key',
+    repair: `Give both the same primary key. After a migration that changes the table's, append ${describeCall(name, watchedColumns(table))},`,
   };
 }

@@ -7,6 +7,7 @@ import {
 } from '../../../microcluster/src/database/migration-generator/project.fixture.js';
 import { parseFeature } from '../../../microcluster/src/settings/features.js';
 import { contract, expand } from '../../../microcluster/src/settings/migration-marks.js';
+import { QUEUE_FEATURES } from '../queue/job-schema.js';
 import { provider } from './changes.fixture.js';
 import { CHANGES_FEATURE } from './changes.module.js';
 import { OnChange, watchTable } from './index.js';
@@ -18,7 +19,7 @@ const HANDLERS = [provider(OnChange('devices'), () => undefined)];
 /** A project whose database has one device, and has been migrated. */
 async function watched(options?) {
   const project = Object.assign(new Project(), {
-    features: [parseFeature(CHANGES_FEATURE)],
+    features: [CHANGES_FEATURE, ...QUEUE_FEATURES].map(parseFeature),
     classes: HANDLERS,
   });
   await project.generate(devices());
@@ -143,6 +144,46 @@ describe.each([undefined, { columns: ['a'] }])('a table that is watched with %j'
   });
 });
 
+describe('the keys that are stored when a migration', () => {
+  const STORED = `SELECT row_key AS key FROM cluster_changes WHERE row_key IS NOT NULL
+    UNION ALL SELECT unique_key FROM cluster_jobs`;
+  async function withStoredKeys() {
+    const project = await watched();
+    project.migrations.push(sql(`UPDATE devices SET a = 'serial'`));
+    await project.query(`INSERT INTO cluster_jobs (id, name, state, priority, created_at, run_at, unique_key)
+      VALUES ('a', 'reconcile:devices:flash', 'waiting', 0, 0, 0, '1'), ('b', 'other', 'waiting', 0, 0, 0, 'other')`);
+    return project;
+  }
+
+  it('changes the primary key are discarded', async () => {
+    using project = await withStoredKeys();
+    const next = devices({ id: { type: 'integer' }, a: { type: 'text', primary: true } });
+    const { problems } = await project.generate(next);
+    expect(problems).toEqual([expect.stringContaining("append watchTable('devices'),")]);
+    project.migrations.push(watchTable('devices'));
+
+    expect(await project.query(STORED)).toEqual([{ key: 'other' }]);
+    expect(await project.faults(next)).toEqual([]);
+    expect((await project.logged('DELETE FROM devices')).at(-1)).toBe("'serial'");
+  });
+
+  it.each([
+    [
+      'rebuilds the table',
+      (project) => project.generate(devices({ b: { ...TEXT, default: 'b' } })),
+    ],
+    [
+      'renames the key',
+      (project) => project.migrations.push(sql('ALTER TABLE devices RENAME id TO n')),
+    ],
+  ])('%s stay', async (_, migrate) => {
+    using project = await withStoredKeys();
+    await migrate(project);
+
+    expect(await project.query(STORED)).toEqual([{ key: '1' }, { key: '1' }, { key: 'other' }]);
+  });
+});
+
 describe('the option columns', () => {
   it('can grow in an expand, and shrink only in a contract', async () => {
     using project = await watched({ columns: ['a'] });
@@ -160,7 +201,9 @@ describe('the option columns', () => {
   it('keeps the generator from dropping a watched column', async () => {
     using project = await watched({ columns: ['a', 'b'] });
     const next = [table('devices', { a: TEXT })];
-    await expect(project.generate(next)).rejects.toThrow('first append a contract(watchTable())');
+    await expect(project.generate(next)).rejects.toThrow(
+      `append contract(watchTable('devices', { columns })) with the other columns`,
+    );
 
     project.migrations.push(contract(watchTable('devices', { columns: ['a'] })));
     await project.generate(next);
@@ -183,6 +226,18 @@ describe('the option columns', () => {
 });
 
 describe('bad input', () => {
+  it("fails the check if a handler's table is new or not watched", async () => {
+    using project = Object.assign(await watched(), { migrations: [] });
+    const line = "this line to the migrations: expand(watchTable('devices')),";
+
+    const { problems } = await project.generate(devices());
+
+    expect(problems).toEqual([
+      expect.stringContaining(`creates the table, and then append ${line}`),
+    ]);
+    expect(await project.faults(devices())).toEqual([expect.stringContaining(`Append ${line}`)]);
+  });
+
   it.each([
     ['device', undefined, 'there is no table "device"'],
     ['v', undefined, 'A view or a virtual table cannot be watched'],

@@ -1,8 +1,9 @@
 /** The migration that watches a table, and the steps that keep its triggers right through later migrations. */
-import { inspect } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import { ConfigurationError, type SchemaUpdate, type SqlExecutor } from '@microcluster/nest';
 import { z } from 'zod';
 import { nameSchema, parse } from '../common/validation.js';
+import { discardKeys } from './reconciler-jobs.js';
 import { foldName, quoteName } from './row-keys.js';
 import {
   allColumnsTrigger,
@@ -69,11 +70,10 @@ export function describeCall(table: string, columns?: readonly string[]): string
  */
 export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<void>> {
   const read = () => readTables(sql.query.bind(sql));
-  const wereComplete = new Set<string>();
-  for (const table of (await read()).values()) {
+  const before = await read();
+  for (const table of before.values()) {
     const update = triggerName(table.name, 'update');
     const triggers = triggersOf(table, watchedColumns(table));
-    if (faultyTriggers(table).length === 0) wereComplete.add(identify(table));
     if (hasAllColumnsMark(table.triggers[update]))
       await replaceTrigger(sql, update, triggers.get(update) ?? '');
   }
@@ -82,16 +82,21 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       if (faultyTriggers(table).length > 0) continue;
       if (watchedColumns(table) === undefined)
         await replaceTrigger(sql, triggerName(source, 'update'), allColumnsTrigger(table));
+      const old = before.get(source);
+      const isContinuous = old?.id === table.id && faultyTriggers(old).length === 0;
+      // Without a rebuild, the text differs only because a key column has a new name.
+      if (!isContinuous && hasOtherKey(old, table)) await discardKeys(sql, source);
       // Rows may have changed while the triggers were absent, as they are during a rebuild.
-      if (!wereComplete.has(identify(table)))
+      if (!isContinuous || !isDeepStrictEqual(watchedColumns(old), watchedColumns(table)))
         await sql.execute(`INSERT INTO ${LOG} (source, row_key) VALUES (?, NULL)`, [source]);
     }
   };
 }
 
-/** Changes if the table is rebuilt, or is watched with other options. */
-function identify(table: StoredTable): string {
-  return comparable([table.id, ...triggersOf(table, watchedColumns(table)).values()].join());
+/** Compares the columns that the triggers log. */
+function hasOtherKey(old: StoredTable | undefined, table: StoredTable): boolean {
+  const [was, is = ''] = [old, table].map((it) => it?.triggers[triggerName(table.name, 'insert')]);
+  return was !== undefined && comparable(was) !== comparable(is);
 }
 
 async function replaceTrigger(sql: SqlExecutor, name: string, statement: string): Promise<void> {

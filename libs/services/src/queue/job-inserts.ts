@@ -1,7 +1,7 @@
 /** The statements of a producer. Each call is one write, so a failover can neither repeat it nor apply a part of it. */
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { NOW, ServiceDatabase, type Statement } from '../common/service-database.js';
 import { jsonRows, nextKey, READY_STATE } from './job-schema.js';
 import type { JobSettings } from './queue-options.js';
 
@@ -43,6 +43,12 @@ const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER}))
   FROM ${jsonRows('?', 'id', 'name', 'uniqueKey')} AS added
   WHERE NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE id = added.id)`;
 
+/** The statement that adds `jobs`. Its sender must then announce them. */
+export function upsertOf(jobs: readonly NewJob[]): Statement {
+  const replacing = jobs.filter(({ onDuplicate }) => onDuplicate === 'replace');
+  return [UPSERT, [JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]];
+}
+
 @Injectable()
 export class JobInserts {
   constructor(private readonly database: ServiceDatabase) {}
@@ -73,9 +79,8 @@ export class JobInserts {
     manager?: EntityManager,
   ): Promise<Map<string, string>> {
     const keyed = jobs.filter(({ uniqueKey }) => uniqueKey !== undefined);
-    const replacing = keyed.filter(({ onDuplicate }) => onDuplicate === 'replace');
     const rows = await this.database.executeAndRead<{ id: string; other: string }>(
-      [UPSERT, [JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]],
+      upsertOf(jobs),
       [DUPLICATES, [JSON.stringify(keyed, ['id', 'name', 'uniqueKey'])]],
       manager,
     );

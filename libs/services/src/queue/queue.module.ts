@@ -48,7 +48,7 @@ const CONFIGURED = Symbol('configured queue settings');
     JobQueue,
     QueueOperations,
   ],
-  exports: [JobQueue, JobInserts, JobRunner, QueueNotices],
+  exports: [JobQueue, JobRunner, QueueNotices],
 })
 export class QueueCoreModule {}
 
