@@ -19,6 +19,7 @@
  *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
  *                     m: a shop's requests, compared with plain Nest on Debian's PostgreSQL
  *                     n: joins, idle traffic and recovery times by the size of the cluster; needs root
+ *                     o: watches, compared with etcd, and the cost of watching a table
  *   --members 3,7,20  for case n: the sizes, from 3 to 50
  *   --rows read,...   for case m. read: a read with a relation
  *                     local: that read with consistency 'local', from 48 clients and from one
@@ -54,7 +55,7 @@ const flags = optionsOf(import.meta.filename, {
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n' },
+  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n,o' },
   members: { type: 'string', default: '3,7,20' },
   rows: { type: 'string', default: ROW_NAMES.join(',') },
   networks: { type: 'string', default: NETWORK_NAMES.join(',') },
@@ -141,6 +142,10 @@ if (cases.has('m')) {
 if (cases.has('n')) {
   const { measureSizes } = await import('./bench/size-cases.mjs');
   bySize = await measureSizes(directory, { sizes, log });
+}
+if (cases.has('o')) {
+  const { measureChanges } = await import('./bench/changes-cases.mjs');
+  results.push(...(await measureChanges(directory, { rounds, durationMs, log })));
 }
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);

@@ -29,8 +29,8 @@ export async function obtainEtcd(log) {
  * @param {string} directory an existing directory
  * @param {string} program see {@link obtainEtcd}
  * @param {() => string} value generates the value of each new key
- * @returns {Promise<{subject: import('./http-subjects.mjs').Subject, close: () => Promise<void>}>}
- *   `subject` is the leader
+ * @returns {Promise<{subject: import('./http-subjects.mjs').Subject, follower: string, close: () => Promise<void>}>}
+ *   `subject` is the leader, and `follower` the address of another member
  */
 export async function startEtcd(directory, program, value) {
   const addresses = await freeAddresses(6);
@@ -66,7 +66,7 @@ export async function startEtcd(directory, program, value) {
       at: { host, port: Number(port), isPlain: true },
       pids: processes.map(({ pid }) => pid),
     };
-    return { subject, close };
+    return { subject, follower: members.find((it) => it !== leader).client, close };
   } catch (error) {
     await close();
     throw error;

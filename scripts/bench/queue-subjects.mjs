@@ -1,11 +1,7 @@
 /** Starts the two queues under test, each in three processes. */
-import { join } from 'node:path';
 import { DqliteClient } from '@microcluster/dqlite';
 import { tunnelAs } from '../demo/leader.mjs';
-import { Member } from '../demo/member.mjs';
-import { freeAddresses } from '../demo/ports.mjs';
-import { root } from '../setup.mjs';
-import { formCluster } from './daemon-cluster.mjs';
+import { startChildCluster } from './child-cluster.mjs';
 import { startPostgres } from './postgres.mjs';
 import { startChild } from './remote-calls.mjs';
 
@@ -34,26 +30,22 @@ export const PROCESSES = 3;
  * @returns {Promise<QueueSubject & {database: DqliteClient}>} `database` has a single connection
  */
 export async function startClusterQueue(directory, queues, node, options) {
-  const addresses = await freeAddresses(PROCESSES);
-  const members = addresses.map((address, at) => {
-    const name = `q${at + 1}`;
-    return new Member({ name, address, root, stateDir: join(directory, name), env: process.env });
-  });
-  const env = { MICROCLUSTER_ENGINE: 'dqlite' };
-  const children = members.map(({ stateDir }, at) =>
-    startChild(MEMBER, { stateDir, options, handlers: handlersOf(queues, at) }, { node, env }),
+  const settingsOf = (at) => ({ options, handlers: handlersOf(queues, at) });
+  const { members, children, ...cluster } = await startChildCluster(
+    directory,
+    MEMBER,
+    settingsOf,
+    node,
   );
   let database;
   const close = async () => {
     await database?.close();
-    await Promise.all(children.map((child) => child.close()));
+    await cluster.close();
   };
   try {
-    await Promise.all(children.map(({ started }) => started));
-    await formCluster(members);
     database = new DqliteClient({
       dial: await tunnelAs(members[0]),
-      servers: () => addresses.map((address) => ({ address, role: 'voter' })),
+      servers: () => members.map(({ address }) => ({ address, role: 'voter' })),
       database: 'db.bin',
       poolSize: 1,
     });

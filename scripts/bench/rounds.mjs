@@ -66,7 +66,8 @@ function condensed(rounds) {
 }
 
 function ratio(own, base, key) {
-  return median(own.map((figures, round) => figures[key] / base[round][key]));
+  const ratios = own.map((figures, round) => figures[key] / base[round][key]);
+  return median(ratios.filter((value) => !Number.isNaN(value)));
 }
 
 function median(values) {
