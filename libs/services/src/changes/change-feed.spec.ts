@@ -250,7 +250,7 @@ describe('the end of a watch', () => {
 
   it('is an error for bad arguments, and in a transaction', async () => {
     const member = await start();
-    class Stranger {
+    class Unlisted {
       id = 1;
     }
 
@@ -258,7 +258,7 @@ describe('the end of a watch', () => {
       await expect(watch(member, { after })()).rejects.toThrow("after must be a batch's cursor");
     await expect(watch(member, { cursor: '0-1' })()).rejects.toThrow('Unrecognized key');
     await expect(watch(member, {}, null)()).rejects.toThrow('must be an entity');
-    await expect(watch(member, {}, Stranger)()).rejects.toThrow('watch() uses Stranger, which');
+    await expect(watch(member, {}, Unlisted)()).rejects.toThrow('watch() uses Unlisted, which');
     await expect(member.db.transaction(watch(member))).rejects.toThrow('Call watch() outside');
     for (const after of ['', '7', null, '0-999999999999999'])
       expect(ids(await watch(member, { after })())).toBe('reset');

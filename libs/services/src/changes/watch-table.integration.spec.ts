@@ -94,6 +94,16 @@ describe.each([undefined, { columns: ['a'] }])('a table that is watched with %j'
     expect(await project.faults(next)).toEqual([]);
   });
 
+  it('causes a reset if one upgrade stops and resumes the watch', async () => {
+    using project = await watched(options);
+    project.migrations.push(
+      sql('DROP TRIGGER cluster_changes_devices_update', `UPDATE devices SET a = 'unseen'`),
+      watchTable('devices', options),
+    );
+
+    expect(await project.logged()).toEqual(['reset']);
+  });
+
   it('accepts an online rebuild and a cascading foreign key', async () => {
     using project = await watched(options);
     const owner = { type: 'many-to-one', target: 'owners', onDelete: 'CASCADE' } as const;

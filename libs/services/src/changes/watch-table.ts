@@ -1,5 +1,5 @@
 /** The migration that watches a table, and the steps that keep its triggers right through later migrations. */
-import { inspect, isDeepStrictEqual } from 'node:util';
+import { inspect } from 'node:util';
 import { ConfigurationError, type SchemaUpdate, type SqlExecutor } from '@microcluster/nest';
 import { z } from 'zod';
 import { nameSchema, parse } from '../common/validation.js';
@@ -32,6 +32,12 @@ const optionsSchema = z.strictObject({
 });
 
 /**
+ * The tables that `watchTable()` has run for in a transaction of migrations. Their resets are logged at its end, because
+ * an `expand` that writes a row must check all foreign keys while other members wait.
+ */
+const newlyWatched = new WeakMap<SqlExecutor, Set<string>>();
+
+/**
  * Returns a migration that makes the database log the key of each inserted, updated and deleted row. A later call for
  * the same table replaces the options.
  *
@@ -52,6 +58,7 @@ export function watchTable(table: string, options: WatchTableOptions = {}): Sche
     for (const old of new Set([...Object.keys(stored.triggers), ...triggers.keys()]))
       await sql.execute(`DROP TRIGGER IF EXISTS ${quoteName(old)}`);
     for (const statement of triggers.values()) await sql.execute(statement);
+    newlyWatched.get(sql)?.add(foldName(name));
   };
   // Messages show a migration's name, and `microcluster dev` detects an edit by its text.
   Object.defineProperty(migration, 'name', { value: call });
@@ -71,6 +78,8 @@ export function describeCall(table: string, columns?: readonly string[]): string
 export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<void>> {
   const read = () => readTables(sql.query.bind(sql));
   const before = await read();
+  const watched = new Set<string>();
+  newlyWatched.set(sql, watched);
   for (const table of before.values()) {
     const update = triggerName(table.name, 'update');
     const triggers = triggersOf(table, watchedColumns(table));
@@ -87,7 +96,7 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       // Without a rebuild, the text differs only because a key column has a new name.
       if (!isContinuous && hasOtherKey(old, table)) await discardKeys(sql, source);
       // Rows may have changed while the triggers were absent, as they are during a rebuild.
-      if (!isContinuous || !isDeepStrictEqual(watchedColumns(old), watchedColumns(table)))
+      if (!isContinuous || watched.has(source))
         await sql.execute(`INSERT INTO ${LOG} (source, row_key) VALUES (?, NULL)`, [source]);
     }
   };
