@@ -16,7 +16,7 @@ import {
 import { CoreApi, ServeUnix } from '@microcluster/nest';
 import { FileStore, serveFile } from '@microcluster/services/files';
 import type { FastifyReply } from 'fastify';
-import { from, map, type Observable } from 'rxjs';
+import { map, type Observable } from 'rxjs';
 import { z } from 'zod';
 import { DocumentList } from './document-list.js';
 import type { Document } from './document.entity.js';
@@ -56,7 +56,7 @@ export class DocumentsController {
   /** Sends the whole list as a server-sent event, now and after each change. */
   @Sse('live')
   watchList(@SseSignal() signal: AbortSignal): Observable<MessageEvent> {
-    return from(this.list.watch(signal)).pipe(map((documents) => ({ data: documents })));
+    return this.list.watch(signal).pipe(map((documents) => ({ data: documents })));
   }
 
   @Get('summaries')

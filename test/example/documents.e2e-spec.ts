@@ -176,6 +176,14 @@ describe('microctl', () => {
   });
 });
 
+it('the live list shows a change that an operator makes with SQL', async () => {
+  const list = await watch(c2);
+
+  await c2.control('sql', 'UPDATE documents SET bytes = 7');
+
+  await expect.poll(list).toContainEqual(including({ bytes: 7 }));
+});
+
 it('a member shuts down gracefully while a client follows the live list', async () => {
   await expect.poll(await watch(c2)).toHaveLength(3);
   expect(await c2.stop(), await c2.log()).toEqual({ code: 0, signal: null });
