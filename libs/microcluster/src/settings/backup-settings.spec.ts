@@ -29,12 +29,14 @@ describe('the backup settings', () => {
 
   it('take each field from the option, then our variable, then the AWS variable', () => {
     const parsed = parseBackups(
-      { directory: '/b', keep: 3, s3: { region: 'option' } },
+      { directory: '/b', keep: 3, keepDaily: 0, s3: { region: 'option' } },
       {
         ...S3,
         ...KEYS,
         MICROCLUSTER_BACKUP_RECIPIENTS: `${RECIPIENT}, ${RECIPIENT}\r`,
         MICROCLUSTER_BACKUP_KEEP: '9',
+        MICROCLUSTER_BACKUP_KEEP_HOURLY: '48\r',
+        MICROCLUSTER_BACKUP_KEEP_DAILY: '9',
         MICROCLUSTER_BACKUP_INTERVAL: '6h\r',
         MICROCLUSTER_BACKUP_S3_REGION: 'ours',
         MICROCLUSTER_BACKUP_S3_ENDPOINT: 'https://ours.example:9000/',
@@ -44,6 +46,8 @@ describe('the backup settings', () => {
     expect(parsed).toMatchObject({
       directory: '/b',
       keep: 3,
+      keepHourly: 48,
+      keepDaily: 0,
       intervalMs: 21_600_000,
       recipients: [RECIPIENT, RECIPIENT],
       s3: { bucket: 'bucket', key: 'a', region: 'option', endpoint: 'https://ours.example:9000' },
@@ -64,6 +68,7 @@ describe('the backup settings', () => {
     ['MICROCLUSTER_BACKUP_INTERVAL', 'daily', 'MICROCLUSTER_BACKUP_INTERVAL: Invalid duration'],
     ['MICROCLUSTER_BACKUP_INTERVAL', '1ms', 'must be at least 1000 ms'],
     ['MICROCLUSTER_BACKUP_KEEP', '0', 'from 1 to 10,000'],
+    ['MICROCLUSTER_BACKUP_KEEP_DAILY', '30d', 'from 0 to 10,000'],
     ['AWS_REGION', 'host.example/', 'Invalid S3 region'],
     ['AWS_SECRET_ACCESS_KEY', '', 'are incomplete'],
     ['AWS_ACCESS_KEY_ID', '"hidden"', 'contain quotes'],

@@ -24,6 +24,8 @@ export interface ParsedBackups {
   readonly hasMixedRecipients?: boolean;
   readonly intervalMs: number;
   readonly keep: number;
+  readonly keepHourly?: number | undefined;
+  readonly keepDaily?: number | undefined;
 }
 
 const text = (error: string) => z.string({ error }).min(1, { error });
@@ -35,6 +37,8 @@ const milliseconds = (minimum: number, maximum: number) =>
 
 const KEEP_RANGE = { error: 'must be a whole number from 1 to 10,000' };
 const keepSchema = z.int(KEEP_RANGE).min(1, KEEP_RANGE).max(10_000, KEEP_RANGE);
+const PERIODS_RANGE = { error: 'must be a whole number from 0 to 10,000' };
+const periodsSchema = z.int(PERIODS_RANGE).min(0, PERIODS_RANGE).max(10_000, PERIODS_RANGE);
 const intervalSchema = milliseconds(1_000, 365 * 24 * HOUR_MS);
 
 const s3Options = z.strictObject(
@@ -69,6 +73,8 @@ export const backupOptions = z.object({
   recipients: z.array(z.string(), { error: 'must be an array of age public keys' }).optional(),
   intervalMs: intervalSchema.optional(),
   keep: keepSchema.optional(),
+  keepHourly: periodsSchema.optional(),
+  keepDaily: periodsSchema.optional(),
 });
 
 /**
@@ -111,6 +117,12 @@ export function parseBackups(
       options?.keep ??
       numberIn(environment, 'MICROCLUSTER_BACKUP_KEEP', Number, keepSchema) ??
       DEFAULT_KEEP,
+    keepHourly:
+      options?.keepHourly ??
+      numberIn(environment, 'MICROCLUSTER_BACKUP_KEEP_HOURLY', Number, periodsSchema),
+    keepDaily:
+      options?.keepDaily ??
+      numberIn(environment, 'MICROCLUSTER_BACKUP_KEEP_DAILY', Number, periodsSchema),
   };
 }
 

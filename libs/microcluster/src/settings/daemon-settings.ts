@@ -148,6 +148,12 @@ export interface BackupSettings {
    * `MICROCLUSTER_BACKUP_KEEP`, or else 7.
    */
   readonly keep?: number;
+  /**
+   * Also keeps the newest backup of this many hours, 0 to 10,000. Default: `MICROCLUSTER_BACKUP_KEEP_HOURLY`, or else 0.
+   */
+  readonly keepHourly?: number;
+  /** The same for days in UTC. Default: `MICROCLUSTER_BACKUP_KEEP_DAILY`, or else 0. */
+  readonly keepDaily?: number;
 }
 
 /** A bucket of Amazon S3 or of a compatible server. */

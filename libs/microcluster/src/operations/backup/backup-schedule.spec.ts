@@ -14,7 +14,7 @@ let leaders: string[];
 let events: string[];
 let stop: AbortController;
 
-function start(member: string, faults: Partial<BackupStorage> = {}): BackupSchedule {
+function start(member: string, faults: Partial<BackupStorage> = {}, settings = {}): BackupSchedule {
   const storage: BackupStorage = {
     location: 'shared',
     list: async () => [...files.keys()].map((name) => ({ name, size: 1 })),
@@ -35,7 +35,7 @@ function start(member: string, faults: Partial<BackupStorage> = {}): BackupSched
       isResponsible: async () => leaders.includes(member),
     },
     {
-      settings: { intervalMs: DAY, keep: 1, recipients: [] },
+      settings: { intervalMs: DAY, keep: 1, recipients: [], ...settings },
       isOpen: () => true,
       take: async () => Readable.from([]),
       publish: ({ name }) => void events.push(name),
@@ -71,6 +71,17 @@ describe('a schedule that the members share', () => {
     expect([...files.values()]).toEqual(['c1']);
     await vi.advanceTimersByTimeAsync(2 * MINUTE);
     expect([...files.values()]).toEqual(['c2']);
+  });
+
+  it('keeps hourly and daily backups', async () => {
+    start('c1', {}, { intervalMs: 20 * MINUTE, keepHourly: 2, keepDaily: 3 });
+    await vi.advanceTimersByTimeAsync(3 * DAY + 210 * MINUTE);
+    expect([...files.keys()].map((name) => /-(\d\dT\d\d)/.exec(name)?.[1])).toEqual([
+      '02T23',
+      '03T23',
+      '04T02',
+      '04T03',
+    ]);
   });
 
   it('is taken over if the leader does not take the backup', async () => {

@@ -8,7 +8,13 @@ import type { EventLogger } from '../../errors/log-events.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { ParsedBackups } from '../../settings/backup-settings.js';
 import type { FeatureEvent } from '../events/cluster-events.js';
-import { dueIn, expiredBackups, newestTime, scheduledName } from './decide-schedule.js';
+import {
+  dueIn,
+  expiredBackups,
+  newestTime,
+  scheduledName,
+  type ScheduleSettings,
+} from './decide-schedule.js';
 import type { Destination } from './destinations.js';
 import { ABANDONED_AFTER_MS, type BackupStorage, type Bytes } from './storage/backup-storage.js';
 
@@ -27,7 +33,7 @@ const ATTEMPT_TIMEOUT_MS = ABANDONED_AFTER_MS / 2;
 const MAX_REASON_LENGTH = 1_000;
 
 export interface ScheduleDeps {
-  readonly settings: Pick<ParsedBackups, 'intervalMs' | 'keep' | 'recipients'>;
+  readonly settings: ScheduleSettings & Pick<ParsedBackups, 'recipients'>;
   /** Whether there is an open database to back up. */
   readonly isOpen: () => boolean;
   readonly take: (signal: AbortSignal) => Promise<Readable>;

@@ -1,5 +1,6 @@
 /** Decides from a listing when the next scheduled backup is due, and which backups to delete. */
 
+const HOUR_MS = 3_600_000;
 const NAME =
   /^backup-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8}|[0-9a-f]{16})(?:-[0-9a-f]{6})?\.mcb(\.age)?$/;
 
@@ -44,6 +45,9 @@ function timeOfName(name: string, mark: string): number | undefined {
 export interface ScheduleSettings {
   readonly intervalMs: number;
   readonly keep: number;
+  /** Default 0. */
+  readonly keepHourly?: number | undefined;
+  readonly keepDaily?: number | undefined;
 }
 
 /** `mark` distinguishes this schedule's files from those of operators and other clusters. */
@@ -73,16 +77,29 @@ export function dueIn(names: readonly string[], now: number, schedule: Schedule)
 }
 
 /**
- * The backups to delete: all but the newest `keep`. Files dated in the future count as the oldest, because they predate
- * a backward clock change. Files that do not belong to this schedule are never included.
+ * The backups to delete. It keeps the newest `keep`, and the newest one of each of the last `keepHourly` hours and
+ * `keepDaily` days that have a backup, so an outage deletes nothing. Files dated in the future count as the oldest,
+ * because they predate a backward clock change. Files that do not belong to this schedule are never included.
  */
 export function expiredBackups(
   names: readonly string[],
   now: number,
-  { keep, mark }: Schedule,
+  { keep, keepHourly = 0, keepDaily = 0, mark }: Schedule,
 ): readonly string[] {
   const scheduled = names.filter((name) => timeOfName(name, mark) !== undefined).toSorted();
   const isFuture = (name: string): boolean => (timeOfName(name, mark) ?? 0) > now;
   const inOrder = [...scheduled.filter(isFuture), ...scheduled.filter((name) => !isFuture(name))];
-  return inOrder.slice(0, -keep);
+  const newestOfEach = (periodMs: number, count: number): string[] => {
+    const newest = new Map<number, string>();
+    for (const name of inOrder.toReversed()) {
+      const period = Math.floor((timeOfName(name, mark) ?? 0) / periodMs);
+      if (newest.size < count && !newest.has(period)) newest.set(period, name);
+    }
+    return [...newest.values()];
+  };
+  const kept = new Set([
+    ...newestOfEach(HOUR_MS, keepHourly),
+    ...newestOfEach(24 * HOUR_MS, keepDaily),
+  ]);
+  return inOrder.slice(0, -keep).filter((name) => !kept.has(name));
 }
