@@ -104,7 +104,7 @@ function call(listeners: ReadonlySet<() => void>): void {
   for (const listener of listeners) listener();
 }
 
-async function readSpace(directory: string): Promise<DiskSpace> {
+export async function readSpace(directory: string): Promise<DiskSpace> {
   const { bavail, blocks, bsize } = await statfs(directory);
   return { free: bavail * bsize, size: blocks * bsize };
 }

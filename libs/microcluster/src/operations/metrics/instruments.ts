@@ -27,6 +27,8 @@ export interface Instruments {
   readonly certificateExpiry: Gauge;
   readonly databaseSize: Gauge;
   readonly databaseDisk: Gauge;
+  readonly diskFree: Gauge;
+  readonly diskSize: Gauge;
   readonly backupTime: Gauge;
   readonly backupFailing: Gauge;
   readonly backupFailures: Counter;
@@ -70,6 +72,8 @@ export function createInstruments(registry: Registry): Instruments {
     certificateExpiry: gauge(METRICS.certificateExpiry),
     databaseSize: gauge(METRICS.databaseSize),
     databaseDisk: gauge(METRICS.databaseDisk),
+    diskFree: gauge(METRICS.diskFree),
+    diskSize: gauge(METRICS.diskSize),
     backupTime: gauge(METRICS.backupTime),
     backupFailing: gauge(METRICS.backupFailing),
     backupFailures: counter(METRICS.backupFailures),

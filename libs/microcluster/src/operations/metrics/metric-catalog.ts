@@ -121,6 +121,11 @@ export const METRICS = {
     'microcluster_database_disk_bytes',
     "Disk space used by this member's database files, including the Raft log and snapshots",
   ),
+  diskFree: gauge(
+    'microcluster_disk_free_bytes',
+    "Free space on the file system of this member's database",
+  ),
+  diskSize: gauge('microcluster_disk_size_bytes', 'Size of that file system'),
   backupTime: gauge(
     'microcluster_backup_newest_timestamp_seconds',
     'When the newest scheduled backup in `destination` (directory or s3) was taken, as a Unix timestamp; absent ' +

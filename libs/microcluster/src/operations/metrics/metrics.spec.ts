@@ -1,7 +1,8 @@
 /** The metrics of a complete application, as a scraper sees them. */
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readFile, statfs } from 'node:fs/promises';
 import { createServer, request, type IncomingMessage } from 'node:http';
+import { tmpdir } from 'node:os';
 import { Controller, Get, Injectable, Param } from '@nestjs/common';
 import { Gauge } from 'prom-client';
 import { DataSource } from 'typeorm';
@@ -88,12 +89,16 @@ describe('a member', () => {
     const positive = [
       'microcluster_database_size_bytes',
       'microcluster_database_disk_bytes',
+      'microcluster_disk_free_bytes',
       'microcluster_certificate_expiry_timestamp_seconds{certificate="server"}',
       'microcluster_certificate_expiry_timestamp_seconds{certificate="cluster"}',
       'microcluster_transaction_duration_seconds_count{kind="read",outcome="committed"}',
       'microcluster_transaction_duration_seconds_count{kind="transaction",outcome="committed"}',
     ];
     for (const name of positive) expect(samples.get(name), name).toBeGreaterThan(0);
+    const { blocks, bsize } = await statfs(tmpdir());
+    expect(samples.get('microcluster_disk_size_bytes')).toBe(blocks * bsize);
+    expect(samples.get('microcluster_disk_free_bytes')).toBeLessThan(blocks * bsize);
     const raw = [...samples.keys()].filter((key) => key.includes('/items/1'));
     expect(raw).toEqual([]);
   });

@@ -4,7 +4,9 @@ import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
+import type { DiskSpace } from '../../database/engine/decide-space.js';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import { readSpace } from '../../database/engine/space-guard.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { LeadershipTracker } from './leadership-tracker.js';
 
@@ -24,6 +26,7 @@ export interface MemberSnapshot {
   readonly leaderChanges: number;
   readonly bus?: Pick<BusTransport, 'totals' | 'links'> | undefined;
   readonly backups?: readonly BackupStatus[] | undefined;
+  readonly disk?: DiskSpace | undefined;
   /** Present only while the database engine is open. */
   readonly database:
     | {
@@ -64,10 +67,14 @@ export interface SnapshotSources {
  */
 export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnapshot> {
   const { identity, heartbeats, watch } = sources;
-  const [database, certificates] = await Promise.all([
+  const [database, certificates, disk] = await Promise.all([
     readDatabase(sources),
     // `readyz` reports invalid certificate files. They must not prevent the other metrics from being served.
     sources.certificates().catch(() => []),
+    // A full disk can keep the database from opening, and its directory does not exist before initialization.
+    readSpace(sources.databasePath)
+      .catch(() => readSpace(path.dirname(sources.databasePath)))
+      .catch(() => undefined),
   ]);
   const ageMs = heartbeats.heartbeatAgeMs;
   return {
@@ -79,6 +86,7 @@ export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnap
     leaderChanges: watch.leaderChanges,
     bus: sources.bus,
     backups: sources.backups?.status,
+    disk,
     database,
   };
 }

@@ -8,7 +8,7 @@ const ROLES = ['voter', 'stand-by', 'spare'];
 
 /** A value that is no longer known is removed, so that it does not go stale. */
 export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): void {
-  const { name, version, database, certificates } = snapshot;
+  const { name, version, database, certificates, disk } = snapshot;
   clearInstruments(to);
   to.info.set({ name, version, engine: database?.engine ?? '' }, 1);
   to.databaseOpen.set(Number(snapshot.databaseOpen));
@@ -18,6 +18,10 @@ export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): vo
   if (snapshot.heartbeatAgeSeconds !== undefined) to.heartbeatAge.set(snapshot.heartbeatAgeSeconds);
   for (const { name: certificate, expires } of certificates) {
     to.certificateExpiry.set({ certificate }, expires.getTime() / 1000);
+  }
+  if (disk !== undefined) {
+    to.diskFree.set(disk.free);
+    to.diskSize.set(disk.size);
   }
   if (database !== undefined) updateDatabaseInstruments(to, database);
   if (snapshot.bus !== undefined) updateBusInstruments(to, snapshot.bus);
@@ -87,8 +91,10 @@ function clearInstruments(to: Instruments): void {
   }
   to.engineInfo.reset();
   // Resetting a gauge without labels would set it to 0 instead of removing it.
-  const { heartbeatAge, poolSize, databaseSize, databaseDisk } = to;
-  for (const single of [heartbeatAge, poolSize, databaseSize, databaseDisk]) single.remove({});
+  const { heartbeatAge, poolSize, databaseSize, databaseDisk, diskFree, diskSize } = to;
+  for (const single of [heartbeatAge, poolSize, databaseSize, databaseDisk, diskFree, diskSize]) {
+    single.remove({});
+  }
 }
 
 function setCounter(counter: Counter, labels: Record<string, string>, value: number): void {
