@@ -88,6 +88,7 @@ export const GROUPS = {
       'test/membership/',
       'test/move/',
     ],
+    tools: ['keepalived'],
   },
   upgrades: {
     files: [
@@ -128,9 +129,11 @@ export const GROUPS = {
       'buildah',
       'docker-compose',
       'etcd',
+      'keepalived',
       'kubernetes-client',
       'kubernetes-server',
       'lintian',
+      'systemd',
     ],
   },
   interop: { files: ['test/interop/'] },

@@ -48,7 +48,7 @@ const launcher = (folder) => `#!/bin/sh
 root="$(dirname "$(readlink -f "$0")")/../root"
 libraries="$root/usr/lib/$(uname -m)-linux-gnu"
 export PATH="$PATH:$root/usr/bin:$root/bin"
-export LD_LIBRARY_PATH="$libraries:$root/usr/lib:$root/usr/lib/man-db"
+export LD_LIBRARY_PATH="$libraries:$root/lib/$(uname -m)-linux-gnu:$root/usr/lib:$root/usr/lib/man-db"
 export PERL5LIB="$root/usr/share/perl5:$libraries/perl5/5.36"
 exec "$root/${folder}/$(basename "$0")" "$@"
 `;

@@ -19,7 +19,9 @@ export const CI_TOOLS = {
   age: fromDebian('1.1.1', ['age', 'age-keygen']),
   buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
   chromium,
+  keepalived: fromDebian('1:2.2.7', ['keepalived'], 'usr/sbin'),
   lintian: fromDebian('2.116.3', ['lintian']),
   'mariadb-server-core': fromDebian('1:10.11', ['mariadbd'], 'usr/sbin'),
   'postgresql-15': fromDebian('15', ['initdb', 'postgres'], 'usr/lib/postgresql/15/bin'),
+  systemd: fromDebian('252', ['systemctl'], 'bin'),
 };

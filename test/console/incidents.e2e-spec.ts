@@ -1,6 +1,7 @@
 /** The cases that need a cluster of their own: another release, or formation. */
 import { randomBytes } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect } from 'vitest';
@@ -38,6 +39,28 @@ it('counts only the members that serve during an upgrade, and reports a failed o
   await expectUsable(page);
 });
 
+it('shows who holds the virtual address', async ({ page }) => {
+  // A daemon holds an address that its machine has, and these daemons share one machine.
+  const own = Object.values(networkInterfaces())
+    .flat()
+    .find((it) => !it.internal && it.family === 'IPv4');
+  const [address, holders] = own ? [own.address, 'c1 and c2'] : ['192.0.2.100', 'no member'];
+  const program = testProgram('test/status/marked-application');
+  await using cluster = await TestCluster.prepare(2, {
+    program,
+    env: { MICROCLUSTER_VIRTUAL_ADDRESS: address },
+  });
+  cluster.member(1).nextEnvironment['CONSOLE_ADDRESS'] = await freeAddress();
+  await Promise.all(cluster.members.map((member) => member.start()));
+  await cluster.member(1).bootstrap();
+  await cluster.join(cluster.member(2));
+
+  await redeem(page, await loginLink(cluster.member(1)));
+  await expect(page.getByRole('main')).toShow(`Virtual address ${address} on ${holders}`);
+  await expect(page.getByRole('main')).toShow(`holds the virtual address ${address}`);
+  await expectUsable(page);
+});
+
 it('shows an online upgrade, and when a rollback is no longer possible', async ({ page }) => {
   const program = testProgram('test/status/marked-application');
   await using cluster = await TestCluster.prepare(3, { program });
@@ -55,7 +78,7 @@ it('shows an online upgrade, and when a rollback is no longer possible', async (
     const panel = page.getByRole('region', { name: 'Upgrade in progress' });
     await expect(panel).toShow('c2: previous release');
     await expect(panel).toShow('dropFlag (contract)');
-    await expect(panel).toShow('Possible to a release with at least 1 migration');
+    await expect(panel).toShow('Possible to 1.1.0');
     await expectUsable(page);
   }
 

@@ -77,9 +77,7 @@ it(
     await dev.until(READY);
     await dev.until(/Unpinned notes: 1/);
     const [findLeader, kill, write] = await commandsBelow('Kill a member');
-    const address = (await run(findLeader)).trim().replace('leader is ', '');
-    const [, leader] = new RegExp(`(n\\d) .*member address ${address},`).exec(dev.output);
-
+    const [, leader] = /^Leader: (n\d)$/m.exec(await run(findLeader));
     await run(kill.replace('PID', String(dev.member(leader).pid)));
     const written = await run(leader === 'n2' ? write.replace('3001', '3000') : write);
 

@@ -1,5 +1,7 @@
 /** Follows one cluster through the states of upgrades. Each test continues where the previous one ended. */
 /* oxlint-disable vitest/expect-expect -- expectState() has the assertions. */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Microcluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
@@ -56,7 +58,7 @@ async function expectState(state: string, severities: string[], ...texts: string
 }
 
 it('reports a column that another member has dropped, until it is back', async () => {
-  await expectState('current', [], 'Rollback: Not possible');
+  await expectState('current', [], 'Rollback: No earlier version is on record');
   await c1.control('sql', 'ALTER TABLE notes DROP text');
   expect((await diagnose(c2)).findings).toContainEqual(
     expect.objectContaining({
@@ -73,14 +75,18 @@ it('shows a marked API extension', async () => {
     'mixed',
     ['info'],
     'c1 and c2 (1.1.0, 1 migration, without the API extension "due_dates")',
-    'Rollback: Possible',
+    'Rollback: Possible to the previous release',
   );
+});
+
+it('names the leader', async () => {
+  expect(await c2.control('status')).toContain(`\nLeader: ${(await cluster.leader()).name}\n`);
 });
 
 it('shows mixed releases', async () => {
   await roll([c3], { RELEASE: '2' });
   const line = 'Releases: c1 and c2 (1.1.0, 1 migration); c3 (2.1.0, 2 migrations)';
-  await expectState('mixed', ['info'], line, 'Possible to a release with at least 1 migration');
+  await expectState('mixed', ['info'], line, 'Rollback: Possible to 1.1.0');
   expect(await c1.control('status')).toContain(line);
   expect(JSON.parse(await c3.control('status', '--format', 'json'))).toMatchObject({
     releases: {
@@ -93,7 +99,7 @@ it('shows mixed releases', async () => {
 
 it('finds no problem after the upgrade, while a rollback is possible', async () => {
   await roll([c2, c1], { RELEASE: '2' });
-  await expectState('current', [], 'Pending: None. Rollback: Possible');
+  await expectState('current', [], 'Pending: None. Rollback: Possible to 1.1.0');
   expect(await c1.control('doctor')).toContain('Nothing is wrong');
 });
 
@@ -101,7 +107,12 @@ it('lets all members roll back onto the newer schema', async () => {
   await roll([c3], {});
   await expectState('mixed', ['info'], 'the newest is not on c3');
   await roll([c2, c1], {});
-  await expectState('rolled-back', ['info'], 'a newer schema than all members (2 migrations)');
+  await expectState(
+    'rolled-back',
+    ['info'],
+    'a newer schema than all members (2 migrations)',
+    'No earlier version',
+  );
 });
 
 it("shows that a library's contract waits for old and offline members", async () => {
@@ -130,10 +141,15 @@ it('reports a failed contract on every member, until it succeeds', async () => {
   const release = { RELEASE: '3', LIBRARY: '3' };
   await c1.control('sql', 'CREATE INDEX by_flag ON notes (flag)');
   await roll([c3, c2, c1], release);
-  await expectState('contract-failed', ['warning'], 'dropFlag (contract)', 'Rollback: Possible');
+  await expectState(
+    'contract-failed',
+    ['warning'],
+    'dropFlag (contract)',
+    'Rollback: Possible to 2.3.0, until',
+  );
   expect(JSON.stringify((await diagnose(c2)).findings)).toContain('by_flag');
   await c1.control('sql', 'DROP INDEX by_flag');
-  await expectState('current', [], 'Rollback: Not possible');
+  await expectState('current', [], 'Rollback: Not possible, because 2.3.0 lacks a migration');
 });
 
 it('gives the reason for a waiting upgrade', async () => {
@@ -159,4 +175,16 @@ it('passes rolloutz with what the database records while another member hangs', 
   } finally {
     c2.signal('SIGCONT');
   }
+});
+
+it('describes a new member before its first heartbeat, and a previous release that kept no history', async () => {
+  const program = testProgram('test/status/marked-application');
+  await using single = await TestCluster.form(1, { program, heartbeat: '1h' });
+  const [member] = single.members;
+  expect(await member.control('status')).toContain('Rollback: No earlier version is on record\n');
+  await member.stop();
+  await rm(join(member.stateDir, 'database/releases.json'));
+  member.nextEnvironment['RELEASE'] = '2';
+  await member.start();
+  expect(await member.control('status')).toContain('Rollback: Possible to the previous release\n');
 });

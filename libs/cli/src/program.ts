@@ -24,6 +24,7 @@ import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands, peek } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
+import { defineVirtualAddress } from './definitions/virtual-address.js';
 import { InterruptedError } from './errors.js';
 import { escapeLines, unescaped } from './output/escaping-terminal.js';
 import { CommandRun, type GlobalOptions } from './perform.js';
@@ -159,6 +160,7 @@ function defineCommands(
   defineTokens(program, definitions);
   if (!isAdded('secret')) defineSecret(program, terminal);
   if (!isAdded('formation')) defineFormation(program, definitions);
+  if (!isAdded('virtual-address')) defineVirtualAddress(program, definitions, terminal);
   defineCertificates(program, definitions);
   if (!isAdded('console')) defineConsole(program, definitions);
   if (!isAdded('api-tokens')) defineApiTokens(program, definitions);

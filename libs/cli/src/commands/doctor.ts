@@ -4,7 +4,7 @@ import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
-import { releaseLines } from '../output/release-lines.js';
+import { detailLines } from '../output/detail-lines.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import { withProgress } from '../progress.js';
@@ -94,7 +94,7 @@ function printContext(
     );
   }
   if (releases && (releases.state !== 'current' || releases.rollback_possible)) {
-    terminal.err(releaseLines(releases));
+    terminal.err(detailLines(releases.details));
   }
 }
 

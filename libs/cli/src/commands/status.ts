@@ -1,7 +1,7 @@
-/** `microctl status`: shows the members' releases, the pending migrations, and whether a rollback is possible. */
+/** `microctl status`: shows the members, the leader, the virtual address, and the state of an upgrade. */
 import type { Overview } from '@microcluster/nest/client';
 import { withCurrentDaemon } from '../connection.js';
-import { releaseLines } from '../output/release-lines.js';
+import { detailLines, type Detail } from '../output/detail-lines.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
@@ -11,7 +11,8 @@ export async function showStatus(settings: Settings, format: string): Promise<vo
   assertFormat(format);
   const { terminal } = settings;
   const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
-  const { initialized, members, problems, releases } = response as Overview;
+  const overview = response as Overview;
+  const { initialized, members, problems, releases } = overview;
   const listing = await render(format, {
     header: ['NAME', 'ROLE', 'STATUS', 'VERSION', 'MIGRATIONS'],
     rows: members.map((m) => [
@@ -24,11 +25,25 @@ export async function showStatus(settings: Settings, format: string): Promise<vo
     objects: response,
   });
   if (format !== 'table' && format !== 'compact') return terminal.out(listing);
-  terminal.out(initialized ? listing : 'The daemon is not a member of a cluster.\n');
-  if (releases) terminal.out(releaseLines(releases));
+  terminal.out(
+    initialized
+      ? listing + detailLines(rolesOf(overview))
+      : 'The daemon is not a member of a cluster.\n',
+  );
+  if (releases) terminal.out(detailLines(releases.details));
   else if (initialized && releases === null)
     terminal.out('Upgrade: Unknown, because the database did not respond in time\n');
   if (problems.some(({ severity }) => severity !== 'info')) {
     terminal.err('There are problems. To list them, run: microctl doctor\n');
   }
+}
+
+function rolesOf({ leader, virtual_addresses: addresses = [] }: Overview): Detail[] {
+  return [
+    { label: 'Leader', text: leader ?? 'None that this member can reach' },
+    ...addresses.map(({ address, holders }) => ({
+      label: 'Virtual address',
+      text: `${address} on ${holders.join(' and ') || 'no member that responds'}`,
+    })),
+  ];
 }

@@ -83,6 +83,7 @@ export type {
   OverviewReleases,
   OverviewSchema,
   OverviewUpgrade,
+  OverviewVirtualAddress,
   Problem,
   ProblemFix,
 } from '../protocol/overview.js';

@@ -149,6 +149,8 @@ export const WARNING_EVENTS = {
   'rejection-during-shutdown':
     'A promise rejection was unhandled during shutdown. Stop your timers in a shutdown hook.',
   'release-behind': 'The cluster runs a newer release. Upgrade this member.',
+  'release-not-recorded':
+    '`microctl status` will not name this release as the target of a rollback. Check the disk.',
   'removed-while-away':
     'This member was removed while stopped, or was restored from an old image. Join it with a new token, after `cluster remove` if it is still listed.',
   'rollback-failed':
@@ -203,6 +205,8 @@ export const WARNING_EVENTS = {
     'A database connection between two members was rejected. The other member reconnects.',
   'upgrade-notice-failed':
     'Another member was not told to recheck the schema versions. If it keeps waiting, run `microctl doctor`.',
+  'virtual-address-not-released':
+    'The machine kept the virtual address during a shutdown. Check keepalived, or remove the address with `ip`.',
   'withdrawal-failed': 'A failed join left an incomplete member, which the cluster will remove.',
 } satisfies Record<string, string>;
 

@@ -12,6 +12,7 @@ import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
 import { ManagementServer } from '../http/servers/management-server.js';
+import { VirtualAddress } from '../operations/virtual-address/virtual-address.js';
 
 /**
  * Starts the daemon once all routes are registered. It stops in the same phases as a plain Nest application: requests
@@ -46,6 +47,7 @@ export class DaemonLifetime
   }
 
   async beforeApplicationShutdown(): Promise<void> {
+    await this.modules.get(VirtualAddress).release();
     await this.schemaUpdates.close();
     await this.heartbeats.close();
     await this.daemon.drain();

@@ -70,11 +70,13 @@ function suchAs(ips: readonly string[], { port }: Address): string {
   return `, such as ${examples.map((ip) => `${ip}:${port}`).join(' or ')}`;
 }
 
-/** The IPs at which other machines may be able to reach this one. */
-export function ownIps(): readonly string[] {
+/** The IPs at which other machines may be able to reach this one, without the virtual address of `settings`. */
+export function ownIps(
+  settings: { readonly virtualAddress?: string | undefined } = {},
+): readonly string[] {
   return Object.values(interfaces())
     .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal }) => !internal)
+    .filter(({ internal, address }) => !internal && address !== settings.virtualAddress)
     .map(({ address }) => address);
 }
 

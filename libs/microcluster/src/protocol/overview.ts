@@ -20,6 +20,14 @@ export interface Overview {
   readonly releases?: OverviewReleases | null;
   /** In bytes. At `limit`, the first member lacks memory and rejects new rows. Earlier releases omit this field. */
   readonly database?: { readonly size: number | null; readonly limit: number | null };
+  /** Empty without a virtual address, and longer than one if the members' settings differ. Earlier releases omit this field. */
+  readonly virtual_addresses?: readonly OverviewVirtualAddress[];
+}
+
+export interface OverviewVirtualAddress {
+  readonly address: string;
+  /** The names of the responding members that hold it. There should be exactly one. */
+  readonly holders: readonly string[];
 }
 
 export interface OverviewQuorum {

@@ -95,7 +95,8 @@ export function parseFormation(
   return { name, address, founders, secretFile, joinOnly };
 }
 
-function parseFounders(list: string | Readonly<Record<string, string>>): readonly Founder[] {
+/** @throws InvalidValueError */
+export function parseFounders(list: string | Readonly<Record<string, string>>): readonly Founder[] {
   const entries = typeof list === 'string' ? splitFounders(list) : Object.entries(list);
   if (entries.length > MAX_FOUNDERS) {
     throw invalidFounders(

@@ -17,12 +17,13 @@ export interface IgnoredSetting {
 interface Enabled {
   readonly formation: ParsedFormation | undefined;
   readonly backups: ParsedBackups | undefined;
+  readonly virtualAddress: string | undefined;
 }
 
 export function findIgnoredSettings(
   options: Pick<DynamicSettings, 'formation' | 'backups'>,
   environment: Environment,
-  { formation, backups }: Enabled,
+  { formation, backups, virtualAddress }: Enabled,
 ): IgnoredSetting[] {
   const variables = (pattern: RegExp): string[] =>
     KNOWN_VARIABLES.filter((name) => pattern.test(name) && variableIn(environment, name));
@@ -55,6 +56,10 @@ export function findIgnoredSettings(
       ...variables(/^MICROCLUSTER_BACKUP_S3_/),
     ];
     found.push(...incomplete(given, 'Backups to S3 are off', 'MICROCLUSTER_BACKUP_S3_URL'));
+  }
+  if (virtualAddress === undefined) {
+    const given = variables(/^MICROCLUSTER_VIRTUAL_/);
+    found.push(...incomplete(given, 'The virtual address is off', 'MICROCLUSTER_VIRTUAL_ADDRESS'));
   }
   if (backups?.hasMixedRecipients === true) {
     found.push({

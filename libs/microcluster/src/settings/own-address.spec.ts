@@ -7,10 +7,14 @@ const GONE = '192.0.2.77:8443';
 const NOTHING = { address: undefined, listenAddress: undefined };
 
 function resolved(address: string, recorded: string, others: readonly string[]): Promise<string> {
-  return resolveOwnAddress(parseMemberAddresses({ address }, {}).address ?? '', {
-    recorded,
-    others,
-  });
+  return resolveOwnAddress(
+    parseMemberAddresses({ address }, {}).address ?? '',
+    {
+      recorded,
+      others,
+    },
+    {},
+  );
 }
 
 it.each([':9000', '0.0.0.0:9000', '[::]:9000'])(
@@ -28,7 +32,17 @@ it.each([GONE, 'n1.invalid:8443'])(
 );
 
 it('fails if there is no route to take an IP from', async () => {
-  await expect(resolveOwnAddress('0.0.0.0:1', { others: [] })).rejects.toThrow('has no route');
+  await expect(resolveOwnAddress('0.0.0.0:1', { others: [] }, {})).rejects.toThrow('has no route');
+});
+
+it('selects the virtual address neither as the recorded IP nor as a source IP', async () => {
+  const known = { recorded: '127.0.0.2:1', others: ['127.0.0.1:1'] };
+  expect(await resolveOwnAddress('0.0.0.0:1', known, { virtualAddress: '127.0.0.2' })).toBe(
+    '127.0.0.1:1',
+  );
+  await expect(
+    resolveOwnAddress('0.0.0.0:1', { others: known.others }, { virtualAddress: '127.0.0.1' }),
+  ).rejects.toThrow('has no route');
 });
 
 it('prefers the configured address to the recorded one', async () => {

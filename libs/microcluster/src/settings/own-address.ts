@@ -21,10 +21,10 @@ export interface KnownAddresses {
  * errors of {@link resolveOwnAddress}
  */
 export async function wantedAddress(
-  args: Pick<ParsedDaemonArgs, 'address' | 'listenAddress'>,
+  args: Pick<ParsedDaemonArgs, 'address' | 'listenAddress' | 'virtualAddress'>,
   member: Required<KnownAddresses>,
 ): Promise<string> {
-  if (args.address !== undefined) return resolveOwnAddress(args.address, member);
+  if (args.address !== undefined) return resolveOwnAddress(args.address, member, args);
   const recorded = Address.parse(member.recorded);
   if (args.listenAddress !== undefined || recorded.isHostName || (await isLocal(recorded))) {
     return member.recorded;
@@ -34,22 +34,30 @@ export async function wantedAddress(
 
 /**
  * Replaces a wildcard with an IP of this machine: the recorded IP if the machine still has it, and otherwise the source
- * IP of its route to the other members, or to the recorded IP. Any other address is returned unchanged.
+ * IP of its route to the other members, or to the recorded IP. It never selects the virtual address. Any
+ * other address is returned unchanged.
  *
  * @throws MicroclusterError `NO_OWN_ADDRESS` if there is no such route
  */
 export async function resolveOwnAddress(
   configured: string,
   { recorded, others }: KnownAddresses,
+  { virtualAddress }: Pick<ParsedDaemonArgs, 'virtualAddress'>,
 ): Promise<string> {
   const { isWildcard, port } = Address.parse(configured);
   if (!isWildcard) return configured;
   const withPort = (ip: string) => Address.parse(ip, { defaultPort: port }).toString();
   const before = recorded === undefined ? undefined : Address.parse(recorded);
-  if (before?.isHostName === false && (await isLocal(before))) return withPort(before.host);
+  if (
+    before?.isHostName === false &&
+    before.hostname !== virtualAddress &&
+    (await isLocal(before))
+  ) {
+    return withPort(before.host);
+  }
   for (const destination of [...others.map((text) => Address.parse(text)), before]) {
     const source = destination === undefined ? undefined : await sourceIpFor(destination);
-    if (source !== undefined) return withPort(source);
+    if (source !== undefined && source !== virtualAddress) return withPort(source);
   }
   throw new MicroclusterError('NO_OWN_ADDRESS', {});
 }

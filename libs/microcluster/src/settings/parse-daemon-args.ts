@@ -30,6 +30,7 @@ import {
 import { parseMemberAddresses, type MemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
+import { parseVirtualAddress, rejectSharedAddress } from './virtual-address-settings.js';
 
 /** The injection token of {@link ParsedDaemonArgs}. */
 export const DAEMON_ARGS = Symbol.for('@microcluster/nest:daemon-args');
@@ -67,6 +68,8 @@ interface ConvertedArgs extends MemberAddresses {
   readonly backups: ParsedBackups | undefined;
   /** `undefined` if neither the options nor the environment name the founders. */
   readonly formation: ParsedFormation | undefined;
+  /** The IP that keepalived moves between the members. */
+  readonly virtualAddress?: string | undefined;
   readonly ignoredSettings?: readonly IgnoredSetting[];
   readonly typeorm: TypeormArgs;
   /** Hook functions by name. */
@@ -270,6 +273,12 @@ export function parseDaemonArgs(
     recorded,
   });
   const backups = parseBackups(data.backups, environment);
+  const virtualAddress = parseVirtualAddress(environment);
+  rejectSharedAddress(virtualAddress, [
+    addresses.address ?? formation?.address ?? recorded?.address,
+    addresses.listenAddress,
+    ...(formation?.founders.map(({ address }) => address) ?? []),
+  ]);
   return {
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
@@ -278,7 +287,8 @@ export function parseDaemonArgs(
     preInitListenAddress: canonical(data.preInitListenAddress),
     backups,
     formation,
-    ignoredSettings: findIgnoredSettings(args, environment, { formation, backups }),
+    virtualAddress,
+    ignoredSettings: findIgnoredSettings(args, environment, { formation, backups, virtualAddress }),
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
     management: {

@@ -100,6 +100,7 @@ export const STATE_LAYOUT = {
   database: folder('database'),
   engine: file('engine', PRIVATE, inDatabase),
   failedMigrations: file('failed-updates', PRIVATE, inDatabase),
+  releaseHistory: file('releases.json', PRIVATE, inDatabase),
   newestServed: file('newest-served', PRIVATE, inDatabase),
   patch: file('patch.global.sql', PUBLIC),
   applyingPatch: file('patch.global.sql.applying', PRIVATE),

@@ -11,6 +11,7 @@ export interface Described extends Metadata {
 export interface ControlFields extends Described {
   readonly architecture: string;
   readonly depends: readonly string[];
+  readonly recommends?: readonly string[];
   readonly installedKiB: number;
 }
 
@@ -25,6 +26,7 @@ export function controlFile(fields: ControlFields): string {
     `Maintainer: ${fields.maintainer}`,
     `Installed-Size: ${fields.installedKiB}`,
     `Depends: ${fields.depends.join(', ')}`,
+    ...(fields.recommends === undefined ? [] : [`Recommends: ${fields.recommends.join(', ')}`]),
     'Section: net',
     'Priority: optional',
     ...(homepage === undefined ? [] : [`Homepage: ${homepage}`]),
@@ -92,6 +94,11 @@ under the user
 .BR ${serviceUser(name)} .
 .B ${name} \-\-help
 lists its options and environment variables.
+.PP
+If the environment file sets
+.BR MICROCLUSTER_VIRTUAL_ADDRESS ,
+.B ${name}\-virtual\-address.service
+runs keepalived, and one ready member holds that address.
 .SH FILES
 .TP
 .I /etc/${name}/${name}.env

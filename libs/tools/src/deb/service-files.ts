@@ -59,6 +59,42 @@ WantedBy=multi-user.target
 `;
 }
 
+/** Runs a keepalived of its own, with its own files, while the daemon runs and has a virtual address. */
+export function virtualAddressUnit(name: string): string {
+  return `[Unit]
+Description=Virtual address of a ${name} cluster
+Documentation=man:${name}(8)
+Wants=network-online.target
+After=network-online.target
+# keepalived stops after the daemon, which first closes its clients' connections and then gives up the address.
+PartOf=${name}.service
+Before=${name}.service
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+EnvironmentFile=-/etc/${name}/${name}.env
+ExecCondition=/bin/sh -c 'test -n "$$MICROCLUSTER_VIRTUAL_ADDRESS"'
+ExecStartPre=/bin/sh -c '/usr/bin/${name}ctl virtual-address config >%t/%N/keepalived.conf'
+# The environment may hold credentials, which keepalived and its checks must not inherit.
+ExecStart=/usr/bin/env -i PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin keepalived --vrrp --dont-fork --log-console --no-syslog --use-file %t/%N/keepalived.conf --pid %t/%N/keepalived.pid --vrrp_pid %t/%N/vrrp.pid
+Restart=always
+RestartSec=5s
+KillMode=mixed
+RuntimeDirectory=%N
+SyslogIdentifier=%N
+
+CapabilityBoundingSet=CAP_DAC_READ_SEARCH CAP_KILL CAP_NET_ADMIN CAP_NET_RAW CAP_SETGID CAP_SETUID
+NoNewPrivileges=yes
+PrivateDevices=yes
+PrivateTmp=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectKernelModules=yes
+ProtectSystem=strict
+`;
+}
+
 /** The conffile. It must not depend on the release, or dpkg would ask about an edited copy during an upgrade. */
 export function environmentFile(name: string): string {
   return `# The environment of ${name}.service. "${name} --help" lists all variables.

@@ -19,7 +19,12 @@ import { libraryDependencies } from './dpkg.js';
 import { dryRunScript } from './dry-run-script.js';
 import { maintainerScripts } from './maintainer-scripts.js';
 import type { Metadata } from './metadata.js';
-import { commandLineWrapper, environmentFile, serviceUnit } from './service-files.js';
+import {
+  commandLineWrapper,
+  environmentFile,
+  serviceUnit,
+  virtualAddressUnit,
+} from './service-files.js';
 
 const OWNER_ONLY = 0o600;
 
@@ -45,7 +50,7 @@ export async function writePackage(
   const programs = await root.folder('usr/bin');
   await symlink(bundle.replace('/usr', '..') + `/bin/${name}`, join(programs.root, name));
   await programs.write(`${name}ctl`, commandLineWrapper(name, bundle), EXECUTABLE);
-  await root.write(`usr/lib/systemd/system/${name}.service`, serviceUnit(name));
+  await writeUnits(await root.folder('usr/lib/systemd/system'), name);
   await root.write(`usr/share/${name}/dry-run`, dryRunScript(name, bundle), EXECUTABLE);
   const conffile = `etc/${name}/${name}.env`;
   await root.write(conffile, environmentFile(name), OWNER_ONLY);
@@ -57,7 +62,13 @@ export async function writePackage(
   const depends = ['adduser', ...libraries, ...settings.depends];
   await control.write(
     'control',
-    controlFile({ ...described, architecture, depends, installedKiB }),
+    controlFile({
+      ...described,
+      architecture,
+      depends,
+      recommends: ['curl', 'keepalived'],
+      installedKiB,
+    }),
   );
   await control.write('conffiles', `/${conffile}\n`);
   await control.write('md5sums', md5sums);
@@ -65,6 +76,14 @@ export async function writePackage(
     await control.write(script, text, EXECUTABLE);
   }
   return root;
+}
+
+async function writeUnits(units: FileTree, name: string): Promise<void> {
+  const optional = `${name}-virtual-address.service`;
+  await units.write(`${name}.service`, serviceUnit(name));
+  await units.write(optional, virtualAddressUnit(name));
+  const wants = await units.folder(`${name}.service.wants`);
+  await symlink(`../${optional}`, join(wants.root, optional));
 }
 
 async function writeDocuments(

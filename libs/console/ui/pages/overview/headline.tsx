@@ -36,6 +36,13 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
               {quorum.has_quorum && (
                 <Fact label="Failures tolerated" value={failuresTolerated(overview)} />
               )}
+              {overview.virtual_addresses?.map(({ address, holders }) => (
+                <Fact
+                  key={address}
+                  label="Virtual address"
+                  value={`${address} on ${holders.join(' and ') || 'no member'}`}
+                />
+              ))}
             </dl>
           )}
         </div>

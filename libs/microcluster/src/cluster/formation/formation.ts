@@ -213,7 +213,7 @@ export class Formation {
     const token = step.kind === 'join' ? step.token : '';
     try {
       const others = founders.map((founder) => founder.address);
-      const address = await resolveOwnAddress(settings.address, { others });
+      const address = await resolveOwnAddress(settings.address, { others }, this.deps.args);
       const control = { name, address, config: {}, bootstrap: token === '', join_token: token };
       await membership.initialize(control, daemon.signal);
       this.failures = 0;

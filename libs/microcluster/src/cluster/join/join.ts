@@ -46,7 +46,7 @@ export async function joinCluster(
   callerSignal: AbortSignal,
 ): Promise<void> {
   const decoded = decodeJoinToken(token);
-  requireReachable(Address.parse(request.address), decoded.joinAddresses, ownIps());
+  requireReachable(Address.parse(request.address), decoded.joinAddresses, ownIps(deps.args));
   await initializeMember(deps, 'join', request, callerSignal, (signal) =>
     joinSteps(deps, decoded, request, signal),
   );

@@ -6,6 +6,7 @@ import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
 import { resolveOwnAddress } from '../../settings/own-address.js';
+import { rejectSharedAddress } from '../../settings/virtual-address-settings.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
@@ -54,7 +55,7 @@ export class Membership {
     }
     const request = {
       name: parseMemberName(control.name),
-      address: parseMemberAddress(control.address, ownIps()).toString(),
+      address: parseMemberAddress(control.address, ownIps(this.deps.args)).toString(),
       config: control.config,
     };
     await this.checkAddress(request, signal);
@@ -80,8 +81,10 @@ export class Membership {
     { name, address }: InitializationRequest,
     signal: AbortSignal,
   ): Promise<void> {
-    const { address: setting = address, listenAddress } = this.deps.args;
-    const configured = await resolveOwnAddress(setting, { recorded: address, others: [] });
+    const { args } = this.deps;
+    const { address: setting = address, listenAddress } = args;
+    rejectSharedAddress(args.virtualAddress, [address]);
+    const configured = await resolveOwnAddress(setting, { recorded: address, others: [] }, args);
     // The member would move to the configured address at its next start.
     if (configured !== address) {
       throw new MicroclusterError('BAD_REQUEST', {

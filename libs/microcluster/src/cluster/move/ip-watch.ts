@@ -9,7 +9,10 @@ import type { Daemon } from '../member/daemon.js';
 import type { Peers } from '../peers/peers.js';
 
 export interface IpWatchDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'address' | 'heartbeatIntervalMs' | 'logger'>;
+  readonly args: Pick<
+    ParsedDaemonArgs,
+    'address' | 'virtualAddress' | 'heartbeatIntervalMs' | 'logger'
+  >;
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly peers: Pick<Peers, 'others'>;
   readonly daemon: Pick<Daemon, 'databaseStatus' | 'requestExit' | 'signal'>;
@@ -33,7 +36,7 @@ export class IpWatch {
       const recorded = identity.address;
       const others = peers.others().map(({ address }) => address);
       // A machine without any route may get its old IP back.
-      const current = await resolveOwnAddress(configured, { recorded, others }).catch(
+      const current = await resolveOwnAddress(configured, { recorded, others }, args).catch(
         () => recorded,
       );
       if (current === recorded) continue;

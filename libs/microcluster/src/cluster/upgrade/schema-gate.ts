@@ -48,6 +48,7 @@ import {
   requiredVersion,
   type MarkedRelease,
 } from './plan-upgrade.js';
+import { ReleaseHistory } from './release-history.js';
 import { rejectReplacedMigrations } from './replaced-migrations.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
@@ -75,6 +76,7 @@ export class SchemaGate implements MarkedRelease {
   readonly compatibility: Compatibility;
   private readonly migrator: Migrator;
   private readonly trials: UpgradeTrials;
+  private readonly history: ReleaseHistory;
   private waitingReason: string | undefined;
   private contractFailure: string | undefined;
 
@@ -94,6 +96,7 @@ export class SchemaGate implements MarkedRelease {
     const target = { extensions, external: args.migrations, features: all, classes };
     this.migrator = new Migrator(dataSource, target, args.logger);
     this.trials = new UpgradeTrials({ args, dataSource, migrator: this.migrator }, this);
+    this.history = new ReleaseHistory(args, this);
     this.kinds = new Map(
       [...this.migrator.lists].map(([owner, list]) => [owner, list.map(kindOf)]),
     );
@@ -112,6 +115,7 @@ export class SchemaGate implements MarkedRelease {
   async create(): Promise<void> {
     await this.apply();
     await this.write((executor) => this.announce(executor, BOOTSTRAP_MEMBER_ID));
+    await this.history.begin();
     await this.application.open();
   }
 
@@ -142,6 +146,7 @@ export class SchemaGate implements MarkedRelease {
     const state = await this.dataSource.withOptions({ internal: true }, () => this.state(signal));
     return {
       ...upgradeStatus(this.migrator.lists, state),
+      earlierReleases: this.history.earlierReleases(state),
       waitingReason: this.waitingReason,
       contractFailure: pendingVersions(this, state).size > 0 ? this.contractFailure : undefined,
     };
@@ -198,6 +203,7 @@ export class SchemaGate implements MarkedRelease {
       (failure) => waiting([], failure),
     );
     await this.advanceEpochAfterRecovery();
+    await this.history.save();
     await this.application.open();
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);
@@ -226,6 +232,7 @@ export class SchemaGate implements MarkedRelease {
   ): Promise<boolean> {
     const { args, dataSource, migrator } = this;
     const state = await this.state(signal);
+    await this.history.load(name, state);
     await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
     if (isOrdinaryRestart(name, this, state)) {
       // All members may start at once, and would spend most of their start waiting for the write lock.

@@ -4,6 +4,7 @@ import { migrationName } from '../../database/schema/migrations.js';
 import { schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
 import type { MigrationLists } from './migrator.js';
+import type { EarlierRelease } from './release-history.js';
 
 export interface SchemaStatus {
   /** Empty for the application. */
@@ -26,6 +27,7 @@ export interface UpgradeStatus {
   readonly schemas: readonly SchemaStatus[];
   /** The members that do not know the compatibility record. */
   readonly legacyMembers: readonly string[];
+  readonly earlierReleases?: readonly EarlierRelease[];
   /** Why this member's release needs the waiting upgrade. */
   readonly waitingReason?: string | undefined;
   /** The error of this member's last attempt to apply the pending `contract` migrations. */

@@ -8,6 +8,8 @@ import {
   setImmediate,
   setTimeout,
 } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import {
   isApplicationEventStream,
   isApplicationWebSocket,
@@ -34,6 +36,8 @@ interface Connection {
   webSocket?: Duplex;
   /** Whether the connection has received a request. */
   used: boolean;
+  /** Whether it closes after its current responses. */
+  draining: boolean;
   /** When it was accepted, in milliseconds on a monotonic clock. */
   readonly since: number;
 }
@@ -42,7 +46,6 @@ interface Connection {
 export class Connections {
   private readonly all = new Map<Socket, Connection>();
   private readonly byStream = new WeakMap<Duplex, Connection>();
-  private draining = false;
   /** Ends the wait of a drain. `undefined` if no drain is waiting. */
   private stopWaiting: (() => void) | undefined;
   /** The deadline of that wait, in milliseconds on a monotonic clock. */
@@ -60,6 +63,7 @@ export class Connections {
       responses: new Set(),
       upgraded: false,
       used: false,
+      draining: false,
       since: performance.now(),
     };
     this.all.set(raw, connection);
@@ -100,7 +104,7 @@ export class Connections {
     response.on('close', () => {
       connection.responses.delete(response);
       if (request instanceof RoutedRequest) request.onComplete?.();
-      if (this.draining && connection.responses.size === 0 && !connection.upgraded) {
+      if (connection.draining && connection.responses.size === 0 && !connection.upgraded) {
         // The response either had `Connection: close`, or sent its headers before the drain began.
         endSoon(connection.raw);
       }
@@ -130,23 +134,20 @@ export class Connections {
    * @returns the number of connections that were destroyed
    */
   async drain(deadlineMs: number): Promise<number> {
-    this.draining = true;
-    for (const connection of this.all.values()) {
-      if (deadlineMs > 0) connection.webSocket?.write(GOING_AWAY);
-      if (connection.responses.size === 0 && !connection.upgraded) {
-        if (deadlineMs > 0) closeIdle(connection);
-        else connection.raw.destroy();
-      }
-      for (const response of connection.responses) {
-        if (!response.headersSent) response.setHeader('Connection', 'close');
-        // The client will reconnect, to another member if necessary.
-        else if (isApplicationEventStream(response)) response.socket?.destroySoon();
-      }
-    }
+    for (const connection of this.all.values()) beginDrain(connection, deadlineMs);
     if (deadlineMs > 0) await this.empty(deadlineMs);
     const destroyed = this.all.size;
     for (const { raw } of this.all.values()) raw.destroy();
     return destroyed;
+  }
+
+  /** Like {@link drain}, for the connections that match. */
+  async drainSome(matches: (raw: Socket) => boolean, deadlineMs: number): Promise<void> {
+    const chosen = [...this.all.values()].filter(({ raw }) => matches(raw));
+    const closed = chosen.map(({ raw }) => new Promise((resolve) => raw.once('close', resolve)));
+    for (const connection of chosen) beginDrain(connection, deadlineMs);
+    await untilAbort(Promise.all(closed), timeLimit(deadlineMs));
+    for (const { raw } of chosen) if (this.all.has(raw)) raw.destroy();
   }
 
   /** Makes a drain in progress end within `deadlineMs` milliseconds. It never extends the deadline. */
@@ -205,6 +206,21 @@ export class Connections {
     });
     clearTimeout(this.deadlineTimer);
     this.stopWaiting = undefined;
+  }
+}
+
+/** Closes the connection if it is idle, and otherwise asks its client to leave. */
+function beginDrain(connection: Connection, deadlineMs: number): void {
+  connection.draining = true;
+  if (deadlineMs > 0) connection.webSocket?.write(GOING_AWAY);
+  if (connection.responses.size === 0 && !connection.upgraded) {
+    if (deadlineMs > 0) closeIdle(connection);
+    else connection.raw.destroy();
+  }
+  for (const response of connection.responses) {
+    if (!response.headersSent) response.setHeader('Connection', 'close');
+    // The client will reconnect, to another member if necessary.
+    else if (isApplicationEventStream(response)) response.socket?.destroySoon();
   }
 }
 

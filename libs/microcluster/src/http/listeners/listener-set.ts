@@ -259,6 +259,15 @@ export class ListenerSet {
   }
 
   /**
+   * Drains the connections that clients have made to one of this machine's IPs, and rejects later ones. The listeners
+   * keep serving at all other IPs.
+   */
+  async stopServingAt(ip: string, drainMs: number): Promise<void> {
+    const listeners = [...this.open.values(), ...this.retiring];
+    await Promise.all(listeners.map((listener) => listener.stopServingAt(ip, drainMs)));
+  }
+
+  /**
    * Like {@link close}, but drains in the background. The name and the address are free immediately. {@link closeAll}
    * waits for the drain, and may shorten it.
    */

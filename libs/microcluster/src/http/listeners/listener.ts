@@ -59,6 +59,8 @@ export class Listener {
   private readonly draining = new AbortController();
   private closing: Promise<number> | undefined;
   private isUnixSocket = false;
+  /** See {@link stopServingAt}. */
+  private closedIp: string | undefined;
 
   constructor(private readonly settings: ListenerSettings) {
     const { name, keyPair, limits, sink, isPublic = false } = settings;
@@ -166,6 +168,12 @@ export class Listener {
     return this.connections.waitForRequests(timeoutMs);
   }
 
+  /** See {@link ListenerSet.stopServingAt}. */
+  stopServingAt(ip: string, drainMs: number): Promise<void> {
+    this.closedIp = ip;
+    return this.connections.drainSome((raw) => isConnectedTo(raw, ip), drainMs);
+  }
+
   private async drainAndClose(drainMs: number): Promise<number> {
     this.draining.abort();
     // Do not wait for the callback, which would also wait for sockets that were passed to another process.
@@ -179,6 +187,10 @@ export class Listener {
 
   private accept(socket: Socket): void {
     if (this.draining.signal.aborted) {
+      socket.destroy();
+      return;
+    }
+    if (this.closedIp !== undefined && isConnectedTo(socket, this.closedIp)) {
       socket.destroy();
       return;
     }
@@ -242,6 +254,11 @@ export class Listener {
     markSocket(stream, this.identity);
     this.http.emit('connection', stream);
   }
+}
+
+/** A listener on `[::]` reports its IPv4 addresses in the mapped form. */
+function isConnectedTo({ localAddress }: Socket, ip: string): boolean {
+  return localAddress === ip || localAddress === `::ffff:${ip}`;
 }
 
 /**

@@ -23,6 +23,7 @@ const REFRESH_MS = 60_000;
 
 export interface ManagementServerDeps {
   readonly settings: ManagementSettings;
+  readonly virtualAddress?: string | undefined;
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
   readonly listeners: Pick<ListenerSet, 'openManagement' | 'addressOf' | 'setKeyPair' | 'has'>;
@@ -160,7 +161,9 @@ export class ManagementServer {
   }
 
   private loadKeyPair(address: string): Promise<KeyPair> {
+    const { virtualAddress } = this.deps;
     const names = [this.reachableHost(Address.parse(address)), ...this.configuredNames];
+    if (virtualAddress !== undefined) names.push(virtualAddress);
     return managementKeyPair(this.deps.state, names, currentDate());
   }
 
@@ -171,6 +174,6 @@ export class ManagementServer {
     if (member !== undefined && !member.isWildcard && (bound.isIpv6 || !member.isIpv6)) {
       return member.hostname;
     }
-    return ownIps().find((ip) => isIPv4(ip)) ?? '127.0.0.1';
+    return ownIps(this.deps).find((ip) => isIPv4(ip)) ?? '127.0.0.1';
   }
 }

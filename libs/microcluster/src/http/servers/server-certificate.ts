@@ -42,6 +42,7 @@ export async function chooseCertificate(
   address: string,
   directory: string,
   core: KeyPair,
+  virtualAddress?: string,
 ): Promise<ChosenCertificate> {
   const { name } = server;
   const custom = await loadKeyPair(directory, name);
@@ -52,7 +53,7 @@ export async function chooseCertificate(
       (await loadOrGenerateKeyPair(directory, name, {
         commonName: name,
         subject: { organization: name, commonName: hostname() },
-        alternatives: [hostname(), ...reachableAt(address)],
+        alternatives: [hostname(), ...reachableAt(address, virtualAddress)],
       }));
     return { source: 'dedicated', keyPair, ...(nameless !== undefined && { unused: nameless }) };
   }
@@ -66,8 +67,9 @@ export async function chooseCertificate(
   return { source: 'core', keyPair: core, unused };
 }
 
-/** The IPs at which a listener is reachable: its own, or all of this machine's if it listens on a wildcard address. */
-function reachableAt(address: string): readonly string[] {
+/** The IPs at which a listener is reachable: its own, or all that this machine can have if it listens on a wildcard address. */
+function reachableAt(address: string, virtualAddress: string | undefined): readonly string[] {
   const { hostname: ip, isWildcard } = Address.parse(address);
-  return isWildcard ? ownIps() : [ip];
+  if (!isWildcard) return [ip];
+  return virtualAddress === undefined ? ownIps() : [...ownIps({ virtualAddress }), virtualAddress];
 }

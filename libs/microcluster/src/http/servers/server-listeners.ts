@@ -244,9 +244,15 @@ export class ServerListeners {
   }
 
   private async keyPairOf(server: DeclaredServer, address: string): Promise<KeyPair> {
-    const { state, identity, logger } = this.deps;
+    const { args, state, identity, logger } = this.deps;
     const core = identity.hasCluster && this.initialized ? identity.cluster : identity.server;
-    const chosen = await chooseCertificate(server, address, state.certificatesPath, core);
+    const chosen = await chooseCertificate(
+      server,
+      address,
+      state.certificatesPath,
+      core,
+      args.virtualAddress,
+    );
     if (chosen.unused !== undefined) {
       const { name } = server;
       logger.warn({ event: 'certificate-files-unused', listener: name, reason: chosen.unused });

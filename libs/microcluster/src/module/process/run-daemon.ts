@@ -15,6 +15,7 @@ import {
 } from '../../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { Health } from '../../operations/health/health.js';
+import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { markDaemonProcess } from '../../settings/test-process.js';
@@ -247,6 +248,8 @@ async function closeAndExit(
       .logger.warn({ event: 'rejection-during-shutdown', error });
   });
   try {
+    // Before any shutdown hook, because clients of the address keep coming until it has moved.
+    await app?.get(VirtualAddress).release();
     // Nest's interfaces omit the parameter that its class has.
     const closable: { close(signal?: string): Promise<void> } | undefined = app;
     await closable?.close(signal);

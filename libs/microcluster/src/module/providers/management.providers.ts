@@ -55,9 +55,9 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
       listeners: ListenerSet,
       life: DaemonState,
     },
-    ({ args: { management, logger }, modules, life, ...deps }) => {
+    ({ args: { management, virtualAddress, logger }, modules, life, ...deps }) => {
       const settings = resolveManagement(management, declaredManagement(modules));
-      const server = new ManagementServer({ ...deps, settings, logger });
+      const server = new ManagementServer({ ...deps, settings, virtualAddress, logger });
       // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
       life.onTransition(({ name }) => {
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();

@@ -20,9 +20,11 @@ import {
 } from '../../operations/health/event-loop-monitor.js';
 import { Health } from '../../operations/health/health.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
-import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
+import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
+import { HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
+import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -34,9 +36,9 @@ export const MONITORING_PROVIDERS: Provider[] = [
   provide(
     AddressMonitor,
     { args: DAEMON_ARGS, identity: MemberIdentity, listeners: ListenerSet, runtime: MemberRuntime },
-    ({ args: { logger }, identity, listeners, runtime }) => {
+    ({ args: { logger, virtualAddress }, identity, listeners, runtime }) => {
       const boundAddress = () => listeners.addressOf(CORE_LISTENER);
-      const monitor = new AddressMonitor({ identity, boundAddress, logger });
+      const monitor = new AddressMonitor({ identity, boundAddress, virtualAddress, logger });
       // The monitor must see an IP before it is lost, also if no client probes the readiness.
       runtime.onRound(async () => void (await monitor.check()));
       return monitor;
@@ -97,11 +99,24 @@ export const MONITORING_PROVIDERS: Provider[] = [
       return metrics;
     },
   ),
+  provide(VirtualAddress, {
+    args: DAEMON_ARGS,
+    daemon: Daemon,
+    health: Health,
+    listeners: ListenerSet,
+  }),
   provide(
     MetricsListener,
-    { args: DAEMON_ARGS, metrics: Metrics, health: Health, inherited: InheritedSockets },
-    ({ args, metrics, health, inherited }) => {
-      const probes = new Map([
+    {
+      args: DAEMON_ARGS,
+      metrics: Metrics,
+      health: Health,
+      virtualAddress: VirtualAddress,
+      inherited: InheritedSockets,
+    },
+    ({ args, metrics, health, virtualAddress, inherited }) => {
+      const probes = new Map<string, Probe>([
+        [HOLDER_CHECK, () => virtualAddress.check()],
         ['/livez', async () => health.live()],
         ['/readyz', () => health.ready()],
         ['/rolloutz', () => health.rollout()],

@@ -17,6 +17,7 @@ import { DiagnosisDuty } from '../../operations/status/diagnosis-duty.js';
 import { MemberSurvey } from '../../operations/status/member-survey.js';
 import { ReleaseCheck } from '../../operations/status/release-check.js';
 import { StatusMemory } from '../../operations/status/status-memory.js';
+import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -39,6 +40,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     backups: ScheduledBackups,
     management: ManagementServer,
     entities: EntityCheck,
+    virtualAddress: VirtualAddress,
   }),
   EntityCheck,
   MemberSurvey,

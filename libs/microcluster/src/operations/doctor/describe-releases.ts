@@ -31,12 +31,7 @@ export function describeReleases(state: ReleaseState): OverviewReleases {
       { label: 'Upgrade', text: describePhase(state) },
       { label: 'Releases', text: describeMembers(state) },
       { label: 'Pending', text: pending === '' ? 'None' : pending },
-      {
-        label: 'Rollback',
-        text: canRollBack
-          ? describeRollback(schemas)
-          : 'Not possible to a release with fewer migrations',
-      },
+      { label: 'Rollback', text: describeRollback(state) },
     ],
   };
 }
@@ -109,17 +104,29 @@ function describePending(schemas: readonly OverviewSchema[]): string {
     .join(', ');
 }
 
-/** The cluster does not know which release came before, so the text states what that release must have. */
-function describeRollback(schemas: readonly OverviewSchema[]): string {
-  const limits = schemas
-    .filter((schema) => schema.feature === '' || allowsRollback(schema))
-    .map((schema) => migrations(schema, schema.oldest_compatible));
-  const hasLibraries = schemas.some(
-    (it) => it.feature !== '' && it.applied > 0 && !allowsRollback(it),
+/** Names the releases that members have run before, and those that members still serve with. */
+function describeRollback({ schemas, members }: ReleaseState): string {
+  const earlier = members.flatMap(({ upgrade }) => upgrade?.earlier ?? []);
+  const serving = members.filter((it) => it.isBehind && it.activity === 'serving');
+  const newest = members.filter(({ isBehind }) => !isBehind).map(({ version }) => version);
+  const targets = [...earlier.filter(({ usable }) => usable), ...serving].map(({ version }) =>
+    newest.includes(version ?? undefined) ? null : version,
   );
-  if (hasLibraries) limits.push('all other migrations of its libraries');
-  const ends = schemas.some(({ pending }) => pending.some(({ kind }) => kind !== 'expand'));
-  return `Possible to a release with at least ${formatList(limits)}${ends ? ', until the pending migrations run' : ''}`;
+  if (targets.length > 0) {
+    const ends = schemas.some(({ pending }) => pending.some(({ kind }) => kind !== 'expand'));
+    return `Possible to ${formatList(releaseNames(targets))}${ends ? ', until the pending migrations run' : ''}`;
+  }
+  const [last] = releaseNames(earlier.map(({ version }) => version));
+  return last === undefined
+    ? 'No earlier version is on record'
+    : `Not possible, because ${last} lacks a migration or an API extension that the cluster now needs`;
+}
+
+/** Newest first. A release without a version of its own is named only if there is no other. */
+function releaseNames(versions: readonly (string | null | undefined)[]): string[] {
+  const known = [...new Set(versions.filter((version) => typeof version === 'string'))];
+  if (known.length === 0 && versions.length > 0) return ['the previous release'];
+  return known.toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }));
 }
 
 function allowsRollback(schema: OverviewSchema): boolean {

@@ -22,6 +22,7 @@ import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkTrust } from './check-trust.js';
 import { checkUpgrade } from './check-upgrade.js';
 import { checkVersions } from './check-versions.js';
+import { checkVirtualAddress } from './check-virtual-address.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
 
@@ -43,6 +44,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkInitialized,
   checkFormation,
   checkOpenDatabases,
+  checkVirtualAddress,
   checkVersions,
   checkBackups,
   checkMembership,

@@ -19,6 +19,8 @@ export const presenceSchema = z.object({
   node_responds: z.boolean(),
   /** The address of the leader that the node follows; empty if there is none. */
   leader: z.string(),
+  /** Absent if the member has no virtual address. */
+  holds_virtual_address: z.boolean().optional(),
 });
 export type Presence = z.output<typeof presenceSchema>;
 

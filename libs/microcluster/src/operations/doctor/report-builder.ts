@@ -26,6 +26,7 @@ import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
 import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
@@ -70,6 +71,7 @@ export interface ReportBuilderDeps {
   readonly backups: { readonly status: BackupStatus[] };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
+  readonly virtualAddress: Pick<VirtualAddress, 'status'>;
 }
 
 export class ReportBuilder {
@@ -110,12 +112,14 @@ export class ReportBuilder {
     const { blockedBy = [] } = status;
     const { listenAddress } = this;
     const { url } = this.deps.management;
+    const virtualAddress = this.deps.virtualAddress.status;
     return {
       name: this.deps.identity.name,
       address: this.deps.identity.address,
       ...(listenAddress !== undefined && { listen_address: listenAddress }),
       ...(url !== undefined && { management_url: url }),
       ...(lostAddress !== undefined && { lost_address: lostAddress }),
+      ...(virtualAddress !== undefined && { virtual_address: virtualAddress }),
       version: this.deps.args.version,
       time: currentDate(),
       database_open: status.open,

@@ -85,6 +85,10 @@ export const memberReportSchema = goObject({
   lost_address: z.string().optional(),
   /** The URL of the management server, if the member has one. */
   management_url: z.string().optional(),
+  /** Absent if the member has none. `held` says whether one of the machine's interfaces has it now. */
+  virtual_address: z
+    .object({ address: z.string(), held: z.boolean(), keepalived_running: z.boolean() })
+    .optional(),
   version: textSchema,
   /** The member's clock when it built the report. */
   time: timeSchema,

@@ -13,6 +13,8 @@ export const upgradeReportSchema = z.object({
       pending: z.array(z.object({ version: z.int(), name: z.string(), kind: z.string() })),
     }),
   ),
+  /** The member's earlier releases, oldest first, and whether it could start with them. Absent if it knows none. */
+  earlier: z.array(z.object({ version: z.string().nullable(), usable: z.boolean() })).optional(),
   waiting_reason: z.string().optional(),
   /** A migration's error, which may contain application data. */
   contract_failure: z.string().optional(),
@@ -20,7 +22,7 @@ export const upgradeReportSchema = z.object({
 export type UpgradeReport = z.output<typeof upgradeReportSchema>;
 
 export function upgradeReportOf(status: UpgradeStatus): UpgradeReport {
-  const { schemas, waitingReason, contractFailure } = status;
+  const { schemas, earlierReleases = [], waitingReason, contractFailure } = status;
   return {
     schemas: schemas.map(({ feature, applied, oldestCompatible, members, pending }) => ({
       feature,
@@ -29,6 +31,9 @@ export function upgradeReportOf(status: UpgradeStatus): UpgradeReport {
       members: [...members],
       pending: [...pending],
     })),
+    ...(earlierReleases.length > 0 && {
+      earlier: earlierReleases.map(({ version, isUsable }) => ({ version, usable: isUsable })),
+    }),
     ...(waitingReason !== undefined && { waiting_reason: waitingReason }),
     ...(contractFailure !== undefined && { contract_failure: contractFailure }),
   };

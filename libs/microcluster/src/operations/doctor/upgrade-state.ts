@@ -85,7 +85,10 @@ export function isBlockedByUpgrade(facts: Facts, address: string): boolean {
 function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undefined {
   const { name, address, response } = member;
   const row = facts.table?.find((candidate) => sameAddress(candidate.address, address));
-  if (row !== undefined && isHalfJoined(row)) return undefined;
+  // Until the first heartbeat, only the database can tell the member that has bootstrapped from a joining one.
+  const recorded = response.kind === 'report' ? response.report.upgrade?.schemas[0]?.members : [];
+  const isSettled = recorded?.some((it) => it.name === name) === true;
+  if (row !== undefined && isHalfJoined(row) && !isSettled) return undefined;
   if (response.kind === 'report') {
     const { database_open: isOpen, database_status: status } = response.report;
     const activity = isOpen ? 'serving' : activityIn(status);

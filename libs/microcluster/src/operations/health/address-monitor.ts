@@ -42,15 +42,18 @@ export interface AddressMonitorDeps {
   readonly identity: { readonly address: string };
   /** The address that the Core API is bound to, or `undefined` while it is closed. */
   readonly boundAddress: () => string | undefined;
+  readonly virtualAddress?: string | undefined;
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
 }
 
 /** A socket stays bound when its IP is removed, and receives connections again when the IP returns. */
 export class AddressMonitor {
-  private readonly seen = new Set(ownIps());
+  private readonly seen: Set<string>;
   private isLost = false;
 
-  constructor(private readonly deps: AddressMonitorDeps) {}
+  constructor(private readonly deps: AddressMonitorDeps) {
+    this.seen = new Set(ownIps(deps));
+  }
 
   /** See {@link AddressMonitorDeps.boundAddress}. */
   get boundAddress(): string | undefined {
@@ -69,7 +72,7 @@ export class AddressMonitor {
   }
 
   private async findCause(): Promise<string | undefined> {
-    const current = ownIps();
+    const current = ownIps(this.deps);
     for (const ip of current) this.seen.add(ip);
     const former = [...this.seen].filter((ip) => !current.includes(ip));
     const listener = Address.tryParse(this.boundAddress ?? '');

@@ -27,7 +27,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
 
   /**
    * @param address `ip:port`, or `undefined` to disable the listener
-   * @param probes the health checks by path
+   * @param probes the health checks by path. One with a query takes precedence.
    * @param inherited existing listening sockets, one of which may already be bound to the address
    */
   constructor(
@@ -99,7 +99,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
 
   private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = ''] = (request.url ?? '').split('?');
-    const probe = this.probes.get(path);
+    const probe = this.probes.get(request.url ?? '') ?? this.probes.get(path);
     if (path !== PATH && probe === undefined) return end(response, 404, 'not found\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('Allow', 'GET, HEAD');

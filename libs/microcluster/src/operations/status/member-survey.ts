@@ -29,6 +29,7 @@ import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
 import { fetchPresence, localPresence, type Presence } from '../doctor/presence.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
+import { VirtualAddress } from '../virtual-address/virtual-address.js';
 
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
 const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8, split: 0.2 };
@@ -60,14 +61,22 @@ export class MemberSurvey {
     private readonly records: ClusterRecords,
     private readonly peers: Peers,
     private readonly reports: ReportBuilder,
+    private readonly virtualAddress: VirtualAddress,
   ) {
     this.split = new SplitProbe(daemon.signal, args);
   }
 
   /** This member's presence. */
-  presence(): Promise<Presence> {
+  async presence(): Promise<Presence> {
     const { args, daemon, runtime } = this;
-    return localPresence({ version: args.version, daemon, runtime }, this.limitMs('localNode'));
+    const held = this.virtualAddress.status?.held;
+    return {
+      ...(await localPresence(
+        { version: args.version, daemon, runtime },
+        this.limitMs('localNode'),
+      )),
+      ...(held !== undefined && { holds_virtual_address: held }),
+    };
   }
 
   /** Returns those of the named members that respond to this one. */

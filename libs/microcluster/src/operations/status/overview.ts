@@ -2,6 +2,7 @@
 import { sameAddress } from '../../protocol/address.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
 import { isZeroTime } from '../../protocol/time.js';
+import { virtualAddressesOf } from '../doctor/check-virtual-address.js';
 import { releasesOf } from '../doctor/describe-releases.js';
 import {
   byName,
@@ -64,6 +65,7 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     database: databaseOf(facts, members),
     upgrade: progressOf(facts),
     releases: releasesOf(facts),
+    virtual_addresses: virtualAddressesOf(facts),
   };
 }
 

@@ -15,6 +15,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'listen_address',
   'lost_address',
   'management_url',
+  'virtual_address',
   'version',
   'time',
   'database_open',

@@ -1,0 +1,25 @@
+/** The command that configures keepalived. It needs no daemon. */
+import type { Command } from 'commander';
+import { groupOf, strict } from '../command-line.js';
+import type { Terminal } from '../terminal.js';
+import type { Definitions } from './definitions.js';
+
+export function defineVirtualAddress(
+  program: Command,
+  { environment }: Definitions,
+  terminal: Terminal,
+): void {
+  const group = groupOf(
+    program.command('virtual-address').description('Manage the virtual address'),
+  );
+  strict(group.command('config'))
+    .description("Print keepalived's configuration for this machine")
+    .addHelpText('after', "\nRun it with the daemon's environment variables.")
+    .action(async (_options: unknown, command: Command) => {
+      const { keepalivedConfig } = await import('@microcluster/nest/internal/keepalived');
+      const { stateDir = environment['STATE_DIR'] } = command.optsWithGlobals<{
+        stateDir?: string;
+      }>();
+      terminal.out(await keepalivedConfig(environment, stateDir));
+    });
+}

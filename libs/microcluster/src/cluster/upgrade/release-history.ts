@@ -1,0 +1,125 @@
+/** Remembers the last releases that this member has served with, so that the status can name the targets of a rollback. */
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { isHalfJoined } from '../../database/schema/check-versions.js';
+import { schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
+import { APPLICATION } from '../../database/tables/compatibility-table.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { jsonFormat, StateFile } from '../../state/state-file.js';
+import { isOrdinaryRestart, planUpgrade, type MarkedRelease } from './plan-upgrade.js';
+
+/** The running release and five earlier ones. */
+const MAX_ENTRIES = 6;
+
+const entrySchema = z.object({
+  /** `null` for a release whose framework kept no history. */
+  version: z.string().nullable(),
+  internal: z.int(),
+  kinds: z.record(z.string(), z.array(z.enum(['expand', 'contract', 'unmarked']))),
+  extensions: z.array(z.string()).readonly(),
+  compatibility: z
+    .object({ requiredSchema: z.int(), optionalExtensions: z.array(z.string()).readonly() })
+    .optional(),
+});
+type Entry = z.output<typeof entrySchema>;
+
+/** Oldest first. Stored in the database directory, so that it is wiped together with the database. */
+const file = new StateFile<Entry[]>({
+  entry: STATE_LAYOUT.releaseHistory,
+  format: jsonFormat(z.array(entrySchema)),
+  onCorrupt: { action: 'ignore', includeReadErrors: true },
+});
+
+export interface EarlierRelease {
+  /** `null` if it is unknown, or the same as the running release's. */
+  readonly version: string | null;
+  /** Whether this member could start with it now. */
+  readonly isUsable: boolean;
+}
+
+export class ReleaseHistory {
+  private member = '';
+  private earlier: readonly Entry[] = [];
+
+  constructor(
+    private readonly args: Pick<ParsedDaemonArgs, 'stateDir' | 'version' | 'logger'>,
+    private readonly running: MarkedRelease,
+  ) {}
+
+  /** Call it before the member stores its release in the database, which may be the only record of the previous one. */
+  async load(member: string, state: SchemaState): Promise<void> {
+    this.member = member;
+    const stored = await file.read(this.directory);
+    const isKnown = stored !== undefined || isOrdinaryRestart(member, this.running, state);
+    const entries = isKnown ? (stored ?? []) : previousRelease(member, state);
+    // After a rollback, the later releases are no longer earlier ones.
+    const position = entries.findIndex((entry) => isDeepStrictEqual(entry, this.entry));
+    this.earlier = position === -1 ? entries : entries.slice(0, position);
+  }
+
+  /** Records that the running release serves. Never rejects, because the member does not need its history. */
+  async save(): Promise<void> {
+    const entries = [...this.earlier, this.entry].slice(-MAX_ENTRIES);
+    this.earlier = entries.slice(0, -1);
+    try {
+      if (!isDeepStrictEqual(await file.read(this.directory), entries)) {
+        await file.write(this.directory, entries);
+      }
+    } catch (error) {
+      this.args.logger.warn({ event: 'release-not-recorded', error });
+    }
+  }
+
+  /** Starts the history of a new cluster. */
+  begin(): Promise<void> {
+    this.earlier = [];
+    return this.save();
+  }
+
+  /** Oldest first. Each is judged by the decision that its own start would make. */
+  earlierReleases(state: SchemaState): EarlierRelease[] {
+    return this.earlier.map((entry) => ({
+      version: entry.version === this.args.version ? null : entry.version,
+      isUsable: Object.values(planUpgrade(this.member, releaseOf(entry), state).checks).every(
+        ({ kind }) => kind === 'proceed',
+      ),
+    }));
+  }
+
+  private get directory(): string {
+    return path.join(this.args.stateDir, STATE_LAYOUT.database.name);
+  }
+
+  private get entry(): Entry {
+    const { versions, kinds, extensions, compatibility } = this.running;
+    return {
+      version: this.args.version,
+      internal: versions.internal,
+      kinds: Object.fromEntries([...kinds].map(([owner, list]) => [owner, [...list]])),
+      extensions,
+      compatibility,
+    };
+  }
+}
+
+function releaseOf({ internal, kinds, extensions, compatibility }: Entry): MarkedRelease {
+  const versions = { internal, external: kinds[APPLICATION]?.length ?? 0 };
+  return { versions, kinds: new Map(Object.entries(kinds)), extensions, compatibility };
+}
+
+/** What the database records about the member's release, unless that release cannot serve on a newer schema. */
+function previousRelease(name: string, state: SchemaState): Entry[] {
+  const member = state.members.find((it) => it.name === name);
+  if (member?.compatibility === undefined || isHalfJoined(member)) return [];
+  // The kind of an applied migration has no effect, and a serving release has only contract migrations left.
+  const kinds = [...member.versions].map(([owner, length]) => [
+    owner,
+    Array.from({ length }, (_, at) =>
+      at < schemaOf(state, owner).applied ? 'unmarked' : 'contract',
+    ),
+  ]);
+  const { schemaInternal: internal, extensions = [], compatibility } = member;
+  return [{ version: null, internal, kinds: Object.fromEntries(kinds), extensions, compatibility }];
+}

@@ -1,0 +1,81 @@
+/** Checks that exactly one member holds the virtual address, and that the others could take it over. */
+import type { OverviewVirtualAddress } from '../../protocol/overview.js';
+import { abbreviatedList, byName, reportersOf } from './fact-queries.js';
+import type { Facts } from './facts.js';
+import type { Finding } from './finding.js';
+
+const SEE_LOG = "With the Debian package, run: journalctl --unit '*-virtual-address*'";
+
+/** The addresses in the members' settings. There is more than one only if the settings differ. */
+export function virtualAddressesOf(facts: Facts): OverviewVirtualAddress[] {
+  const reported = reportersOf(facts)
+    .toSorted(byName)
+    .flatMap(({ name, report }) =>
+      report.virtual_address ? { name, ...report.virtual_address } : [],
+    );
+  return [...new Set(reported.map(({ address }) => address))].map((address) => ({
+    address,
+    holders: reported.filter((it) => it.address === address && it.held).map(({ name }) => name),
+  }));
+}
+
+export function checkVirtualAddress(facts: Facts): Finding[] {
+  const addresses = virtualAddressesOf(facts);
+  const isComplete = reportersOf(facts).length === facts.members.length;
+  const findings = [
+    ...stoppedKeepaliveds(facts),
+    ...differentSettings(addresses),
+    ...addresses.flatMap((address) => wrongHolders(address, isComplete)),
+  ];
+  return findings.map((finding) => ({ check: 'virtual-address', member: '', ...finding }));
+}
+
+type Problem = Pick<Finding, 'severity' | 'problem' | 'repair'> & { readonly member?: string };
+
+function wrongHolders(
+  { address, holders }: OverviewVirtualAddress,
+  isComplete: boolean,
+): Problem[] {
+  if (holders.length === 1) return [];
+  if (holders.length > 1) {
+    return [
+      {
+        severity: 'critical',
+        problem: `More than one member holds the virtual address ${address}: ${abbreviatedList(holders)}`,
+        repair:
+          'Check that keepalived runs on them with the same MICROCLUSTER_VIRTUAL_ROUTER_ID, and that their network and firewalls pass VRRP (IP protocol 112)',
+      },
+    ];
+  }
+  return [
+    {
+      // A member that did not report may be the holder.
+      severity: isComplete ? 'critical' : 'warning',
+      problem: `No member ${isComplete ? '' : 'that responds '}holds the virtual address ${address}`,
+      repair: `Check that keepalived runs on the members, and that no other machine claims the address. ${SEE_LOG}`,
+    },
+  ];
+}
+
+function stoppedKeepaliveds(facts: Facts): Problem[] {
+  return reportersOf(facts)
+    .filter(({ report }) => report.virtual_address?.keepalived_running === false)
+    .map(({ name }) => ({
+      severity: 'warning',
+      member: name,
+      problem: `${name} cannot take over the virtual address, because keepalived does not check its daemon`,
+      repair: `Start keepalived on ${name}, and check MICROCLUSTER_METRICS. ${SEE_LOG}`,
+    }));
+}
+
+function differentSettings(addresses: readonly OverviewVirtualAddress[]): Problem[] {
+  if (addresses.length <= 1) return [];
+  return [
+    {
+      severity: 'warning',
+      problem: `The members have different virtual addresses: ${abbreviatedList(addresses.map(({ address }) => address))}`,
+      repair:
+        'Give all members the same MICROCLUSTER_VIRTUAL_ADDRESS, and restart them one at a time',
+    },
+  ];
+}

@@ -1,0 +1,73 @@
+/** Writes keepalived's configuration. Pure. */
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { quoted } from '../../protocol/operator-input/typed-word.js';
+import { CHECK_INTERVAL_MS, FAILURES_TO_ACT, HOLDER_CHECK } from './holder-check.js';
+
+/** keepalived has no escapes, and gives white space, quotes, braces, `#`, `!`, `$` and `~` a meaning. */
+const PLAIN_WORD = /^[\w/[][\w./:[\]+-]*$/;
+
+export interface KeepalivedSettings {
+  readonly address: string;
+  readonly device: string;
+  readonly routerId: number;
+  /** The `ip:port` at which this machine reaches the daemon's probes. */
+  readonly probes: string;
+  /** The absolute paths of these programs. */
+  readonly curl: string;
+  readonly setpriv: string;
+}
+
+/** @throws InvalidValueError if a value could change the meaning of the configuration */
+export function renderConfig(settings: KeepalivedSettings): string {
+  const { address, device, routerId, probes, curl, setpriv } = settings;
+  const unsafe = [address, device, probes, curl, setpriv].find((word) => !PLAIN_WORD.test(word));
+  if (unsafe !== undefined) {
+    throw new InvalidValueError(
+      `keepalived's configuration cannot contain ${quoted(unsafe)}; use a name with only letters, digits, dots, hyphens and underscores`,
+    );
+  }
+  const interval = CHECK_INTERVAL_MS / 1_000;
+  // With another script_user than root, `keepalived --config-test` of version 2.2.7 terminates itself.
+  const asNobody = `${setpriv} --reuid 65534 --regid 65534 --clear-groups`;
+  const check = (path: string): string =>
+    `script "${asNobody} ${curl} --disable --silent --fail --globoff --noproxy * --max-time ${0.9 * interval} --output /dev/null http://${probes}${path}"
+  interval ${interval}
+  fall ${FAILURES_TO_ACT}
+  init_fail`;
+  return `global_defs {
+  vrrp_version 3
+  enable_script_security
+  script_user root
+  dynamic_interfaces
+}
+
+# A machine gives up the address if its daemon is dead, shutting down, or not a member.
+vrrp_script member_live {
+  ${check(HOLDER_CHECK)}
+}
+
+# A ready member is preferred, but one member holds the address even without a quorum.
+vrrp_script member_ready {
+  ${check('/readyz')}
+  weight 50
+}
+
+vrrp_instance cluster {
+  state BACKUP
+  interface ${device}
+  virtual_router_id ${routerId}
+  priority 100
+  advert_int 0.5
+  # After a partition, this makes the remaining holder announce itself to the other one's clients.
+  higher_prio_send_advert true
+  # The machine must never use the address as the source of its own connections.
+  virtual_ipaddress {
+    ${address.includes(':') ? `${address}/128 preferred_lft 0` : `${address}/32`}
+  }
+  track_script {
+    member_live
+    member_ready
+  }
+}
+`;
+}

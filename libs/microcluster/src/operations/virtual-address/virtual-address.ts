@@ -1,0 +1,76 @@
+/** The daemon's part in the virtual address. It answers keepalived's check, and never changes an interface itself. */
+import { performance, sleep } from '@microcluster/dqlite/internal/timers';
+import type { Daemon } from '../../cluster/member/daemon.js';
+import type { ListenerSet } from '../../http/listeners/listener-set.js';
+import { ownIps } from '../../protocol/member-address.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { MemberReport } from '../doctor/report.js';
+import type { HealthReport } from '../health/health-report.js';
+import type { Health } from '../health/health.js';
+import { CHECK_INTERVAL_MS, FAILURES_TO_ACT } from './holder-check.js';
+
+/** How long requests in flight may take before the address moves. The check waits meanwhile, and must not time out. */
+const DRAIN_MS = CHECK_INTERVAL_MS / 2;
+const RELEASE_TIMEOUT_MS = (FAILURES_TO_ACT + 2) * CHECK_INTERVAL_MS;
+/** After this long without a check, keepalived counts as stopped. */
+const SILENCE_MS = 10 * CHECK_INTERVAL_MS;
+const POLL_MS = 20;
+
+export interface VirtualAddressDeps {
+  readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'logger'>;
+  readonly daemon: Pick<Daemon, 'isMember'>;
+  readonly health: Pick<Health, 'live'>;
+  readonly listeners: Pick<ListenerSet, 'stopServingAt'>;
+}
+
+export class VirtualAddress {
+  /** The time of keepalived's last check, or of the start. Monotonic, in milliseconds. */
+  private checkedAt = performance.now();
+  private releasing: Promise<void> | undefined;
+  private checksSinceRelease = 0;
+
+  constructor(private readonly deps: VirtualAddressDeps) {}
+
+  /** `undefined` if the daemon has no virtual address. */
+  get status(): MemberReport['virtual_address'] {
+    const address = this.deps.args.virtualAddress;
+    if (address === undefined) return undefined;
+    return {
+      address,
+      held: ownIps().includes(address),
+      keepalived_running: performance.now() - this.checkedAt < SILENCE_MS,
+    };
+  }
+
+  /** Tells keepalived whether this machine may hold the address. Never rejects. */
+  async check(): Promise<Pick<HealthReport, 'status'>> {
+    const { args, daemon, health, listeners } = this.deps;
+    this.checkedAt = performance.now();
+    if (this.releasing === undefined) return daemon.isMember ? health.live() : { status: 'failed' };
+    this.checksSinceRelease += 1;
+    // This response removes the address. The machine could then not even close a connection, so its client would hang.
+    if (this.checksSinceRelease === FAILURES_TO_ACT && args.virtualAddress !== undefined) {
+      await listeners.stopServingAt(args.virtualAddress, DRAIN_MS);
+    }
+    return { status: 'failed' };
+  }
+
+  /** Fails the check from now on, and waits until keepalived has removed the address. Idempotent, and never rejects. */
+  release(): Promise<void> {
+    return (this.releasing ??= this.waitForRemoval());
+  }
+
+  private async waitForRemoval(): Promise<void> {
+    const deadline = performance.now() + RELEASE_TIMEOUT_MS;
+    for (let { status } = this; status?.held === true; { status } = this) {
+      if (!status.keepalived_running || performance.now() >= deadline) {
+        this.deps.args.logger.warn({
+          event: 'virtual-address-not-released',
+          address: status.address,
+        });
+        return;
+      }
+      await sleep(POLL_MS);
+    }
+  }
+}
