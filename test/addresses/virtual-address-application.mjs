@@ -55,7 +55,13 @@ Module({
     MicroclusterModule.forRoot({
       version: '1.0.0',
       migrations: [(sql) => sql.execute('CREATE TABLE notes (id INTEGER PRIMARY KEY)')],
-      servers: { web: { public: true, tls: false, serverConfig: { address: '[::]:3000' } } },
+      servers: {
+        web: {
+          public: true,
+          tls: false,
+          serverConfig: { address: process.env.HTTP_ADDRESS || '[::]:3000' },
+        },
+      },
     }),
     ConsoleModule.forRoot({ address: ':8444' }),
   ],

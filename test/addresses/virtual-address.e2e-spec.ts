@@ -89,9 +89,11 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
   /** The worst case for clients is a holder that is also the leader. */
   async function leadingHolder(): Promise<Machine> {
     const machine = await settledHolder();
-    await eventually('the transfer', TIMEOUT_MS, () =>
-      machine.daemon.control('cluster', 'transfer-leadership', machine.host.name),
-    );
+    const { daemon } = machine;
+    await eventually('the transfer', TIMEOUT_MS, async () => {
+      const { code, err } = await daemon.tryControl('cluster', 'transfer-leadership', daemon.name);
+      if (code !== 0 && !err.includes('is already the leader')) throw new Error(err);
+    });
     return machine;
   }
 
@@ -137,7 +139,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     for (const { host, daemon } of machines) {
       console.log(
         await daemon.log(10),
-        await host.run('tail', '-n', '25', `${host.directory}/vrrp.log`),
+        await host.run('tail', '-n', '12', `${host.directory}/vrrp.log`),
       );
     }
   });
@@ -232,13 +234,11 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     const before = await settledHolder();
     const neighbor = await client.run('ip', '-brief', 'link', 'show', 'eth0');
     const [mac] = /(?:\w\w:){5}\w\w/.exec(neighbor);
-    await before.host.run(
-      'nft',
-      `table netdev cut { chain in { type filter hook ingress device eth0 priority 0; ether saddr != ${mac} drop; }; }`,
-    );
-    await writer.through('partition between the members', () =>
-      isolate(before, 'meta l4proto 112'),
-    );
+    const onlyClient = `type filter hook ingress device eth0 priority 0; ether saddr != ${mac} drop;`;
+    await writer.through('partition between the members', async () => {
+      await before.host.run('nft', `table netdev cut { chain in { ${onlyClient} }; }`);
+      await isolate(before, 'meta l4proto 112');
+    });
     await writer.continues(300);
     expect(await client.run('curl', '-sSg', `${url}/member`)).not.toBe(before.host.name);
     await before.host.run('nft', 'delete table netdev cut');
@@ -268,6 +268,20 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     expect(await before.daemon.log()).toContain('virtual-address-not-released');
     process.kill(-before.keepalived.pid, 'SIGCONT');
     await before.daemon.start();
+  });
+
+  it('is reported if a server does not listen on it', async () => {
+    const { daemon, host } = other(await settledHolder());
+    const restartAt = async (listenAddress: string): Promise<void> => {
+      await daemon.stop();
+      daemon.nextEnvironment['HTTP_ADDRESS'] = listenAddress;
+      await daemon.start();
+    };
+    await restartAt(family === 'IPv6' ? '0.0.0.0:3000' : `${host.ip}:3000`);
+    expect(await diagnosis(daemon, 'listens on the virtual address')).toContain(
+      `server of ${host.name}`,
+    );
+    await restartAt('');
   });
 
   it('is answered by the last member', async () => {

@@ -1,7 +1,15 @@
 /** A daemon with the compiled interceptor of the guide. The header `X-User` stands in for a login. */
 import { MicroclusterModule, runDaemon } from '@microcluster/nest';
-import { Body, ConflictException, Controller, Inject, Module, Post } from '@nestjs/common';
-import { APP_GUARD, APP_INTERCEPTOR } from '@nestjs/core';
+import {
+  Body,
+  ConflictException,
+  Controller,
+  Inject,
+  Module,
+  Post,
+  UseInterceptors,
+} from '@nestjs/common';
+import { APP_GUARD } from '@nestjs/core';
 import { DataSource } from 'typeorm';
 import { createIdempotencyKeys, IdempotencyInterceptor } from './dist/idempotency.interceptor.js';
 
@@ -24,6 +32,7 @@ const { prototype } = NotesController;
 Post()(prototype, 'create', Object.getOwnPropertyDescriptor(prototype, 'create'));
 Body()(prototype, 'create', 0);
 Inject(DataSource)(NotesController, undefined, 0);
+UseInterceptors(IdempotencyInterceptor)(NotesController);
 Controller('notes')(NotesController);
 
 function canActivate(context) {
@@ -58,10 +67,7 @@ Module({
     }),
   ],
   controllers: [NotesController],
-  providers: [
-    { provide: APP_GUARD, useValue: { canActivate } },
-    { provide: APP_INTERCEPTOR, useClass: IdempotencyInterceptor },
-  ],
+  providers: [{ provide: APP_GUARD, useValue: { canActivate } }],
 })(ApplicationModule);
 
 await runDaemon(ApplicationModule, { flags: true, configure });

@@ -188,3 +188,23 @@ it('describes a new member before its first heartbeat, and a previous release th
   await member.start();
   expect(await member.control('status')).toContain('Rollback: Possible to the previous release\n');
 });
+
+it('names the rollbacks that a single member can start with, the most recent first', async () => {
+  await using single = await TestCluster.form(1, {
+    program: testProgram('test/status/marked-application'),
+  });
+  const [member] = single.members;
+  const rollbackAfter = async (release: Record<string, string>): Promise<string> => {
+    await member.stop();
+    Object.assign(member.nextEnvironment, release);
+    await member.start();
+    return /^Rollback: (.*)/m.exec(await member.control('status'))[1];
+  };
+  expect(await rollbackAfter({ RELEASE: '2' })).toBe('Possible to 1.1.0');
+  expect(await rollbackAfter({ LIBRARY: '2' })).toBe('Possible to 2.1.0 and 1.1.0');
+  expect(await rollbackAfter({ RELEASE: '1', LIBRARY: '1' })).toBe(
+    'No earlier version is on record',
+  );
+  expect(await rollbackAfter({ RELEASE: '4' })).toMatch(/^Not possible, because 1.1.0 lacks/);
+  await expect(rollbackAfter({ RELEASE: '1' })).rejects.toThrow('exited with code 1');
+});

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { scopeOf, STATE_LAYOUT, type StateEntry } from './layout.js';
 
-const PAGE = path.resolve(import.meta.dirname, '../../../../docs/reference/state-directory.md');
+const PAGE = path.resolve(import.meta.dirname, '../../../../docs/internals/state-files.md');
 const entries = Object.values<StateEntry>(STATE_LAYOUT);
 
 it('matches the tables of the reference page', async () => {

@@ -1,6 +1,6 @@
 /**
  * Declares every entry of a state directory. The wipe, the permission check and the ownership repair derive their file
- * lists from these declarations, and a test checks docs/reference/state-directory.md against them.
+ * lists from these declarations, and a test checks docs/internals/state-files.md against them.
  */
 
 /** A directory, relative to the state directory. `''` is the state directory itself. */

@@ -78,13 +78,11 @@ export class ReleaseHistory {
     return this.save();
   }
 
-  /** Oldest first. Each is judged by the decision that its own start would make. */
+  /** Oldest first. */
   earlierReleases(state: SchemaState): EarlierRelease[] {
     return this.earlier.map((entry) => ({
       version: entry.version === this.args.version ? null : entry.version,
-      isUsable: Object.values(planUpgrade(this.member, releaseOf(entry), state).checks).every(
-        ({ kind }) => kind === 'proceed',
-      ),
+      isUsable: canStart(this.member, releaseOf(entry), state),
     }));
   }
 
@@ -102,6 +100,18 @@ export class ReleaseHistory {
       compatibility,
     };
   }
+}
+
+/** A start compares the release with the other members, and then with the database. */
+function canStart(member: string, release: MarkedRelease, state: SchemaState): boolean {
+  const { checks } = planUpgrade(member, release, state);
+  return (
+    Object.values(checks).every(({ kind }) => kind === 'proceed') &&
+    release.versions.internal === state.internal &&
+    [...release.kinds].every(
+      ([owner, { length }]) => length >= schemaOf(state, owner).oldestCompatible,
+    )
+  );
 }
 
 function releaseOf({ internal, kinds, extensions, compatibility }: Entry): MarkedRelease {

@@ -116,6 +116,11 @@ export class ListenerSet {
     return this.open.get(name)?.address;
   }
 
+  /** The bound addresses of the public servers. */
+  get publicAddresses(): string[] {
+    return [...this.open.values()].filter(({ isPublic }) => isPublic).map(({ address }) => address);
+  }
+
   /**
    * Opens the control socket (protocol.md, "State directory"). At no point can users other than its owner and group
    * access it. An inherited socket is used unchanged.

@@ -113,6 +113,10 @@ export class Listener {
     return this.identity.address;
   }
 
+  get isPublic(): boolean {
+    return this.settings.isPublic === true;
+  }
+
   /**
    * Starts accepting connections.
    *
@@ -199,7 +203,7 @@ export class Listener {
       // The peer reset the connection. The `close` handler cleans up.
     });
     if (this.isUnixSocket) reportLoopbackAddress(socket);
-    else if (this.identity.isPublic !== true) this.untrusted.add(socket);
+    else if (!this.isPublic) this.untrusted.add(socket);
     if (this.tls === undefined) this.serve(socket, socket);
     else void this.tls.accept(socket);
   }

@@ -2,12 +2,30 @@ import { expect, it } from 'vitest';
 import { diagnose } from './diagnose.js';
 import { healthy, machine, report, reported, unreachable } from './facts.fixture.js';
 
-const standby = { address: '10.0.0.100', held: false, keepalived_running: true };
+const standby = { address: '10.0.0.100', held: false, keepalived_running: true, served: true };
 const holder = { ...standby, held: true };
 
 it.each([
   ['one holder', [holder, standby, standby], []],
-  ['a member without the setting', [holder, standby, undefined], []],
+  ['no virtual address', [undefined, undefined, undefined], []],
+  [
+    'a member without the setting',
+    [holder, standby, undefined],
+    ['info: Some members have no virtual address, and cannot take it over: c3'],
+  ],
+  [
+    'only one member with the setting',
+    [holder, undefined, undefined],
+    ['warning: Some members have no virtual address, and cannot take it over: c2 and c3'],
+  ],
+  [
+    'servers that listen elsewhere',
+    [{ ...holder, served: false }, { ...standby, served: false }, standby],
+    [
+      'critical: No public server of c1 listens on the virtual address',
+      'warning: No public server of c2 listens on the virtual address',
+    ],
+  ],
   [
     'no holder',
     [standby, standby, standby],

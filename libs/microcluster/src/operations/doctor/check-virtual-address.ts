@@ -24,6 +24,8 @@ export function checkVirtualAddress(facts: Facts): Finding[] {
   const isComplete = reportersOf(facts).length === facts.members.length;
   const findings = [
     ...stoppedKeepaliveds(facts),
+    ...unservedAddresses(facts),
+    ...missingSettings(facts),
     ...differentSettings(addresses),
     ...addresses.flatMap((address) => wrongHolders(address, isComplete)),
   ];
@@ -66,6 +68,31 @@ function stoppedKeepaliveds(facts: Facts): Problem[] {
       problem: `${name} cannot take over the virtual address, because keepalived does not check its daemon`,
       repair: `Start keepalived on ${name}, and check MICROCLUSTER_METRICS. ${SEE_LOG}`,
     }));
+}
+
+function unservedAddresses(facts: Facts): Problem[] {
+  return reportersOf(facts)
+    .filter(({ report }) => report.virtual_address?.served === false)
+    .map(({ name, report }) => ({
+      severity: report.virtual_address?.held === true ? 'critical' : 'warning',
+      member: name,
+      problem: `No public server of ${name} listens on the virtual address`,
+      repair: `On ${name}, let the server listen on all interfaces: 0.0.0.0 for IPv4, or [::] for IPv4 and IPv6`,
+    }));
+}
+
+/** Members in another network cannot have the address, so that is a warning only if no member could take over. */
+function missingSettings(facts: Facts): Problem[] {
+  const reporters = reportersOf(facts).toSorted(byName);
+  const lacking = reporters.filter(({ report }) => report.virtual_address === undefined);
+  if (lacking.length === 0 || lacking.length === reporters.length) return [];
+  return [
+    {
+      severity: lacking.length === facts.members.length - 1 ? 'warning' : 'info',
+      problem: `Some members have no virtual address, and cannot take it over: ${abbreviatedList(lacking.map(({ name }) => name))}`,
+      repair: 'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time',
+    },
+  ];
 }
 
 function differentSettings(addresses: readonly OverviewVirtualAddress[]): Problem[] {

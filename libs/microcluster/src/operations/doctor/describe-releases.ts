@@ -8,6 +8,7 @@ import {
   type ReleaseMember,
   type ReleaseState,
 } from './release-state.js';
+import type { UpgradeReport } from './upgrade-report.js';
 
 export function releasesOf(facts: Facts): OverviewReleases | null {
   const state = releaseStateOf(facts);
@@ -106,12 +107,14 @@ function describePending(schemas: readonly OverviewSchema[]): string {
 
 /** Names the releases that members have run before, and those that members still serve with. */
 function describeRollback({ schemas, members }: ReleaseState): string {
-  const earlier = members.flatMap(({ upgrade }) => upgrade?.earlier ?? []);
-  const serving = members.filter((it) => it.isBehind && it.activity === 'serving');
+  const earlier = earlierReleases(members);
   const newest = members.filter(({ isBehind }) => !isBehind).map(({ version }) => version);
-  const targets = [...earlier.filter(({ usable }) => usable), ...serving].map(({ version }) =>
-    newest.includes(version ?? undefined) ? null : version,
-  );
+  const targets = [
+    ...members
+      .filter((it) => it.isBehind && it.activity === 'serving')
+      .map(({ version }) => (newest.includes(version) ? null : version)),
+    ...earlier.filter(({ usable }) => usable).map(({ version }) => version),
+  ];
   if (targets.length > 0) {
     const ends = schemas.some(({ pending }) => pending.some(({ kind }) => kind !== 'expand'));
     return `Possible to ${formatList(releaseNames(targets))}${ends ? ', until the pending migrations run' : ''}`;
@@ -122,11 +125,20 @@ function describeRollback({ schemas, members }: ReleaseState): string {
     : `Not possible, because ${last} lacks a migration or an API extension that the cluster now needs`;
 }
 
-/** Newest first. A release without a version of its own is named only if there is no other. */
+/** The most recent first. An upgraded member has the longest history, so its order counts. */
+function earlierReleases(members: readonly ReleaseMember[]): NonNullable<UpgradeReport['earlier']> {
+  return members
+    .map(({ upgrade, isBehind }) => ({ isBehind, history: upgrade?.earlier ?? [] }))
+    .toSorted(
+      (a, b) => Number(a.isBehind) - Number(b.isBehind) || b.history.length - a.history.length,
+    )
+    .flatMap(({ history }) => history.toReversed());
+}
+
+/** A release without a version of its own is named only if there is no other. */
 function releaseNames(versions: readonly (string | null | undefined)[]): string[] {
   const known = [...new Set(versions.filter((version) => typeof version === 'string'))];
-  if (known.length === 0 && versions.length > 0) return ['the previous release'];
-  return known.toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }));
+  return known.length === 0 && versions.length > 0 ? ['the previous release'] : known;
 }
 
 function allowsRollback(schema: OverviewSchema): boolean {

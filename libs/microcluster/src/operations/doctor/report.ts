@@ -85,9 +85,16 @@ export const memberReportSchema = goObject({
   lost_address: z.string().optional(),
   /** The URL of the management server, if the member has one. */
   management_url: z.string().optional(),
-  /** Absent if the member has none. `held` says whether one of the machine's interfaces has it now. */
+  /** Absent if the member has none. */
   virtual_address: z
-    .object({ address: z.string(), held: z.boolean(), keepalived_running: z.boolean() })
+    .object({
+      address: z.string(),
+      /** Whether one of the machine's interfaces has it now. */
+      held: z.boolean(),
+      keepalived_running: z.boolean(),
+      /** False if the public servers listen only on other IPs. */
+      served: z.boolean(),
+    })
     .optional(),
   version: textSchema,
   /** The member's clock when it built the report. */

@@ -69,7 +69,7 @@ export async function findInterface(ip: string, address: string, wanted?: string
   const [nearest] = devices;
   if (nearest === undefined) {
     throw invalid(
-      'is in none of the networks that this machine is connected to; choose an unused address in one that "ip route" lists',
+      'is in none of the networks that this machine is connected to; choose an unused address in one that "ip route" lists, or bring up the interface',
     );
   }
   if (wanted === undefined || devices.includes(wanted)) return wanted ?? nearest;

@@ -2,7 +2,8 @@
 import { performance, sleep } from '@microcluster/dqlite/internal/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
-import { ownIps } from '../../protocol/member-address.js';
+import { Address } from '../../protocol/address.js';
+import { isLoopback, ownIps } from '../../protocol/member-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
 import type { HealthReport } from '../health/health-report.js';
@@ -20,7 +21,7 @@ export interface VirtualAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'logger'>;
   readonly daemon: Pick<Daemon, 'isMember'>;
   readonly health: Pick<Health, 'live'>;
-  readonly listeners: Pick<ListenerSet, 'stopServingAt'>;
+  readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
 }
 
 export class VirtualAddress {
@@ -39,6 +40,7 @@ export class VirtualAddress {
       address,
       held: ownIps().includes(address),
       keepalived_running: performance.now() - this.checkedAt < SILENCE_MS,
+      served: isServed(address, this.deps.listeners.publicAddresses),
     };
   }
 
@@ -73,4 +75,15 @@ export class VirtualAddress {
       await sleep(POLL_MS);
     }
   }
+}
+
+/** A server on loopback or on a Unix socket is behind a proxy, whose addresses are unknown. */
+function isServed(ip: string, servers: readonly string[]): boolean {
+  const direct = servers.flatMap((text) =>
+    isLoopback(text) ? [] : (Address.tryParse(text) ?? []),
+  );
+  return (
+    direct.length === 0 ||
+    direct.some((bound) => bound.covers(Address.parse(ip, { defaultPort: bound.port })))
+  );
 }
