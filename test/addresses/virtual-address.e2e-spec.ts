@@ -179,7 +179,8 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
 
   it('moves before the first shutdown hook, and leaves no client waiting', async () => {
     const before = await leadingHolder();
-    const stream = client.spawn('curl', ['-sgN', `${url}/stream`]);
+    // A TCP keepalive would end even a stream that the member has not closed.
+    const stream = client.spawn('curl', ['-sgN', '--no-keepalive', `${url}/stream`]);
     await once(stream.stdout, 'data');
     expect(await writer.through('SIGTERM', () => before.daemon.stop())).toMatchObject({ code: 0 });
     await expect.poll(() => stream.exitCode).not.toBeNull();
