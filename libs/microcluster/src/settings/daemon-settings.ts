@@ -149,10 +149,14 @@ export interface BackupSettings {
    */
   readonly keep?: number;
   /**
-   * Also keeps the newest backup of this many hours, 0 to 10,000. Default: `MICROCLUSTER_BACKUP_KEEP_HOURLY`, or else 0.
+   * For how many hours to also keep one backup each, a whole number from 0 to 10,000. Default:
+   * `MICROCLUSTER_BACKUP_KEEP_HOURLY`, or else 0.
    */
   readonly keepHourly?: number;
-  /** The same for days in UTC. Default: `MICROCLUSTER_BACKUP_KEEP_DAILY`, or else 0. */
+  /**
+   * For how many days (UTC) to also keep one backup each, a whole number from 0 to 10,000. Default:
+   * `MICROCLUSTER_BACKUP_KEEP_DAILY`, or else 0.
+   */
   readonly keepDaily?: number;
 }
 
