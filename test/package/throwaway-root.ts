@@ -1,7 +1,7 @@
 /** A writable overlay of this machine's root, with its own processes and network. All changes stay in memory. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp } from 'node:fs/promises';
+import { mkdtemp, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createInterface } from 'node:readline';
@@ -90,9 +90,17 @@ export class ThrowawayRoot implements AsyncDisposable {
   static async boot(shared: string, host: Host, systemd: string): Promise<ThrowawayRoot> {
     const cgroup = await mkdtemp(join(OWN_CGROUP, 'microcluster-'));
     const args = [...UNSHARE.filter((arg) => arg !== '--net'), BOOT, shared, cgroup, systemd];
-    const root = await ThrowawayRoot.heldBy(host.spawn('unshare', args), cgroup);
-    await eventually('systemd', 60_000, () => root.run('systemctl is-active multi-user.target'));
-    return root;
+    let root: ThrowawayRoot | undefined;
+    try {
+      const booted = (root = await ThrowawayRoot.heldBy(host.spawn('unshare', args), cgroup));
+      await eventually('systemd', 60_000, () =>
+        booted.run('systemctl is-active multi-user.target'),
+      );
+      return booted;
+    } catch (error) {
+      await (root?.[Symbol.asyncDispose]() ?? rmdir(cgroup));
+      throw error;
+    }
   }
 
   private static async heldBy(holder: ChildProcess, cgroup?: string): Promise<ThrowawayRoot> {
