@@ -1,8 +1,8 @@
 /**
  * Builds the pinned engine again and installs it in this clone: `npm run engine`.
  *
- * The other scripts build it when it is missing. Run this one to bundle the distribution's current libuv, liblz4 and
- * SQLite after a security update.
+ * The other scripts build it when it is missing. Run this one to bundle the distribution's current libuv and liblz4
+ * after a security update.
  */
 import { engineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { optionsOf } from './options.mjs';

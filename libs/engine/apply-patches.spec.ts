@@ -38,3 +38,11 @@ it('keeps longer code in C files', () => {
   const texts = SERIES.flatMap(({ edits = [] }) => edits.map((it) => it.insert ?? it.replace));
   expect(texts.filter((text) => text.trim().split('\n').length > MAX_INSERTED_LINES)).toEqual([]);
 });
+
+it('has a dated notice of modification for the current revision', async () => {
+  const read = (file) => readFile(join(import.meta.dirname, file), 'utf8');
+  const [, revision] = /engine_revision\(void\)\s*{\s*return (\d+)/.exec(
+    await read('c/identity.c'),
+  );
+  expect(await read('package/NOTICE')).toMatch(new RegExp(`revision ${revision}, dated \\d{4}-`));
+});

@@ -10,7 +10,7 @@ import { buildEnginePackage, ENGINE_PACKAGE, RECIPE_FOLDER } from './recipe.mjs'
 const STAMP = '.recipe';
 
 /** The files that determine the package. Tests and design notes do not. */
-const RECIPE_FILE = /^(?:c\/|patches\/|[^/]+\.mjs$|package-readme\.md$)/;
+const RECIPE_FILE = /^(?:c\/|package\/|patches\/|[^/]+\.mjs$)/;
 
 /** Its message says what is missing. */
 export class EngineBuildError extends Error {}
@@ -41,7 +41,7 @@ export async function isEngineInstalled(root, folder = engineFolderOf(root)) {
 export async function cachedEngine(root, { rebuild = false, log = console.log } = {}) {
   const version = await versionOf(root);
   const name = `engine-${await recipeKey(root)}`;
-  const build = (folders) => buildEnginePackage({ ...folders, version, log });
+  const build = (folders) => buildEnginePackage({ ...folders, version, rebuild, log });
   try {
     return await cacheEntry(await cacheFolder(root), name, build, { refresh: rebuild, log });
   } catch (cause) {

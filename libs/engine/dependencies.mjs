@@ -5,43 +5,36 @@ import { join } from 'node:path';
 import { PrivateApt } from '../../scripts/setup/apt.mjs';
 import { run, runOrThrow } from '../../scripts/setup/run.mjs';
 import { hasProgram } from '../../scripts/setup/system-packages.mjs';
+import { cachedSqlite, SQLITE_SONAME } from './sqlite.mjs';
+
+/** @typedef {{soname: string, file: string, license?: string}} Library */
 
 /** `runtime` is an apt pattern, because newer releases call one package `libuv1t64`. */
 const LIBRARIES = [
   { soname: 'libuv.so.1', header: 'uv.h', dev: 'libuv1-dev', runtime: '^libuv1(t64)?$' },
   { soname: 'liblz4.so.1', header: 'lz4frame.h', dev: 'liblz4-dev', runtime: 'liblz4-1' },
-  {
-    soname: 'libsqlite3.so.0',
-    header: 'sqlite3.h',
-    dev: 'libsqlite3-dev',
-    runtime: 'libsqlite3-0',
-  },
 ];
 
 /** The programs that the build needs and that are not on the PATH. */
 export async function missingTools() {
-  const tools = ['cc', 'make'];
+  const tools = ['cc', 'make', 'xz'];
   const found = await Promise.all(tools.map(hasProgram));
   return tools.filter((_, at) => !found[at]);
 }
 
 /**
- * Uses the installed libraries if all their headers are installed. Otherwise unpacks the distribution's packages
- * into `folder`.
+ * Finds libuv and liblz4, and builds SQLite unless it is cached. If the headers of the first two are not installed,
+ * unpacks the distribution's packages into `folder`.
  *
  * @param {string} folder
- * @returns {Promise<{env: NodeJS.ProcessEnv, libraries: {soname: string, file: string, license?: string}[]}>}
+ * @param {Parameters<typeof cachedSqlite>[0]} [options]
+ * @returns {Promise<{env: NodeJS.ProcessEnv, libraries: Library[], sqliteVersion: string}>}
  *   the environment for the compiler, and the files to bundle
  */
-export async function findDependencies(folder) {
+export async function findDependencies(folder, options) {
   const root = (await hasHeaders()) ? '/' : await unpackPackages(folder);
   const triplet = root === '/' ? '' : (await runOrThrow('cc', ['-print-multiarch'])).trim();
   const libraryFolder = join(root, 'usr/lib', triplet);
-  const headerFolders = [join(root, 'usr/include'), join(root, 'usr/include', triplet)];
-  const env =
-    root === '/'
-      ? process.env
-      : { ...process.env, CPATH: headerFolders.join(':'), LIBRARY_PATH: libraryFolder };
   const libraries = [];
   for (const { soname, dev } of LIBRARIES) {
     const file =
@@ -51,7 +44,23 @@ export async function findDependencies(folder) {
     const license = join(root, 'usr/share/doc', dev, 'copyright');
     libraries.push({ soname, file: await realpath(file), ...(existsSync(license) && { license }) });
   }
-  return { env, libraries };
+
+  const sqlite = await cachedSqlite(options);
+  const [file, license] = [SQLITE_SONAME, 'LICENSE.md'].map((name) => join(sqlite.folder, name));
+  libraries.push({ soname: SQLITE_SONAME, file, license });
+  const searchPath = (variable, ...unpacked) =>
+    [sqlite.folder, ...(root === '/' ? [] : unpacked), process.env[variable]]
+      .filter(Boolean)
+      .join(':');
+  const env = {
+    ...process.env,
+    CPATH: searchPath('CPATH', join(root, 'usr/include'), join(root, 'usr/include', triplet)),
+    LIBRARY_PATH: searchPath('LIBRARY_PATH', libraryFolder),
+    // The compiler searches the system's folder for the platform before LIBRARY_PATH.
+    LDFLAGS: `-L"$$PINNED_SQLITE" ${process.env['LDFLAGS'] ?? ''}`,
+    PINNED_SQLITE: sqlite.folder,
+  };
+  return { env, libraries, sqliteVersion: sqlite.version };
 }
 
 async function hasHeaders() {
@@ -70,7 +79,7 @@ async function unpackPackages(folder) {
     return root;
   } catch (cause) {
     const names = LIBRARIES.map(({ dev }) => dev).join(' ');
-    const advice = `Install the headers of libuv, liblz4 and SQLite (on Debian: ${names})`;
+    const advice = `Install the headers of libuv and liblz4 (on Debian: ${names})`;
     throw new Error(`${advice}. They could not be downloaded: ${cause.message}`, { cause });
   }
 }

@@ -11,7 +11,7 @@ import { root } from '../../scripts/setup.mjs';
 import { cachedEngine, engineFolderOf, isEngineInstalled } from './cache.mjs';
 import { unprivilegedClone } from './clone.fixture.js';
 import { findDependencies } from './dependencies.mjs';
-import { obtainSource, ORIGINS } from './source.mjs';
+import { LIBDQLITE, obtainSource, ORIGINS, SQLITE } from './source.mjs';
 
 const DOWNLOAD_TIMEOUT_MS = 180_000;
 const INSTALL = [
@@ -24,16 +24,26 @@ const isDebian = await debianArchive().then(Boolean, () => false);
 const profileOf = (file: string) => findLibrary({ MICROCLUSTER_LIBDQLITE: file }).profile;
 
 describe.runIf(isDebian)('on Debian', () => {
-  it('uses the signed source of a later release when the pinned one has left the archive', async () => {
-    const { 'the upstream release': _, ...origins } = ORIGINS;
-    const release = { version: '1.18.0', sha256: 'unknown' };
+  it.each([
+    { ...LIBDQLITE, version: '1.18.0', content: '/src/raft/election.c' },
+    { ...SQLITE, version: '3.50.0', content: '/src/parse.y' },
+  ])(
+    'uses the signed source of a later $name when the pinned one has left the archive',
+    async (pinned) => {
+      const { 'its permanent address': _, ...origins } = ORIGINS;
+      const release = { ...pinned, sha256: 'unknown' };
 
-    const source = await obtainSource(await temporaryFolder(), { release, origins, localFile: '' });
+      const source = await obtainSource(await temporaryFolder(), {
+        release,
+        origins,
+        localFile: '',
+      });
 
-    expect(source.origin).toBe('a later release in the Debian archive');
-    expect(source.version).toMatch(/^1\.18\.[1-9]/);
-    expect(await runOrThrow('tar', ['-tf', source.file])).toContain('/src/raft/election.c');
-  });
+      expect(source.origin).toBe('a later release in the Debian archive');
+      expect(source.version).not.toBe(pinned.version);
+      expect(await runOrThrow('tar', ['-tf', source.file])).toContain(pinned.content);
+    },
+  );
 
   it('recovers from a killed build, and builds once for two processes, without root or a home', async () => {
     const { folder, start } = await unprivilegedClone();
@@ -46,7 +56,10 @@ describe.runIf(isDebian)('on Debian', () => {
     const results = await Promise.all([start(INSTALL).ended, start(INSTALL).ended]);
 
     expect(results).toMatchObject([{ code: 0 }, { code: 0 }]);
-    expect(results.filter(({ output }) => output.includes('compiling'))).toHaveLength(1);
+    expect(results.flatMap(({ output }) => output.match(/compiling \w+/g) ?? [])).toEqual([
+      'compiling SQLite',
+      'compiling libdqlite',
+    ]);
     expect(await isEngineInstalled(folder)).toBe(true);
     expect(profileOf(join(engineFolderOf(folder), 'lib/libdqlite.so.0')).isPinned).toBe(true);
   });
@@ -73,6 +86,6 @@ it('says what to install when there is no compiler', async () => {
   const { code, output } = await start(['scripts/engine.mjs'], { PATH: folder }).ended;
 
   expect(code).toBe(1);
-  expect(output).toContain('Cannot find cc and make. Install a C compiler and make');
+  expect(output).toContain('Cannot find cc, make and xz. Install a C compiler');
   expect(existsSync(engineFolderOf(folder))).toBe(false);
 });

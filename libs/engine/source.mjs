@@ -1,16 +1,46 @@
-/** Obtains and verifies the source of libdqlite. */
+/** Obtains and verifies the sources of libdqlite and SQLite. */
 import { createHash } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { debianArchive, downloadWithApt, PrivateApt } from '../../scripts/setup/apt.mjs';
+import { runOrThrow } from '../../scripts/setup/run.mjs';
 
-/** @typedef {{version: string, sha256: string}} Release */
+/**
+ * @typedef {object} Release
+ * @property {string} name Debian's source package
+ * @property {string} version
+ * @property {string} series the prefix of the versions that may replace this one
+ * @property {string} file the name of the tarball in Debian's archive
+ * @property {string} url a permanent address of the same tarball
+ * @property {string} sha256
+ * @property {string} variable the environment variable that names a local copy
+ */
 /** @typedef {{file: string, version: string, origin: string}} Source a verified tarball */
 
 /** @type {Release} */
-export const PINNED_RELEASE = {
+export const LIBDQLITE = {
+  name: 'dqlite',
   version: '1.18.7',
+  series: '1.18.',
+  file: 'dqlite_1.18.7.orig.tar.gz',
+  url: 'https://github.com/canonical/dqlite/archive/refs/tags/v1.18.7.tar.gz',
   sha256: 'cf244ef937d419edd93aed3960d8222b38f09af82acca78fde586c3d04c35a52',
+  variable: 'MICROCLUSTER_ENGINE_SOURCE',
+};
+
+/**
+ * Debian repacks SQLite's source tree, so upstream has no file with this hash.
+ *
+ * @type {Release}
+ */
+export const SQLITE = {
+  name: 'sqlite3',
+  version: '3.53.4',
+  series: '3.',
+  file: 'sqlite3_3.53.4.orig.tar.xz',
+  url: 'https://snapshot.debian.org/file/de280fe9be54a8b703352cfe890b06f4db8013f2',
+  sha256: '05366adc8ee80c6b1faa71285b49d133c2121238ca58934b077fdeb95934abd4',
+  variable: 'MICROCLUSTER_SQLITE_SOURCE',
 };
 
 const DOWNLOAD_TIMEOUT_MS = 60_000;
@@ -18,12 +48,12 @@ const DOWNLOAD_TIMEOUT_MS = 60_000;
 /** Where to look, in this order. The last origin is for the time when the pinned release has left Debian. */
 export const ORIGINS = {
   'the Debian archive': fromDebianPool,
-  'the upstream release': fromUpstream,
+  'its permanent address': fromPermanentAddress,
   'a later release in the Debian archive': fromSignedDebianSource,
 };
 
 /**
- * Returns the tarball that `MICROCLUSTER_ENGINE_SOURCE` names, or else downloads one into `folder`.
+ * Returns the tarball that the release's variable names, or else downloads one into `folder`.
  *
  * @param {string} folder
  * @param {{release?: Release, origins?: Partial<typeof ORIGINS>, localFile?: string}} [options]
@@ -32,19 +62,16 @@ export const ORIGINS = {
  */
 export async function obtainSource(
   folder,
-  {
-    release = PINNED_RELEASE,
-    origins = ORIGINS,
-    localFile = process.env['MICROCLUSTER_ENGINE_SOURCE'],
-  } = {},
+  { release = LIBDQLITE, origins = ORIGINS, localFile = process.env[release.variable] } = {},
 ) {
+  const { name, version, url, variable } = release;
   if (localFile) {
     // npm runs scripts in the repository, not in the folder in which it was called.
     const file = resolve(process.env['INIT_CWD'] ?? '.', localFile);
     try {
       return { ...(await verified(file, release)), origin: 'a local file' };
     } catch (cause) {
-      const advice = `MICROCLUSTER_ENGINE_SOURCE must name the tarball of dqlite ${release.version}`;
+      const advice = `${variable} must name the tarball of ${name} ${version}`;
       throw new Error(`${advice}: ${cause.message}`, { cause });
     }
   }
@@ -57,25 +84,30 @@ export async function obtainSource(
     }
   }
   throw new Error(
-    `Cannot download the source of libdqlite.\n${failures.join('\n')}\n` +
-      `Download ${upstreamUrl(release)} on another machine, and set MICROCLUSTER_ENGINE_SOURCE to the file.`,
+    `Cannot download the source of ${name} ${version}.\n${failures.join('\n')}\n` +
+      `Download ${url} on another machine, and set ${variable} to the file.`,
   );
 }
 
-async function fromDebianPool(folder, release) {
-  const name = `dqlite_${release.version}.orig.tar.gz`;
-  const file = join(folder, name);
-  await downloadWithApt(`${await debianArchive()}pool/main/d/dqlite/${name}`, file);
-  return verified(file, release);
+/** @type {(source: Source, tree: string) => Promise<void>} */
+export async function unpack({ file }, tree) {
+  await mkdir(tree, { recursive: true });
+  await runOrThrow('tar', ['-xf', file, '-C', tree, '--strip-components=1', '--no-same-owner']);
 }
 
-async function fromUpstream(folder, release) {
-  const signal = AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS);
-  const response = await fetch(upstreamUrl(release), { signal });
+async function fromDebianPool(folder, release) {
+  const { name, file } = release;
+  const target = join(folder, file);
+  await downloadWithApt(`${await debianArchive()}pool/main/${name[0]}/${name}/${file}`, target);
+  return verified(target, release);
+}
+
+async function fromPermanentAddress(folder, release) {
+  const response = await fetch(release.url, { signal: AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS) });
   if (!response.ok) throw new Error(`the server responded with status ${response.status}`);
-  const file = join(folder, 'upstream.tar.gz');
-  await writeFile(file, Buffer.from(await response.arrayBuffer()));
-  return verified(file, release);
+  const target = join(folder, release.file);
+  await writeFile(target, Buffer.from(await response.arrayBuffer()));
+  return verified(target, release);
 }
 
 /** The hash of a later release is unknown here, so apt verifies it against the signature of the archive. */
@@ -84,12 +116,10 @@ async function fromSignedDebianSource(folder, release) {
   for (const suite of ['unstable', 'testing', 'stable']) {
     try {
       const apt = await PrivateApt.open(join(folder, suite), { type: 'deb-src', suite });
-      const offered = await apt.sourceVersions('dqlite');
-      const found = offered.findLast((version) =>
-        isSameSeriesAndNotOlder(version, release.version),
-      );
+      const offered = await apt.sourceVersions(release.name);
+      const found = offered.findLast((version) => canReplace(version, release));
       if (found === undefined) throw new Error(`it has version ${offered.join(', ') || 'none'}`);
-      return { file: await apt.upstreamTarball('dqlite', found), version: found.split('-')[0] };
+      return { file: await apt.upstreamTarball(release.name, found), version: found.split('-')[0] };
     } catch (error) {
       failures.push(`${suite}: ${error.message}`);
     }
@@ -97,15 +127,14 @@ async function fromSignedDebianSource(folder, release) {
   throw new Error(failures.join('; '));
 }
 
-/** Whether a Debian version such as `1.18.9-1` is `pinned` or a later patch release of it. */
-export function isSameSeriesAndNotOlder(debianVersion, pinned) {
-  const [, series, patch] = /^(\d+\.\d+)\.(\d+)-/.exec(debianVersion) ?? [];
-  const [major, minor, pinnedPatch] = pinned.split('.');
-  return series === `${major}.${minor}` && Number(patch) >= Number(pinnedPatch);
-}
-
-function upstreamUrl({ version }) {
-  return `https://github.com/canonical/dqlite/archive/refs/tags/v${version}.tar.gz`;
+/**
+ * Whether a Debian version such as `1.18.9-1` is the release, or a later one of its series.
+ *
+ * @type {(debianVersion: string, release: Release) => boolean}
+ */
+export function canReplace(debianVersion, { series, version }) {
+  const [, offered = ''] = /^([\d.]+)-/.exec(debianVersion) ?? [];
+  return offered.startsWith(series) && offered.localeCompare(version, 'en', { numeric: true }) >= 0;
 }
 
 async function verified(file, { version, sha256 }) {

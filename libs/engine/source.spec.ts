@@ -3,10 +3,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../scripts/folder.fixture.js';
-import { isSameSeriesAndNotOlder, obtainSource } from './source.mjs';
+import { canReplace, LIBDQLITE, obtainSource, SQLITE } from './source.mjs';
 
 const CONTENT = 'the tarball';
-const release = { version: '1.18.7', sha256: createHash('sha256').update(CONTENT).digest('hex') };
+const release = { ...LIBDQLITE, sha256: createHash('sha256').update(CONTENT).digest('hex') };
 
 describe('a local file', () => {
   async function obtainLocal(content?: string) {
@@ -54,5 +54,14 @@ it.each([
   ['1.19.7-1', false],
   ['1.18.8~rc1-1', false],
 ])('accepts Debian version %s in place of 1.18.7: %s', (version, isAccepted) => {
-  expect(isSameSeriesAndNotOlder(version, '1.18.7')).toBe(isAccepted);
+  expect(canReplace(version, LIBDQLITE)).toBe(isAccepted);
+});
+
+it.each([
+  ['3.53.4-2', true],
+  ['3.100.0-1', true],
+  ['3.46.1-7+deb13u2', false],
+  ['4.0.0-1', false],
+])('accepts Debian version %s in place of SQLite 3.53.4: %s', (version, isAccepted) => {
+  expect(canReplace(version, SQLITE)).toBe(isAccepted);
 });

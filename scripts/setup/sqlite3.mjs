@@ -1,9 +1,8 @@
 /**
  * Installs and compiles sqlite3 against the headers that ship with Node.
  *
- * If the system's SQLite headers are installed, sqlite3 links to that library. The build then takes seconds, and the
- * embedded engine uses the same SQLite as libdqlite. Otherwise sqlite3 compiles its bundled SQLite, which takes
- * minutes.
+ * If the system's SQLite headers are installed, sqlite3 links to that library, and the build takes seconds. Otherwise
+ * sqlite3 compiles its bundled SQLite, which takes minutes.
  */
 import { existsSync } from 'node:fs';
 import { cp, realpath, rm, symlink } from 'node:fs/promises';

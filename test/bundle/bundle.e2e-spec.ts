@@ -82,7 +82,7 @@ it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node'
   const pid = Number(await readFile(join(machine.directory, 'pid'), 'utf8'));
   const engine = `bundle/node_modules/@microcluster/engine-${process.platform}-${process.arch}/lib`;
   expect(await databaseLibraries(pid)).toEqual(
-    ['libdqlite.so.0', 'liblz4.so.1', 'libsqlite3.so.0', 'libuv.so.1'].map((name) =>
+    ['libdqlite.so.0', 'liblz4.so.1', 'libsqlite3-pinned.so.0', 'libuv.so.1'].map((name) =>
       join(machine.directory, engine, name),
     ),
   );

@@ -47,7 +47,7 @@ describe.runIf(hasDpkg)('the Debian package', () => {
   it('is reproducible in another folder and with another umask', async () => {
     const compared = await project.run(
       `cp --archive --link . ../elsewhere && cd ../elsewhere
-      umask 077; ${DEB} --no-build --out again > /dev/null; cmp again/*.deb release/*.deb`,
+      umask 077; ${DEB} --no-build --out again &> /dev/null; cmp again/*.deb release/*.deb`,
     );
     expect(compared).toEqual({ code: 0, output: '' });
   });
@@ -56,6 +56,13 @@ describe.runIf(hasDpkg)('the Debian package', () => {
     const depends = await inProject('dpkg-deb --field release/*.deb Depends');
     expect(depends).toMatch(/^adduser, .*libc6 \(>= 2\.\d+\).*libstdc\+\+6 \(>= /);
     expect(depends).not.toMatch(/libuv|liblz4|sqlite|node/);
+  });
+
+  it("has the engine's licenses and its notice of modification", async () => {
+    const files = await inProject('dpkg-deb --contents release/*.deb');
+    for (const name of ['COPYING', 'LICENSE', 'NOTICE']) {
+      expect(files).toContain(`/engine-linux-${process.arch}/${name}\n`);
+    }
   });
 
   it('has the unit of the deployment guide', async () => {

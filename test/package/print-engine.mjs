@@ -4,7 +4,7 @@ import { basename, resolve } from 'node:path';
 import { DqliteApp, DqliteProcess, dialTcp } from '@microcluster/dqlite';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 
-const LIBRARY = /\/\S*\/lib(?:dqlite|cowsql|raft|uv|lz4|sqlite3)\.so\S*/g;
+const LIBRARY = /\/\S*\/lib(?:dqlite|cowsql|raft|uv|lz4|sqlite3|sqlite3-pinned)\.so\S*/g;
 
 const directory = await mkdtemp(resolve('data-'));
 const host = new DqliteProcess();

@@ -1,7 +1,7 @@
 /** Shows which libraries a daemon's database process really runs on. */
 import { readdir, readFile } from 'node:fs/promises';
 
-const LIBRARY = /\/.*\/lib(?:dqlite|cowsql|raft|uv|lz4|sqlite3)\.so\S*/g;
+const LIBRARY = /\/.*\/lib(?:dqlite|cowsql|raft|uv|lz4|sqlite3|sqlite3-pinned)\.so\S*/g;
 
 /** The sorted paths of libdqlite and its dependencies that the children of the daemon have mapped. */
 export async function databaseLibraries(daemonPid: number): Promise<string[]> {

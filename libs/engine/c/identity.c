@@ -1,12 +1,12 @@
 /* Tells the loader which build this is. */
 
-/* Increment it when a patch changes. */
+/* When a patch changes, increment it, and update package/NOTICE. */
 MICROCLUSTER_EXPORT int microcluster_engine_revision(void)
 {
 	return 9;
 }
 
-/* The recipe adds this file if the source is a later release than the pinned one. */
+/* The recipe adds this file if libdqlite or SQLite is a later release than the pinned one. */
 #if __has_include("untested.h")
 MICROCLUSTER_EXPORT int microcluster_engine_is_untested(void)
 {

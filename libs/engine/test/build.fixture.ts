@@ -31,7 +31,7 @@ export function useBuilder(): (programs: readonly string[], cflags: string) => P
     folder = await mkdtemp(join(tmpdir(), 'microcluster-engine-'));
     source = await obtainSource(folder);
     ({ env } = await findDependencies(folder));
-    env = { ...env, LD_LIBRARY_PATH: env['LIBRARY_PATH'] ?? env['LD_LIBRARY_PATH'] };
+    env = { ...env, LD_LIBRARY_PATH: env['LIBRARY_PATH'] };
   });
   afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
 

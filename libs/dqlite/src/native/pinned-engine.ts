@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** The package that `npm run pack` writes for this platform. */
+/** The package with the engine for this platform. */
 export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 
 const LOCATIONS = [
@@ -13,7 +13,9 @@ const LOCATIONS = [
 ] as const;
 
 /** The paths at which the pinned engine has `file`, in order of preference; empty if it is not installed. */
-export function pinnedEngineFiles(file: 'libdqlite.so.0' | 'libsqlite3.so.0'): readonly string[] {
+export function pinnedEngineFiles(
+  file: 'libdqlite.so.0' | 'libsqlite3-pinned.so.0',
+): readonly string[] {
   return LOCATIONS.flatMap(({ owner, folder }) => {
     const root = packageFolder(owner);
     return root === undefined ? [] : [join(root, folder, file)];

@@ -143,7 +143,8 @@ export function sqliteLibrary(): Sqlite {
 
 function load(): Sqlite {
   const { handle } = loadFirst(
-    [LIBRARY, ...pinnedEngineFiles(LIBRARY)],
+    // The system's SQLite may be too old for a schema that the pinned engine has written.
+    [...pinnedEngineFiles('libsqlite3-pinned.so.0'), LIBRARY],
     (cause) => new DqliteError('LIBSQLITE3_MISSING', { library: LIBRARY }, { cause }),
   );
   const bind = (name: string, result: string, parameters: string[]) =>

@@ -64,12 +64,12 @@ The licenses and copyright notices of ${name}, of Node.js and of the bundled npm
 packages are in ${bundle}/licenses.
 
 The package contains a modified libdqlite, Copyright Canonical Ltd., under the
-LGPL-3.0 with a linking exception. Its license and source, and the licenses of
-the libraries that it links to, are in
-${bundle}/node_modules/@microcluster.
+LGPL-3.0 with a linking exception. Its license, the GPL-3.0, the notice of
+modification, its source, and the licenses of the libraries that it links to
+are in ${bundle}/node_modules/@microcluster.
 
-Debian systems have the full text of common licenses, such as Apache-2.0 and
-LGPL-3, in /usr/share/common-licenses.
+Debian systems have the full text of common licenses, such as Apache-2.0, GPL-3
+and LGPL-3, in /usr/share/common-licenses.
 `;
 }
 

@@ -24,7 +24,7 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
         event: 'database-engine-untested',
         engine,
         advice:
-          'build the engine from the pinned release of libdqlite before you use it in production',
+          'build the engine from the pinned releases of libdqlite and SQLite before you use it in production',
       });
     }
     if (library.dataLossRisks.length === 0) return;

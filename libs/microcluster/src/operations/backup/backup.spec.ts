@@ -243,17 +243,12 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     );
     await restore(database);
     const { rows } = await database.engine.run(
-      'SELECT CAST(id AS TEXT), hex(name), quote(blob), quote(number) FROM items ORDER BY id',
+      'SELECT CAST(id AS TEXT), hex(name), quote(blob), number FROM items ORDER BY id',
     );
     expect(rows).toEqual([
-      ['7', '610062', 'NULL', 'Inf'],
-      ['8', '', `X''`, '-0.5'],
-      [
-        '9007199254740993',
-        Buffer.from(`it's\n–`).toString('hex').toUpperCase(),
-        `X'00FF'`,
-        '1.0e-300',
-      ],
+      ['7', '610062', 'NULL', Infinity],
+      ['8', '', `X''`, -0.5],
+      ['9007199254740993', Buffer.from(`it's\n–`).toString('hex').toUpperCase(), `X'00FF'`, 1e-300],
     ]);
   });
 

@@ -1,0 +1,81 @@
+/** Builds the engine's SQLite. It has its own cache entry, so that a change to a patch does not compile it again. */
+import { createHash } from 'node:crypto';
+import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { cacheEntry, cacheFolder } from '../../scripts/setup/cache.mjs';
+import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { obtainSource, SQLITE, unpack } from './source.mjs';
+
+/** Under SQLite's usual name, the loader would reuse the system's library in a process that has already loaded it. */
+export const SQLITE_SONAME = 'libsqlite3-pinned.so.0';
+
+/** Release 0.1 bundled Debian 12's build. These are its options, so the SQL that worked there keeps working. */
+const OPTIONS = [
+  'ALLOW_ROWID_IN_VIEW',
+  'ENABLE_COLUMN_METADATA',
+  'ENABLE_DBSTAT_VTAB',
+  'ENABLE_FTS3',
+  'ENABLE_FTS3_PARENTHESIS',
+  'ENABLE_FTS4',
+  'ENABLE_FTS5',
+  'ENABLE_MATH_FUNCTIONS',
+  'ENABLE_RTREE',
+  'ENABLE_STMTVTAB',
+  'ENABLE_UPDATE_DELETE_LIMIT',
+  'LIKE_DOESNT_MATCH_BLOBS',
+  'MAX_SCHEMA_RETRY=25',
+  'MAX_VARIABLE_NUMBER=250000',
+  'OMIT_LOOKASIDE',
+  'SECURE_DELETE',
+  'SOUNDEX',
+  'THREADSAFE=1',
+  'USE_URI',
+];
+/**
+ * Runs for each connection. Since 3.52, SQLite converts a float to text with 17 digits instead of 15. That would change
+ * the results of existing programs, and a stored index on such an expression would no longer find its rows.
+ */
+const CONFIGURE_CONNECTION = `
+#include "sqlite3.h"
+int microcluster_configure(sqlite3 *db) { return sqlite3_db_config(db, SQLITE_DBCONFIG_FP_DIGITS, 15, (int *)0); }
+`;
+const COMPILE = [
+  '-O2 -fPIC -pthread -fno-strict-aliasing -fstack-protector-strong -D_HAVE_SQLITE_CONFIG_H',
+  ...OPTIONS.map((option) => `-DSQLITE_${option}`),
+  '-DSQLITE_EXTRA_AUTOEXT=microcluster_configure connection.c',
+  `-shared -Wl,-soname,${SQLITE_SONAME},-Bsymbolic,--no-undefined,-z,relro,-z,now sqlite3.c -lm -ldl`,
+].flatMap((group) => group.split(' '));
+
+/**
+ * Returns a folder with the library, its header and its license. Builds it first unless it is cached.
+ *
+ * @param {{rebuild?: boolean, log?: (text: string) => void}} [options]
+ * @returns {Promise<{folder: string, version: string}>}
+ */
+export async function cachedSqlite({ rebuild = false, log = console.log } = {}) {
+  const key = createHash('sha256')
+    .update([SQLITE.sha256, process.arch, CONFIGURE_CONNECTION, ...COMPILE].join(' '))
+    .update(await readFile('/etc/os-release').catch(() => ''))
+    .digest('hex');
+  const cache = await cacheFolder(join(import.meta.dirname, '../..'));
+  const fill = (folders) => build({ ...folders, log });
+  const name = `sqlite-${key.slice(0, 16)}`;
+  const folder = await cacheEntry(cache, name, fill, { refresh: rebuild, log });
+  return { folder, version: await readFile(join(folder, 'version'), 'utf8') };
+}
+
+async function build({ scratch, target, log }) {
+  const source = await obtainSource(scratch, { release: SQLITE });
+  log(`compiling SQLite ${source.version} from ${source.origin} (once, about a minute)`);
+  const cwd = join(scratch, 'tree');
+  await unpack(source, cwd);
+  // The parser of the published amalgamation does not accept LIMIT in UPDATE and DELETE, so this generates another one.
+  await runOrThrow('sh', ['./configure', '--disable-tcl', '--enable-update-limit'], { cwd });
+  await runOrThrow('make', ['--silent', 'sqlite3.c'], { cwd });
+  await writeFile(join(cwd, 'connection.c'), CONFIGURE_CONNECTION);
+  await runOrThrow('cc', [...COMPILE, '-o', join(target, SQLITE_SONAME)], { cwd });
+  await symlink(SQLITE_SONAME, join(target, 'libsqlite3.so'));
+  for (const name of ['sqlite3.h', 'LICENSE.md'])
+    await copyFile(join(cwd, name), join(target, name));
+  await writeFile(join(target, 'version'), source.version);
+}
