@@ -1,11 +1,16 @@
 /** Runs the built programs as an operator would. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 /** The repository. */
 export const REPOSITORY = resolve(import.meta.dirname, '../..');
+/** The version of our packages. */
+export const VERSION: string = JSON.parse(
+  readFileSync(join(REPOSITORY, 'package.json'), 'utf8'),
+).version;
 
 /**
  * The bundle of an application that a test starts instead of `microd`. A bundle starts in half the time.
