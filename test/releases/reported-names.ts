@@ -1,4 +1,4 @@
-/** Lists the names in the API reports, `libs/NAME/api/ENTRY.txt`. */
+/** Reads the API reports, `libs/NAME/api/ENTRY.txt`. */
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import ts from 'typescript';
@@ -8,13 +8,14 @@ import { REPOSITORY } from '../support/programs.js';
 const UNSTABLE = '**/testing-seam.txt';
 const OPTIONS = { module: ts.ModuleKind.NodeNext, lib: ['lib.esnext.d.ts'], types: [] };
 
-/**
- * The exports of each report, the properties that the report declares for them, and the strings of their unions, such as error codes.
- *
- * @param root a folder with `libs`
- * @returns lines such as `libs/cli/api/index.txt: CommandLine.version`
- */
-export function reportedNames(root: string): Set<string> {
+export interface Reports {
+  readonly checker: ts.TypeChecker;
+  /** By path, such as `libs/cli/api/index.txt`. */
+  readonly files: ReadonlyMap<string, ts.SourceFile>;
+}
+
+/** @param root a folder with `libs` */
+export function readReports(root: string): Reports {
   const reports = ts.sys.readDirectory(root, ['.txt'], [UNSTABLE], ['libs/*/api/*']);
   // The declaration files exist only in memory. Their folder lets them import zod.
   const files = new Map(
@@ -29,9 +30,21 @@ export function reportedNames(root: string): Set<string> {
     return file === undefined ? ts.sys.readFile(name) : asDeclarations(file.text);
   };
   const program = ts.createProgram([...files.keys()], OPTIONS, host);
+  return {
+    checker: program.getTypeChecker(),
+    files: new Map([...files].map(([name, { report }]) => [report, program.getSourceFile(name)])),
+  };
+}
+
+/**
+ * The exports of each report, the properties that the report declares for them, and the strings of their unions, such as error codes.
+ *
+ * @returns lines such as `libs/cli/api/index.txt: CommandLine.version`
+ */
+export function reportedNames({ checker, files }: Reports): Set<string> {
   return new Set(
-    [...files].flatMap(([name, { report }]) =>
-      namesIn(program, name).map((found) => `${report}: ${found}`),
+    [...files].flatMap(([report, file]) =>
+      namesIn(checker, file).map((found) => `${report}: ${found}`),
     ),
   );
 }
@@ -52,11 +65,9 @@ function unexported(declarations: string): string {
   return declarations.replaceAll(/^export /gm, '');
 }
 
-function namesIn(program: ts.Program, fileName: string): string[] {
-  const checker = program.getTypeChecker();
-  const file = program.getSourceFile(fileName);
-  const module = file && checker.getSymbolAtLocation(file);
-  if (module === undefined) throw new Error(`${fileName} is not a module`);
+function namesIn(checker: ts.TypeChecker, file: ts.SourceFile): string[] {
+  const module = checker.getSymbolAtLocation(file);
+  if (module === undefined) throw new Error(`${file.fileName} is not a module`);
   return checker.getExportsOfModule(module).flatMap((exported) => {
     const symbol =
       exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
