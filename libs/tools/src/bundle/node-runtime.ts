@@ -18,6 +18,22 @@ const LICENSE_PATHS = [
 
 const ADVICE = 'Run this command with an official build from https://nodejs.org.';
 
+/** The day after which a major version of Node gets no security updates. */
+const END_OF_LIFE: Readonly<Record<string, string>> = {
+  20: '2026-04-30',
+  22: '2027-04-30',
+  24: '2028-04-30',
+  25: '2026-06-01',
+  26: '2029-04-30',
+};
+
+/** @param version such as `20.19.0` */
+export function endOfLifeWarning(version: string, now: Date): string | undefined {
+  const end = END_OF_LIFE[Number.parseInt(version, 10)];
+  if (end === undefined || now.toISOString().slice(0, 10) <= end) return undefined;
+  return `Warning: The included Node ${version} has had no security updates since ${end}. Run this command with a maintained version of Node.`;
+}
+
 /** @throws {ToolError} if the executable does not work alone, or its license is missing */
 export async function copyNode(bundle: FileTree): Promise<void> {
   const { execPath, config } = process;
@@ -32,6 +48,8 @@ export async function copyNode(bundle: FileTree): Promise<void> {
   if (license === undefined) {
     throw new ToolError(`Cannot include ${execPath}: its license file is missing. ${ADVICE}`);
   }
+  const warning = endOfLifeWarning(process.versions.node, new Date());
+  if (warning !== undefined) console.warn(warning);
   await bundle.copy(execPath, NODE);
   await bundle.copy(license, NODE_LICENSE);
 }
