@@ -133,10 +133,13 @@ export const GROUPS = {
       'kubernetes-client',
       'kubernetes-server',
       'lintian',
+      'npm-11',
+      'npm-12',
       'systemd',
+      'verdaccio',
     ],
   },
-  interop: { files: ['test/interop/'] },
+  interop: { files: ['test/interop/'], tools: ['go-microcluster'] },
   scripts: { files: ['scripts/', 'test/scripts/'], tools: ['actionlint'] },
 };
 

@@ -19,10 +19,11 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 300
     env:
       # Every group runs at night, on request, and for the tag of a release.
       FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag' }}
+      ALL_FAILPOINTS: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && '1' || '' }}
     # The setup downloads the engine's source and the other builds of libdqlite from Debian 12's archive.
     container:
       image: debian:12
@@ -66,3 +67,81 @@ jobs:
 
       - run: .ci/run --full
         if: env.FULL == 'true'
+
+  # Builds what would be published on each architecture, and tests that engine on it.
+  packages:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { arch: x64, runner: ubuntu-24.04, files: '*.tgz' }
+          - { arch: arm64, runner: ubuntu-24.04-arm, files: 'microcluster-engine-*.tgz' }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    # The image decides which glibc the engine needs, and which libuv and liblz4 it bundles.
+    container:
+      image: debian:12
+      options: --privileged --init
+    steps:
+      - name: Install the programs that the build and the tests call
+        env:
+          DEBIAN_FRONTEND: noninteractive
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends \
+            build-essential ca-certificates curl git libsqlite3-dev openssl procps python3 xz-utils
+
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+
+      - run: npm run release -- --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+
+      - run: npm run demo
+
+      # The job `ci` runs these on x64.
+      - run: npm test
+        if: matrix.arch == 'arm64'
+
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-${{ matrix.arch }}
+          path: build/release/${{ matrix.files }}
+          if-no-files-found: error
+
+  publish:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: [ci, packages]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    environment: release
+    permissions:
+      contents: read
+      # Signs the provenance statements.
+      id-token: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: packages-*
+          merge-multiple: true
+          path: build/release
+
+      - name: Publish
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          registry="$(npm config get registry)"
+          echo "${registry#https:}:_authToken=\${NPM_TOKEN}" >> ~/.npmrc
+          node scripts/publish.mjs --from build/release --tag "$GITHUB_REF_NAME" --provenance

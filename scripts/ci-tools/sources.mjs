@@ -1,5 +1,5 @@
-/** Unpacks a tool from conda-forge or Debian into a folder. Every download has the deadline of `runOrThrow`. */
-import { mkdir, rename, writeFile } from 'node:fs/promises';
+/** Unpacks a tool from conda-forge, Debian or npm into a folder. Every download has the deadline of `runOrThrow`. */
+import { mkdir, rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PrivateApt } from '../setup/apt.mjs';
 import { runOrThrow } from '../setup/run.mjs';
@@ -78,4 +78,23 @@ export function fromDebian(version, programs, folder = 'usr/bin') {
   };
   // The version names a folder, and the colon after an epoch would split the launcher's search paths.
   return { version: version.replace(/^\d+:/, ''), programs, install };
+}
+
+/**
+ * An npm package, with its own Node. Put the folder of the program first on the PATH to run it.
+ *
+ * @param {string} specifier such as `npm@12.2.3`
+ * @param {string} node the version of Node
+ * @param {string} program a name under which only this tool has the package's executable
+ * @returns {Tool}
+ */
+export function fromNpm(specifier, node, program) {
+  const [name, version] = specifier.split('@');
+  const install = async (_, { target }) => {
+    const packages = [specifier, `node-${process.platform}-${process.arch}@${node}`];
+    await runOrThrow('npm', ['install', '--prefix', target, '--ignore-scripts', ...packages]);
+    await symlink('node_modules/.bin', join(target, 'bin'));
+    if (program !== name) await symlink(name, join(target, 'bin', program));
+  };
+  return { version: `${version}-node-${node}`, programs: [program], install };
 }

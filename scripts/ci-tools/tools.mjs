@@ -1,10 +1,11 @@
 /** The programs that only some end-to-end tests need. `npm test` needs none of them. */
 import { withBaseImage } from './base-image.mjs';
 import { chromium } from './chromium.mjs';
-import { fromConda, fromDebian } from './sources.mjs';
+import { goMicrocluster } from './go-microcluster.mjs';
+import { fromConda, fromDebian, fromNpm } from './sources.mjs';
 
 /**
- * Each key is a package's name. A Debian version omits Debian's revision, because the archive keeps only the latest.
+ * For conda-forge and Debian, the key is the package's name. A Debian version omits Debian's revision, because the archive keeps only the latest.
  *
  * @type {Readonly<Record<string, import('./sources.mjs').Tool>>}
  */
@@ -24,4 +25,8 @@ export const CI_TOOLS = {
   'mariadb-server-core': fromDebian('1:10.11', ['mariadbd'], 'usr/sbin'),
   'postgresql-15': fromDebian('15', ['initdb', 'postgres'], 'usr/lib/postgresql/15/bin'),
   systemd: fromDebian('252', ['systemctl'], 'bin'),
+  'go-microcluster': goMicrocluster,
+  'npm-11': fromNpm('npm@11.19.1', '22.13.1', 'npm-11'),
+  'npm-12': fromNpm('npm@12.2.3', '26.15.1', 'npm-12'),
+  verdaccio: fromNpm('verdaccio@6.10.4', '26.15.1', 'verdaccio'),
 };

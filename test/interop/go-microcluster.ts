@@ -2,20 +2,22 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { ProcessGroups } from '../support/process-group.js';
 
-const FOLDER = process.env['GO_MICROCLUSTER'] ?? '';
+/** `GO_MICROCLUSTER` names a folder with another build. */
+const FOLDER = process.env['GO_MICROCLUSTER'] ?? dirname((await ciTool('microd')) ?? '');
 const START_TIMEOUT_MS = 120_000;
 const STOP_TIMEOUT_MS = 60_000;
 const COMMAND_TIMEOUT_MS = 120_000;
 
 /** Names the missing programs, or returns `undefined` if the tests can run. */
 export function missingMicrocluster(): string | undefined {
-  if (FOLDER === '') return 'GO_MICROCLUSTER names no folder with its microd and microctl';
+  if (FOLDER === '.') return 'run node scripts/ci-tools.mjs go-microcluster';
   const missing = ['microd', 'microctl'].filter((name) => !existsSync(join(FOLDER, name)));
   return missing.length === 0 ? undefined : `no ${missing.join(' and ')} in ${FOLDER}`;
 }

@@ -15,8 +15,9 @@ export class Dev {
   readonly npm: ChildProcess;
   private readonly closed: Promise<unknown>;
 
-  constructor(cwd: string, ...args: string[]) {
-    this.npm = spawn('npm', ['run', 'dev', '--', '--port', '0', ...args], { cwd, detached: true });
+  constructor(cwd: string, args: readonly string[] = [], env: NodeJS.ProcessEnv = {}) {
+    const options = { cwd, detached: true, env: { ...process.env, ...env } };
+    this.npm = spawn('npm', ['run', 'dev', '--', '--port', '0', ...args], options);
     groups.add(this.npm);
     for (const stream of [this.npm.stdout, this.npm.stderr]) {
       stream?.setEncoding('utf8').on('data', (text) => (this.output += text));

@@ -171,7 +171,7 @@ it('shuts the members down gracefully on Ctrl-C', async () => {
 });
 
 it('starts without data after --reset', async () => {
-  dev = new Dev(longPath, '--reset', '--members', '1');
+  dev = new Dev(longPath, ['--reset', '--members', '1']);
   await dev.until(READY);
 
   expect(await dev.notesOn('n1')).toEqual([]);

@@ -2,8 +2,12 @@
 import { cp } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
+import { blocksBelow } from '../docs/document.js';
 import { Sandbox } from '../docs/sandbox.js';
+import { ciTool } from '../support/ci-tool.js';
 import { REPOSITORY } from '../support/programs.js';
+import { LocalRegistry } from './local-registry.js';
+import { NPM_12 } from './npm-versions.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 /** Paths that a fresh clone does not have. */
@@ -32,6 +36,7 @@ it('an application gets all packages from one git URL, with the engine once it c
   const { code, output } = await sandbox.run(`
     mkdir application && cd application
     npm init --yes > /dev/null && npm pkg set type=module
+    echo allow-git=root > .npmrc
     XDG_CACHE_HOME="$PWD/../empty" MICROCLUSTER_ENGINE_SOURCE="$PWD/missing.tar.gz" \\
       npm install --prefer-offline "git+file://${clone}"
     ${USE_PACKAGES}
@@ -52,6 +57,35 @@ it('an application gets all packages from one git URL, with the engine once it c
   expect(output.split(PACKAGES_WORK)).toHaveLength(4);
   expect(output).toContain(ENGINE_WORKS);
 }, 1_800_000);
+
+const verdaccio = await ciTool('verdaccio');
+
+it.runIf(NPM_12 && verdaccio)(
+  'npm 12 follows the manual, and asks no registry for our packages',
+  async () => {
+    await using sandbox = await Sandbox.empty();
+    await using registry = await LocalRegistry.start(verdaccio);
+    const clone = await cloneInto(sandbox);
+    const [install] = await blocksBelow('docs/install.md', '## From a git URL');
+    const { code, output } = await sandbox.run(
+      `mkdir application && cd application
+    npm init --yes > /dev/null
+    ${install.text.replace(/git\+https:\S+/, `git+file://${clone}`)}
+    ${USE_PACKAGES}
+    ${USE_ENGINE}`,
+      {
+        ...NPM_12,
+        npm_config_userconfig: registry.path('npmrc'),
+        npm_config_prefer_offline: 'true',
+      },
+    );
+
+    expect(code, output).toBe(0);
+    expect(output).toContain(PACKAGES_WORK + ENGINE_WORKS);
+    expect(await registry.requests()).toEqual([]);
+  },
+  1_800_000,
+);
 
 it('Yarn installs the selected workspace with its code and the engine', async () => {
   await using sandbox = await Sandbox.empty();

@@ -13,7 +13,8 @@ import { join } from 'node:path';
 import { blocksBelow } from '../docs/document.js';
 import { failoverScript } from '../docs/minimal-project.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
-import { REPOSITORY } from '../support/programs.js';
+import { REPOSITORY, VERSION } from '../support/programs.js';
+import { withoutCompilers } from './use-packages.js';
 
 /** The compiler options for type-checking a program. */
 export interface CheckOptions {
@@ -33,7 +34,7 @@ export class InstalledProject implements AsyncDisposable {
   /** Installs the packages into a new project as the manual says, and runs the minimal application in it. */
   static async create(): Promise<InstalledProject> {
     const sandbox = await Sandbox.empty();
-    const [pack, install] = await blocksBelow('docs/install.md', '## In an existing project');
+    const [pack, install] = await blocksBelow('docs/install.md', '## From a clone');
     const setUp = await sandbox.relocate(`
       cd "$CLONE"
       ${pack.text}
@@ -60,30 +61,22 @@ export class InstalledProject implements AsyncDisposable {
 
   /** The file paths in a package's tarball. */
   filesOf(name: string): string[] {
-    const tarball = join(this.packages, `${name.slice(1).replace('/', '-')}-0.1.0.tgz`);
+    const tarball = join(this.packages, `${name.slice(1).replace('/', '-')}-${VERSION}.tgz`);
     return execFileSync('tar', ['-tzf', tarball], { encoding: 'utf8' })
       .trimEnd()
       .split('\n')
       .map((path) => path.replace(/^package\//, ''));
   }
 
-  /**
-   * Runs shell commands in a new folder next to the project. The `stubbed` programs are replaced by stubs that record
-   * their calls and fail.
-   */
-  async inNewFolder(script: string, stubbed: readonly string[] = []): Promise<StubbedResult> {
+  /** Runs shell commands in a new folder next to the project, where every compiler fails. */
+  async inNewFolder(script: string): Promise<StubbedResult> {
     const folder = join(this.sandbox.directory, `new-${Math.random().toString(36).slice(2)}`);
-    const [programs, notes] = [join(folder, 'programs'), join(folder, 'notes')];
-    mkdirSync(programs, { recursive: true });
+    const compilers = withoutCompilers(join(folder, 'programs'));
     mkdirSync(join(folder, 'empty'));
-    for (const name of stubbed) {
-      const text = `#!/bin/sh\necho "${name} $*" >> "${notes}"\nexit 1\n`;
-      writeFileSync(join(programs, name), text, { mode: 0o755 });
-    }
     const { code, output } = await this.sandbox.run(
-      `export PATH="${programs}:$PATH"; cd "${folder}/empty"\n${script}`,
+      `export PATH="${compilers.folder}:$PATH"; cd "${folder}/empty"\n${script}`,
     );
-    return { code, output, used: existsSync(notes) ? readFileSync(notes, 'utf8') : '' };
+    return { code, output, used: compilers.calls() };
   }
 
   /** Runs npm in the project and returns its output. */

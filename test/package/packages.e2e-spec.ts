@@ -4,13 +4,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERIES } from '../../libs/engine/series.mjs';
 import { expectFailoverOutput } from '../docs/minimal-project.js';
-import { REPOSITORY } from '../support/programs.js';
+import { REPOSITORY, VERSION } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 const TIMEOUT_MS = 900_000;
-/** Any call of these programs means that a package was compiled. */
-const COMPILERS = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'cmake', 'node-gyp'];
 
 const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 const FOLDERS = {
@@ -55,7 +53,6 @@ describe('a tarball', () => {
         (file) => file.startsWith('dist/') && !BUILT_BY_VITE.includes(file),
       );
       expect(files.filter((file) => !file.startsWith('dist/'))).toHaveLength(3);
-      // A file without a source is left over from an older build. `npm run clean` removes it.
       const sourceOf = (file: string): string =>
         file.replace(/^dist/, 'src').replace(/\.(d\.ts|js|js\.map)$/, '.ts');
       const withoutSource = compiled.filter(
@@ -72,11 +69,13 @@ describe('a tarball', () => {
 
   it('of the engine holds the libraries, their licenses and the source of libdqlite', () => {
     expect(project.filesOf(ENGINE_PACKAGE).toSorted()).toEqual([
+      'COPYING',
       'LICENSE',
+      'NOTICE',
       'README.md',
       'lib/libdqlite.so.0',
       'lib/liblz4.so.1',
-      'lib/libsqlite3.so.0',
+      'lib/libsqlite3-pinned.so.0',
       'lib/libuv.so.1',
       'licenses/liblz4.txt',
       'licenses/libsqlite3.txt',
@@ -96,15 +95,15 @@ it('packing removes earlier packages of any version and platform, and no other f
 
   expect(code, output).toBe(0);
   expect(output.trimEnd().split('\n')).toEqual([
-    'microcluster-cli-0.1.0.tgz',
-    'microcluster-console-0.1.0.tgz',
-    'microcluster-create-0.1.0.tgz',
-    'microcluster-dqlite-0.1.0.tgz',
-    'microcluster-nest-0.1.0.tgz',
+    `microcluster-cli-${VERSION}.tgz`,
+    `microcluster-console-${VERSION}.tgz`,
+    `microcluster-create-${VERSION}.tgz`,
+    `microcluster-dqlite-${VERSION}.tgz`,
+    `microcluster-nest-${VERSION}.tgz`,
     'microcluster-notes-1.0.0.tgz',
-    'microcluster-services-0.1.0.tgz',
-    'microcluster-testing-0.1.0.tgz',
-    'microcluster-tools-0.1.0.tgz',
+    `microcluster-services-${VERSION}.tgz`,
+    `microcluster-testing-${VERSION}.tgz`,
+    `microcluster-tools-${VERSION}.tgz`,
   ]);
 });
 
@@ -124,7 +123,7 @@ describe('another project', () => {
       npm ci --offline --omit=dev
       ${USE_ENGINE}
       ${USE_PACKAGES}`;
-      const { code, output, used } = await project.inNewFolder(script, COMPILERS);
+      const { code, output, used } = await project.inNewFolder(script);
 
       expect(code, output).toBe(0);
       expect(output.endsWith(ENGINE_WORKS + PACKAGES_WORK), output).toBe(true);

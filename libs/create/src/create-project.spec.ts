@@ -68,8 +68,7 @@ describe('our packages', () => {
 
     await create(project);
 
-    const names = [...LIBRARIES, 'engine-linux-x64', 'engine-linux-arm64'];
-    expect(specifiersIn(project)).toEqual(Object.fromEntries(names.map((it) => [it, VERSION])));
+    expect(specifiersIn(project)).toEqual(Object.fromEntries(LIBRARIES.map((it) => [it, VERSION])));
   });
 
   it('are copied into the project from a folder', async () => {

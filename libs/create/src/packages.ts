@@ -8,7 +8,6 @@ import type { Origin } from './origin.js';
 import { run } from './run.js';
 
 export const VENDOR = 'vendor';
-const ENGINES = ['x64', 'arm64'].map((arch) => `@microcluster/engine-linux-${arch}`);
 const OWN_ENGINE = `@microcluster/engine-${process.platform}-${process.arch}`;
 
 type Dependencies = Record<string, string>;
@@ -16,7 +15,6 @@ type Dependencies = Record<string, string>;
 interface Manifest {
   dependencies: Dependencies;
   devDependencies: Dependencies;
-  optionalDependencies?: Dependencies;
 }
 
 export interface PackageOptions {
@@ -34,10 +32,8 @@ export async function addPackages(directory: string, options: PackageOptions): P
   const manifest = JSON.parse(await readFile(path, 'utf8')) as Manifest;
 
   if (origin.kind === 'registry') {
-    // The packages require each other in exactly the same version.
+    // The packages require each other in exactly the same version. `@microcluster/dqlite` brings the engine.
     for (const [list, name] of ourPackages(manifest)) list[name] = version;
-    // npm installs only the engine that fits the machine.
-    manifest.optionalDependencies = Object.fromEntries(ENGINES.map((name) => [name, version]));
   } else if (origin.kind === 'tarballs') {
     await vendor(origin.directory, directory, manifest, options);
   } else {

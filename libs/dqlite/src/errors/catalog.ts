@@ -159,7 +159,7 @@ export const DQLITE_ERRORS = {
     'libdqlite was not found (tried {tried})',
     'none',
     'not-executed',
-    "install the pinned engine, whose package 'npm run pack' writes (see docs/reference/engine.md), or set MICROCLUSTER_LIBDQLITE to the path of a library",
+    'install the pinned engine, an optional dependency that needs Linux with glibc (see docs/install.md#the-pinned-engine), or set MICROCLUSTER_LIBDQLITE to the path of a library',
   ),
   LIBRARY_SYMBOL_MISSING: entry(
     'The library {library} has no function {symbol}',
@@ -228,7 +228,7 @@ export const DQLITE_ERRORS = {
     'The npm package sqlite3 is not installed or was not compiled for this Node.js',
     'none',
     'not-executed',
-    "run 'npm install sqlite3' (compiling it requires a C++ compiler, make and python3)",
+    "run 'npm install sqlite3'. On npm 12, then run 'npm install-scripts approve sqlite3' and 'npm rebuild sqlite3'. Compiling it requires a C++ compiler, make and python3",
   ),
   // Shared commits
   /** The callback's error may depend on [data that was never committed](../explanation/shared-commits.md). */

@@ -42,7 +42,7 @@ export const WARNING_EVENTS = {
   'certificate-files-unused':
     "A server's files in `certificates/` are misnamed. Name them `<server>.crt` and `<server>.key`.",
   'certificate-not-caught-up':
-    'A member still lacks the new certificate. If it runs Go or an earlier release, copy `cluster.crt` and `cluster.key` to it and restart it. Otherwise check which machine has its address.',
+    'A member still lacks the new certificate. If it runs Go or version 0.1, copy `cluster.crt` and `cluster.key` to it and restart it. Otherwise check which machine has its address.',
   'certificate-not-delivered':
     'A new certificate did not reach a member. Start that member to deliver it.',
   'certificate-not-noted':
@@ -68,7 +68,7 @@ export const WARNING_EVENTS = {
   'database-engine-can-lose-data':
     "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).",
   'database-engine-untested':
-    'The engine was built from a later libdqlite than its patches were tested with. In production, [build the pinned release](engine.md).',
+    'The engine was built from a later libdqlite or SQLite than it was tested with. In production, [build the pinned releases](engine.md).',
   'database-process-restarting':
     'The database process crashed, hung or stopped applying entries. If this repeats, check for low memory, a slow disk or an endless statement. Include any `backtrace` in a bug report.',
   'database-suspended-on-full-disk':

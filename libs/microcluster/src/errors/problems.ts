@@ -496,7 +496,7 @@ export const PROBLEMS = {
   ENGINE_CAN_LOSE_DATA: {
     description: 'The installed libdqlite has a known bug that can lose an acknowledged write',
     // The package name depends on the member's platform, which a doctor on another machine does not know.
-    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon. To build that package, run: npm run pack',
+    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon (see docs/install.md#the-pinned-engine)',
   },
   ENGINES_DIFFER: {
     description: 'The members use different database engines',

@@ -22,7 +22,7 @@ export async function copyEngine(
   const engine = findPackage(ENGINE, bundle.root);
   if (!existsSync(source) || engine === undefined) {
     throw new ToolError(
-      `The pinned engine is not installed. Install the package ${ENGINE}, which "npm run pack" builds in a clone of the framework.`,
+      `The pinned engine is not installed. Install the package ${ENGINE}, and do not omit optional dependencies (see docs/install.md#the-pinned-engine).`,
     );
   }
   return engine;

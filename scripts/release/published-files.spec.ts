@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { parseRepository, publishedCode, publishedReadme } from './published-files.mjs';
+
+const repository = 'https://example.org/team/cluster';
+const origin = { repository, version: '1.2.3', folder: 'libs/cli' };
+const TAG = `${repository}/blob/v1.2.3`;
+
+it.each([repository, `${repository}/`, `${repository}.git`, `git+${repository}.git`])(
+  'accepts the repository %s',
+  (address) => {
+    expect(parseRepository(address)).toBe(repository);
+  },
+);
+
+it.each([
+  '',
+  'team/cluster',
+  'https://example.org',
+  'http://example.org/team/cluster',
+  'git@example.org:team/cluster.git',
+  'https://user:token@example.org/team/cluster',
+  "https://example.org/team/it's",
+])('rejects the repository "%s"', (address) => {
+  expect(() => parseRepository(address)).toThrow("must be the repository's HTTPS address");
+});
+
+it('points only the relative links of a README to the tag', () => {
+  const kept = '[a](#usage) [b](https://example.com/docs)';
+
+  expect(publishedReadme(`${kept} [c](../../docs/a.md#b) [d](src)`, origin)).toBe(
+    `${kept} [c](${TAG}/docs/a.md#b) [d](${TAG}/libs/cli/src)`,
+  );
+});
+
+it('replaces only the paths of the manual in code', () => {
+  const kept = "'https://example.com/docs/a.md', 'docs/file.txt'";
+
+  expect(publishedCode(`${kept}, '(see docs/how-to/a-b.md#c)'`, origin)).toBe(
+    `${kept}, '(see ${TAG}/docs/how-to/a-b.md#c)'`,
+  );
+});
