@@ -1,6 +1,6 @@
 /**
- * Runs a command in a temporary copy of this clone that has the newest Nest and TypeORM that our version ranges allow:
- * `node scripts/on-newest.mjs npm test`. The clone and its lockfile do not change.
+ * Runs a command in a temporary copy of this clone that has the newest Nest, TypeORM, Keyv and Socket.IO that our version
+ * ranges allow: `node scripts/on-newest.mjs npm test`. The clone and its lockfile do not change.
  *
  * Fastify is updated with `@nestjs/platform-fastify`, which depends on one exact version of it.
  */
@@ -43,10 +43,20 @@ async function copyExcept(from, to, omitted) {
 
 async function updateDependencies(clone) {
   const { devDependencies } = await manifestOf(clone);
-  const names = Object.keys(devDependencies).filter((name) => /^(@nestjs\/|typeorm$)/.test(name));
+  const names = Object.keys(devDependencies).filter((name) =>
+    /^(@nestjs\/|socket\.io|keyv$|typeorm$)/.test(name),
+  );
   const flags = ['--ignore-scripts', '--include=dev', '--no-audit', '--no-fund'];
   await runOrThrow('npm', ['update', ...flags, ...names], { cwd: clone });
-  for (const name of ['@nestjs/core', '@nestjs/platform-fastify', 'fastify', 'typeorm']) {
+  for (const name of [
+    '@nestjs/core',
+    '@nestjs/platform-fastify',
+    '@nestjs/schedule',
+    'fastify',
+    'keyv',
+    'socket.io',
+    'typeorm',
+  ]) {
     const { version } = await manifestOf(join(clone, 'node_modules', name));
     console.log(`${name} ${version}`);
   }

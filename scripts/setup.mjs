@@ -3,6 +3,8 @@
  * steps, and prints the command for anything that it cannot install.
  *
  * Run it with `npm run setup`. `npm test`, `npm run demo` and `npm run bench` also call it.
+ *
+ *   --all   also install the system packages without which some tests are skipped
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -15,6 +17,7 @@ import {
   isEngineInstalled,
 } from '../libs/engine/cache.mjs';
 import { missingTools } from '../libs/engine/dependencies.mjs';
+import { optionsOf } from './options.mjs';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
@@ -34,11 +37,11 @@ export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
  * Installs whatever is missing.
  *
  * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
- *   clocks?: boolean, pinned?: 'required' | 'preferred' | 'skipped'}} [options]
+ *   clocks?: boolean, inspection?: boolean, pinned?: 'required' | 'preferred' | 'skipped'}} [options]
  *   `embedded` compiles sqlite3 for the embedded engine. `interop` installs Debian's dqlite tools for the
  *   interoperability tests. `faults` installs the tools for network namespaces, and `clocks` the C compiler for
- *   the clock faults. `pinned` selects whether to build the pinned engine; `preferred` falls back to the
- *   distribution's library.
+ *   the clock faults. `inspection` installs the programs with which tests check packages, units and backups.
+ *   `pinned` selects whether to build the pinned engine; `preferred` falls back to the distribution's library.
  * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} the available engines
  * @throws {Error} if the npm packages or a required engine cannot be installed
  */
@@ -48,10 +51,12 @@ export async function setUp({
   interop = process.env['CI'] === 'true',
   faults = false,
   clocks = false,
+  inspection = false,
   pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
 } = {}) {
   assertNodeVersion();
-  const whatIsWanted = () => whatIsMissing({ embedded, interop, faults, clocks, pinned });
+  const whatIsWanted = () =>
+    whatIsMissing({ embedded, interop, faults, clocks, inspection, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
     await withLock(root, async () => install(await whatIsWanted(), pinned, log), log);
   }
@@ -73,7 +78,7 @@ function assertNodeVersion() {
 }
 
 /** Checks the npm packages, the engine, the compiled sqlite3 and each entry of {@link SYSTEM_NEEDS}. */
-async function whatIsMissing({ embedded, interop, faults, clocks, pinned }) {
+async function whatIsMissing({ embedded, interop, faults, clocks, inspection, pinned }) {
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
   // Installing the npm packages empties node_modules, where the engine is.
@@ -83,12 +88,17 @@ async function whatIsMissing({ embedded, interop, faults, clocks, pinned }) {
     sqlite3,
     engine,
     interop: interop && !(await hasProgram('dqlite-demo')),
-    namespaces: faults && !((await hasProgram('ip')) && (await hasProgram('nft'))),
+    inspection: inspection && (await lacksAny('dpkg-shlibdeps', 'sqlite3', 'systemd-analyze')),
+    namespaces: faults && (await lacksAny('ip', 'nft')),
     clockCompiler: clocks && !(await hasProgram('cc')),
     engineCompiler: engine && (await missingTools()).length > 0,
     compiler: sqlite3 && !(await hasCompiler()),
     sqliteLibrary: sqlite3 && !(await hasSqliteLibrary()),
   };
+}
+
+async function lacksAny(...programs) {
+  return (await Promise.all(programs.map(hasProgram))).includes(false);
 }
 
 async function install(missing, pinned, log) {
@@ -159,8 +169,11 @@ async function installSqlite3(log) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const { all } = optionsOf(import.meta.filename, { all: { type: 'boolean' } });
   try {
-    const engines = await setUp();
+    const engines = await setUp(
+      all && { interop: true, faults: true, clocks: true, inspection: true },
+    );
     const isPinned = !process.env['MICROCLUSTER_LIBDQLITE'] && (await isEngineInstalled(root));
     const library = isPinned ? 'the pinned engine' : 'not the pinned engine';
     console.log(

@@ -23,6 +23,12 @@ export const SYSTEM_NEEDS = {
       `The tools of Debian's go-dqlite package are not installed (${obstacle}).\n` +
       'Tests against them are skipped. To run them: sudo apt-get install go-dqlite',
   },
+  inspection: {
+    packages: ['dpkg-dev', 'sqlite3', 'systemd'],
+    explain: (obstacle) =>
+      `dpkg-shlibdeps, sqlite3 or systemd-analyze is not installed (${obstacle}).\n` +
+      'Tests that check our files with them are skipped. To run them: sudo apt-get install dpkg-dev sqlite3 systemd',
+  },
   namespaces: {
     packages: ['iproute2', 'nftables'],
     explain: (obstacle) =>
@@ -37,8 +43,8 @@ export const SYSTEM_NEEDS = {
       'The clock faults are skipped. To inject them: sudo apt-get install gcc libc6-dev',
   },
   engineCompiler: {
-    packages: ['gcc', 'libc6-dev', 'make'],
-    explain: (obstacle) => `A C compiler and make are not installed (${obstacle}).`,
+    packages: ['gcc', 'libc6-dev', 'make', 'xz-utils'],
+    explain: (obstacle) => `A C compiler, make and xz are not installed (${obstacle}).`,
   },
   compiler: {
     packages: ['build-essential', 'python3'],

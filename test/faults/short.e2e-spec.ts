@@ -4,6 +4,7 @@
  * `npm run test:faults` runs the long one.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { TOOLS_ARE_REQUIRED } from '../support/ci-tool.js';
 import { z } from 'zod';
 import { eventually } from '../support/eventually.js';
 import { FaultCluster } from './cluster/fault-cluster.js';
@@ -69,7 +70,7 @@ it(
 );
 
 // Elsewhere, a machine that cannot set clocks only skips the clock faults.
-it.runIf(process.env['CI'] === 'true')('can set the clocks of both processes of a member', () => {
+it.runIf(TOOLS_ARE_REQUIRED)('can set the clocks of both processes of a member', () => {
   expect(cluster.clocks.whyUnavailable).toBeUndefined();
 });
 
