@@ -41,7 +41,7 @@ describe.skipIf(process.env['MICROCLUSTER_LIBDQLITE'])("the engine's SQLite", ()
   it('converts a float to text as SQLite 3.40 does, so that stored indexes stay valid', async () => {
     const client = await connect(new DqliteProcess());
 
-    const { rows } = await client.query("SELECT CAST(0.1 + 0.2 AS TEXT), 1.0 / 3 || ''");
+    const { rows } = await client.query("SELECT CAST(0.1 + 0.2 AS TEXT), (1.0 / 3) || ''");
 
     expect(rows).toEqual([['0.3', '0.333333333333333']]);
   });

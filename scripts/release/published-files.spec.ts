@@ -27,15 +27,15 @@ it.each([
 it('points only the relative links of a README to the tag', () => {
   const kept = '[a](#usage) [b](https://example.com/docs)';
 
-  expect(publishedReadme(`${kept} [c](../../docs/a.md#b) [d](src)`, origin)).toBe(
-    `${kept} [c](${TAG}/docs/a.md#b) [d](${TAG}/libs/cli/src)`,
+  expect(publishedReadme(`${kept} [c](../../docs/install.md#b) [d](src)`, origin)).toBe(
+    `${kept} [c](${TAG}/docs/install.md#b) [d](${TAG}/libs/cli/src)`,
   );
 });
 
 it('replaces only the paths of the manual in code', () => {
-  const kept = "'https://example.com/docs/a.md', 'docs/file.txt'";
+  const kept = "'https://example.com/docs/install.md', 'docs/file.txt'";
 
-  expect(publishedCode(`${kept}, '(see docs/how-to/a-b.md#c)'`, origin)).toBe(
-    `${kept}, '(see ${TAG}/docs/how-to/a-b.md#c)'`,
+  expect(publishedCode(`${kept}, '(see docs/how-to/retry-safely.md#c)'`, origin)).toBe(
+    `${kept}, '(see ${TAG}/docs/how-to/retry-safely.md#c)'`,
   );
 });

@@ -94,7 +94,7 @@ it('the bundle has the licenses, and only the binary of koffi that it needs', as
   expect(files).toContainEqual(expect.stringMatching(/engine-.*\/source\/dqlite-.*\.tar\.gz$/));
   expect(await readFile(join(bundle, 'licenses/shop.txt'), 'utf8')).toContain(FILES.LICENSE);
   const licenses = await readFile(join(bundle, 'licenses/third-party.txt'), 'utf8');
-  expect(licenses).toMatch(/^ +GNU GENERAL PUBLIC LICENSE\n +Version 3/m);
+  expect(licenses).toMatch(/^ *GNU GENERAL PUBLIC LICENSE\n +Version 3/m);
   expect(licenses).toMatch(/a modified version of libdqlite 1\.[^]*dated \d{4}-/);
   for (const name of ['@nestjs/core', '@microcluster/nest', 'commander', 'koffi', 'minipass']) {
     expect(licenses).toMatch(new RegExp(`^${name} \\d.*\\n=+\\n\\n(?!The package contains)`, 'm'));

@@ -71,7 +71,7 @@ describe('every document', () => {
     const projects = path.startsWith('examples/') ? [dirname(path)] : ['.', 'libs/create/template'];
     const scripts = (await Promise.all(projects.map(scriptsOf))).flat();
     const text = await readFile(join(REPOSITORY, path), 'utf8');
-    const named = [...text.matchAll(/npm run ([\w:]+)/g)].map((match) => match[1] ?? '');
+    const named = [...text.matchAll(/npm run (\w[\w:-]*)/g)].map((match) => match[1] ?? '');
     expect(scripts).toEqual(expect.arrayContaining(named));
   });
 

@@ -4,6 +4,7 @@ import type { Reports } from './reported-names.js';
 
 /** Generic types can expand without end. */
 const MAX_DEPTH = 6;
+const DECLARED_TYPE = ts.SymbolFlags.Class | ts.SymbolFlags.Interface | ts.SymbolFlags.TypeAlias;
 
 /** The members of each union, by a path such as `libs/cli/api/index.txt: Options.format`. */
 export type Unions = Map<string, Set<string>>;
@@ -26,7 +27,8 @@ export function reportedUnions({ checker, files }: Reports): Unions {
         const member = isObject ? 'object' : checker.typeToString(variant);
         unions.set(path, (unions.get(path) ?? new Set<string>()).add(member));
         // A declaration of the report has a path of its own, but a union of several needs their common properties.
-        const isNamed = isOwn(variant.aliasSymbol ?? variant.symbol) && !isAnonymous(variant);
+        const symbol = variant.aliasSymbol ?? variant.symbol;
+        const isNamed = isOwn(symbol) && symbol.flags & DECLARED_TYPE;
         if (!isObject || (isNamed && parents.length > 0 && !type.isUnion())) continue;
         if (parents.length >= MAX_DEPTH) continue;
         for (const [step, part] of partsOf(variant))
@@ -66,10 +68,6 @@ export function reportedUnions({ checker, files }: Reports): Unions {
     }
   }
   return unions;
-}
-
-function isAnonymous(type: ts.Type): boolean {
-  return type.aliasSymbol === undefined && type.symbol.name.startsWith('__');
 }
 
 /**
