@@ -90,6 +90,7 @@ jobs:
           apt-get update
           apt-get install --yes --no-install-recommends \
             build-essential ca-certificates curl git libsqlite3-dev openssl procps python3 xz-utils
+          git config --system --add safe.directory '*'
 
       - uses: actions/checkout@v4
         with:

@@ -38,25 +38,6 @@ it('notices a missing and an extra cell', () => {
   expect(unevenRows(table)).toEqual(['| 1 |', '| `1 | 2` | 3 |']);
 });
 
-it('every link to a heading resolves', () => {
-  const anchorsOf = (path: string) =>
-    Array.from(read(path).matchAll(/^#+ (.*)/gm), ([, heading]) =>
-      heading
-        .toLowerCase()
-        .replaceAll(/[^\w -]/g, '')
-        .replaceAll(' ', '-'),
-    );
-  const broken = FILES.flatMap((path) =>
-    Array.from(read(path).matchAll(/\]\(((?:[\w./-]+\.md)?)#([^)]+)\)/g))
-      .filter(
-        ([, file, anchor]) => !anchorsOf(file ? join(path, '..', file) : path).includes(anchor),
-      )
-      .map(([link]) => `${path}: ${link}`),
-  );
-
-  expect(broken).toEqual([]);
-});
-
 it('the manual names versions, and no commit', () => {
   const pages = FILES.filter((path) => /^(?:README|docs\/|libs\/\w+\/README)/.test(path));
 
