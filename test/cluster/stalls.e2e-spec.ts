@@ -138,7 +138,7 @@ it.runIf(isDebian)(
     const { code, out } = await member.tryControl('doctor', '-f', 'json');
 
     expect(await member.log(500)).toMatch(
-      /WARN.*database-engine-can-lose-data.*install the package/,
+      /WARN.*database-engine-can-lose-data.*Install the package/,
     );
     expect(code).toBe(2);
     expect(JSON.parse(out)).toContainEqual(
