@@ -9,6 +9,7 @@ import { REPOSITORY, VERSION } from '../support/programs.js';
 
 export const REPOSITORY_URL = 'https://example.org/team/microcluster';
 const START_TIMEOUT_MS = 120_000;
+const PING_TIMEOUT_MS = 5_000;
 
 export class LocalRegistry implements AsyncDisposable {
   private constructor(
@@ -37,7 +38,14 @@ export class LocalRegistry implements AsyncDisposable {
     await sandbox.run(`verdaccio --config config.yaml --listen ${address} > log 2>&1 &`, {
       PATH: `${dirname(verdaccio)}:${process.env['PATH']}`,
     });
-    await eventually('Verdaccio to listen', START_TIMEOUT_MS, () => fetch(`${registry.url}-/ping`));
+    const ping = () =>
+      fetch(`${registry.url}-/ping`, { signal: AbortSignal.timeout(PING_TIMEOUT_MS) });
+    try {
+      await eventually('Verdaccio to listen', START_TIMEOUT_MS, ping);
+    } catch (error) {
+      await sandbox[Symbol.asyncDispose]();
+      throw error;
+    }
     return registry;
   }
 
