@@ -102,7 +102,8 @@ async function timeChange(writer, children, table) {
 async function sampleEtcd({ subject: { at, path, body }, follower }, durationMs) {
   const { key } = body();
   const done = new AbortController();
-  const signal = AbortSignal.any([done.signal, AbortSignal.timeout(TIMEOUT_MS)]);
+  const { signal } = done;
+  setTimeout(() => done.abort(), TIMEOUT_MS).unref();
   const post = (url, json) => fetch(url, { method: 'POST', body: JSON.stringify(json), signal });
   const response = await post(`http://${follower}/v3/watch`, { create_request: { key } });
   const lines = createInterface({ input: Readable.fromWeb(response.body) }).on('error', () => {});

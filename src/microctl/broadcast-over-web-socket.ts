@@ -1,6 +1,7 @@
 /** The WebSocket transport of `microctl extended`. */
 import { once } from 'node:events';
 import { assertAddress, parseResponse, type CommandCall } from '@microcluster/cli';
+import { anySignal } from '@microcluster/nest/timers';
 
 /**
  * Prints each response as soon as it arrives.
@@ -20,8 +21,7 @@ export async function broadcastOverWebSocket(
   const app = new Microcluster(stateDir);
   const client = address === undefined ? app.localClient() : await app.remoteClient(address);
   // The deadline covers the whole exchange, not only the handshake.
-  const deadline =
-    timeoutMs === 0 ? signal : AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const deadline = timeoutMs === 0 ? signal : anySignal(signal, AbortSignal.timeout(timeoutMs));
   try {
     const socket = await client.webSocket(path, { query, timeoutMs, signal: deadline });
     await new Promise<void>((done, fail) => {

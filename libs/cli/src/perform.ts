@@ -1,4 +1,5 @@
 /** Runs a command's action with its timeout, and records the exit code. */
+import { anySignal } from '@microcluster/nest/timers';
 import type { Command } from 'commander';
 import { CommandTimeout } from './command-timeout.js';
 import { isTimeoutGiven } from './command-line.js';
@@ -54,7 +55,7 @@ export class CommandRun {
     const settings = await this.settings(command, needs);
     const hasTimeout = onTimeout !== 'own' && isTimeoutGiven(command);
     const timeout = new CommandTimeout(hasTimeout ? settings.timeoutMs : 0);
-    const both = AbortSignal.any([signal, timeout.signal]);
+    const both = anySignal(signal, timeout.signal);
     try {
       const code = await work({
         ...settings,

@@ -1,16 +1,7 @@
 import { once } from 'node:events';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
+import { collectGarbage } from './garbage.fixture.js';
 import { timeLimit } from './time-limit.js';
-
-setFlagsFromString('--expose_gc');
-const collectGarbage: unknown = runInNewContext('gc');
-
-function collect(): void {
-  if (typeof collectGarbage !== 'function') throw new Error('gc is not exposed');
-  Reflect.apply(collectGarbage, undefined, []);
-}
 
 describe('a time limit', () => {
   it.each([2 ** 31, Infinity])('of %d ms does not expire immediately', async (ms) => {
@@ -22,7 +13,7 @@ describe('a time limit', () => {
   it('fires even if only a combined signal refers to it during garbage collection', async () => {
     const other = new AbortController();
     const combine = () => AbortSignal.any([other.signal, timeLimit(200)]);
-    const collecting = setInterval(collect, 20);
+    const collecting = setInterval(collectGarbage, 20);
     try {
       const reason: unknown = await new Promise((resolve) => {
         const signal = combine();

@@ -5,6 +5,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { anySignal } from '@microcluster/nest/timers';
 import { Child } from './dev/child.js';
 import { DAEMON, inheritedEnvironment } from './dev/environment.js';
 import { withBuildLock } from './dev/project-lock.js';
@@ -75,7 +76,7 @@ export async function askApplication(
       onLine: (line) => output.push(line),
       ...(onMessage && { onMessage: (message) => (hasBegun = onMessage(message) || hasBegun) }),
     });
-    const { isSuccess, description } = await child.wait(AbortSignal.any([signal, timeout.signal]));
+    const { isSuccess, description } = await child.wait(anySignal(signal, timeout.signal));
     signal.throwIfAborted();
     const file = join(directory, 'response.json');
     if (!isSuccess || !existsSync(file)) {

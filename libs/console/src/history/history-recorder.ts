@@ -9,7 +9,7 @@ import {
   OnDatabaseOpen,
   OnPreInit,
 } from '@microcluster/nest';
-import { inRootContext, sleep } from '@microcluster/nest/timers';
+import { anySignal, inRootContext, sleep } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import { Collectors } from './collectors.js';
 import { HistoryBuffer, type Batch } from './history-buffer.js';
@@ -240,6 +240,6 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   }
 
   private requestSignal(timeoutMs: number = REQUEST_TIMEOUT_MS): AbortSignal {
-    return AbortSignal.any([this.stopped.signal, timeLimit(timeoutMs)]);
+    return anySignal(this.stopped.signal, timeLimit(timeoutMs));
   }
 }

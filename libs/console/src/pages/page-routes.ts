@@ -8,6 +8,7 @@ import {
   MicroclusterError,
   type ManagementRequest,
 } from '@microcluster/nest';
+import { anySignal } from '@microcluster/nest/timers';
 import {
   BadRequestException,
   ForbiddenException,
@@ -121,7 +122,7 @@ export class PageRoutes {
     work: (context: ConsoleContext) => Promise<T>,
   ): Promise<T> {
     const { readMs } = this.timeouts;
-    const signal = AbortSignal.any([request.signal, timeLimit(readMs)]);
+    const signal = anySignal(request.signal, timeLimit(readMs));
     const result = work({ actor: request.actor, signal });
     if (await this.settles(page, result, signal)) return result;
     throw new ServiceUnavailableException(

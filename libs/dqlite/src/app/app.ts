@@ -1,4 +1,5 @@
 /** A member of a dqlite cluster. It manages the node, its files and its role, and joins and leaves the cluster. */
+import { anySignal } from '../any-signal.js';
 import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
 import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
@@ -321,7 +322,7 @@ export class DqliteApp {
     timeoutMs = CHANGE_TIMEOUT_MS,
   }: AppWaitOptions & { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#checkOpen();
-    const timeout = AbortSignal.any([timeLimit(timeoutMs), ...(signal ? [signal] : [])]);
+    const timeout = anySignal(timeLimit(timeoutMs), signal);
     const resume = await this.#loop.pause();
     try {
       await handOver(this.#context, timeout);

@@ -1,4 +1,5 @@
 /** Transfers this node's role and leadership to other members before it stops. */
+import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import { declareWeight } from './local-node.js';
@@ -30,13 +31,13 @@ export async function handOver(context: MemberContext, signal: AbortSignal): Pro
   await tryDeclareWeight(context, LEAVING_WEIGHT, signal);
   const watching = new AbortController();
   const quorumLost = new AbortController();
-  const watched = untilQuorumLost(context, AbortSignal.any([signal, watching.signal])).then(
+  const watched = untilQuorumLost(context, anySignal(signal, watching.signal)).then(
     (reason) => quorumLost.abort(reason),
     // The handover finished first.
     () => undefined,
   );
   try {
-    await transferRoles(context, AbortSignal.any([signal, quorumLost.signal]));
+    await transferRoles(context, anySignal(signal, quorumLost.signal));
   } catch (error) {
     await tryDeclareWeight(context, context.options.weight);
     quorumLost.signal.throwIfAborted();
@@ -73,7 +74,7 @@ async function promoteSuccessor(
       const { members, leader } = await session.states();
       const step = decideSuccession(members, context.id, leader.id);
       if (step === undefined) return false;
-      const watch = AbortSignal.any([signal, promotion.signal]);
+      const watch = anySignal(signal, promotion.signal);
       const isDone = await Promise.race([
         takeStep(context, session, step).then(() => true),
         untilCandidateStops(context, step.candidates, watch).then(() => false),

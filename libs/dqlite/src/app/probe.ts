@@ -1,4 +1,5 @@
 /** Probes which members are online, and reads their failure domains and weights. */
+import { anySignal } from '../any-signal.js';
 import type { DqliteConnection, NodeMetadata, WaitOptions } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
 import { timingFor } from '../client/leader/poll-schedule.js';
@@ -43,7 +44,7 @@ export class Prober {
     const waiting = [...members];
     const work = async (): Promise<void> => {
       // Each worker has its own signal, because Node warns about a signal with more than ten listeners.
-      const own = AbortSignal.any([signal]);
+      const own = anySignal(signal);
       for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
         const metadata = await this.#probeWithRetry(member, members, own, connections);
         if (metadata !== undefined) responses.set(member.id, metadata);

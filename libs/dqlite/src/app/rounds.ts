@@ -1,5 +1,6 @@
 /** The cluster maintenance that a member performs in each round of the background loop. */
 import { performance } from 'node:perf_hooks';
+import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
 import { isSmallCluster } from '../small-cluster.js';
 import type { NodeInfo } from '../values.js';
@@ -187,7 +188,7 @@ export class Rounds {
    */
   async #withHook(change: Promise<unknown>, view: ClusterView, signal: AbortSignal): Promise<void> {
     const { adjustIntervalMs } = this.#options.context.options;
-    const isDone = () => untilAbort(change, AbortSignal.any([signal, timeLimit(adjustIntervalMs)]));
+    const isDone = () => untilAbort(change, anySignal(signal, timeLimit(adjustIntervalMs)));
     while (!(await isDone()) && !signal.aborted) await this.#callHook(view, signal);
     await change;
   }

@@ -1,4 +1,5 @@
 /** Transfers leadership to another member while no client work is in flight. */
+import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
@@ -63,7 +64,7 @@ export async function untilPromotionIsKnown(
   successor: NodeInfo,
   signal: AbortSignal,
 ): Promise<void> {
-  const timeout = AbortSignal.any([signal, timeLimit(PROMOTION_WAIT_MS)]);
+  const timeout = anySignal(signal, timeLimit(PROMOTION_WAIT_MS));
   while (!timeout.aborted && !(await prober.knowsItIsVoter(successor, timeout))) {
     await pause(PROMOTION_POLL_MS, undefined, { signal: timeout }).catch(() => undefined);
   }

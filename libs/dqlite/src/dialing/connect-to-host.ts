@@ -1,5 +1,6 @@
 /** Connects to whichever IP of a host name works (RFC 8305). */
 import { isIP } from 'node:net';
+import { anySignal } from '../any-signal.js';
 import { timeLimit } from '../time-limit.js';
 import { untilAbort } from '../until-abort.js';
 import { resolver } from './resolver.js';
@@ -35,7 +36,7 @@ export async function connectToAny<T>(
   close: (connection: T) => void,
 ): Promise<T> {
   const connected = new AbortController();
-  const over = AbortSignal.any([signal, connected.signal]);
+  const over = anySignal(signal, connected.signal);
   const connect = async (ip: string): Promise<T> => {
     const connection = await attempt(ip, over);
     if (connected.signal.aborted) {
@@ -50,7 +51,7 @@ export async function connectToAny<T>(
     signal.throwIfAborted();
     const started = connect(ip);
     attempts.push(started);
-    const delay = AbortSignal.any([over, timeLimit(ATTEMPT_DELAY_MS)]);
+    const delay = anySignal(over, timeLimit(ATTEMPT_DELAY_MS));
     await untilAbort(Promise.allSettled([started]), delay);
     if (over.aborted) break;
   }

@@ -1,6 +1,7 @@
 /** Resolves the host names of members with the system's resolver. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { anySignal } from '../any-signal.js';
 import { timeLimit } from '../time-limit.js';
 import { untilAbort } from '../until-abort.js';
 
@@ -37,7 +38,7 @@ export class Resolver {
     if (isIP(host) !== 0) return [host];
     const { answer, isSlow } = this.#running.get(host) ?? this.#start(host);
     const previous = this.#answers.get(host);
-    const limit = previous === undefined ? signal : AbortSignal.any([signal, isSlow]);
+    const limit = previous === undefined ? signal : anySignal(signal, isSlow);
     if (await untilAbort(answer, limit)) return answer;
     if (previous === undefined || signal.aborted) throw signal.reason;
     return previous;

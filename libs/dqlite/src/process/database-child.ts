@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { anySignal } from '../any-signal.js';
 import { detachSocket, type SocketHandle } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
@@ -191,7 +192,7 @@ export class DatabaseChild {
   /** Stops the node and waits for the process to exit. Kills the process on timeout or if `signal` aborts. */
   async close(signal?: AbortSignal): Promise<void> {
     const deadline = timeLimit(STOP_MS);
-    const timeout = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
+    const timeout = anySignal(deadline, signal);
     try {
       await this.request({ type: 'stop' }, timeout);
     } catch {

@@ -1,6 +1,7 @@
 /** Runs a node in a supervised child process, so that an abort in libdqlite causes a short pause instead of a crash. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { anySignal } from '../any-signal.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import type { LibraryProfile } from '../native/library-profile.js';
 import type {
@@ -239,7 +240,7 @@ export class DqliteProcess implements NodeHost {
     // Set the status first. Otherwise the exit would count as a crash and trigger a second restart.
     this.#report.set('restarting');
     this.#streams.closeAll();
-    const changed = this.#replace(run, child, AbortSignal.any([signal, run.stopping.signal]));
+    const changed = this.#replace(run, child, anySignal(signal, run.stopping.signal));
     run.launching = changed.catch(() => {
       // Restore the previous options, but keep the current trust list.
       run.options = { ...before, transport: run.options.transport };

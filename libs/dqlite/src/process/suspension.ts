@@ -1,5 +1,6 @@
 /** A period during which no database process may be started. */
 import { once } from 'node:events';
+import { anySignal } from '../any-signal.js';
 
 export class Suspension {
   #current: AbortController | undefined;
@@ -21,7 +22,7 @@ export class Suspension {
   async waitForEnd(signal: AbortSignal): Promise<void> {
     while (this.#current !== undefined) {
       signal.throwIfAborted();
-      await once(AbortSignal.any([signal, this.#current.signal]), 'abort');
+      await once(anySignal(signal, this.#current.signal), 'abort');
     }
     signal.throwIfAborted();
   }

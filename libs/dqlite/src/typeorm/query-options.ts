@@ -2,6 +2,7 @@
  * Options for all statements within a callback. They follow the asynchronous context, because TypeORM has no parameter
  * for them.
  */
+import { anySignal } from '../any-signal.js';
 import { checkReadOptions } from '../client/local/read-options.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
@@ -97,7 +98,7 @@ export function consistencyOf(options: object): SqlCallOptions {
 }
 
 function anyOf(a: AbortSignal | undefined, b: AbortSignal | undefined): AbortSignal | undefined {
-  return a && b ? AbortSignal.any([a, b]) : (a ?? b);
+  return a && b ? anySignal(a, b) : (a ?? b);
 }
 
 function earliest(a: number | undefined, b: number | undefined): number | undefined {

@@ -1,5 +1,6 @@
 /** Sends one HTTP request with a timeout, on a dedicated or a keep-alive connection. */
 import { Readable } from 'node:stream';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timerMs } from '@microcluster/dqlite/time-limit';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { Dispatcher } from 'undici';
@@ -113,10 +114,7 @@ async function open(
 ): Promise<OpenExchange> {
   const { maxReplyBytes = MAX_REPLY_BYTES, keepAlive } = options;
   const deadline = startDeadline(exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-  const signal = AbortSignal.any([
-    deadline.signal,
-    ...(exchange.signal === undefined ? [] : [exchange.signal]),
-  ]);
+  const signal = anySignal(deadline.signal, exchange.signal);
   const connect = () =>
     HttpConnection.to(endpoint, {
       maxReplyBytes: exchange.isEndless === true ? NO_LIMIT : maxReplyBytes,

@@ -1,4 +1,5 @@
 /** Fetches the certificate of a server that is not trusted yet (protocol.md, "Bootstrap and join"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { TLSSocket } from 'node:tls';
 import { MicroclusterClientError } from '../errors/client-error.js';
@@ -33,7 +34,7 @@ export async function fetchCertificateOf(
 ): Promise<string> {
   const label = Address.parse(target.address).toString();
   const timeout = timeLimit(TIMEOUT_MS);
-  const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
+  const either = anySignal(signal, timeout);
   const connect = tlsConnector(target, {
     rejectUnauthorized: false,
     minVersion: minimumTlsVersion(),

@@ -2,6 +2,7 @@
  * A typed client for the Core API (protocol.md, "Endpoints"). The HTTP client and the schemas are loaded on first use.
  */
 import type { WebSocket } from 'undici';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import type { StreamedEvent } from '../protocol/cluster-events.js';
@@ -446,16 +447,12 @@ export class MicroclusterClient {
   }
 
   #exchange(method: HttpMethod, path: string, options: BodyOptions): Exchange {
-    const signals = [
-      this.#closing.signal,
-      ...(options.signal === undefined ? [] : [options.signal]),
-    ];
     return {
       timeoutMs: this.#timeoutMs,
       ...options,
       method,
       path,
-      signal: AbortSignal.any(signals),
+      signal: anySignal(this.#closing.signal, options.signal),
     };
   }
 

@@ -1,6 +1,7 @@
 /** Opens a WebSocket over the same transport as requests. undici implements the protocol. */
 import type { Socket } from 'node:net';
 import type { Dispatcher, WebSocket } from 'undici';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { Endpoint } from './endpoint.js';
 import {
   DEFAULT_TIMEOUT_MS,
@@ -35,8 +36,7 @@ export async function openWebSocket(
   protocols: readonly string[] = [],
 ): Promise<WebSocket> {
   const deadline = startDeadline(exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-  const signals = exchange.signal === undefined ? [] : [exchange.signal];
-  const signal = AbortSignal.any([deadline.signal, ...signals]);
+  const signal = anySignal(deadline.signal, exchange.signal);
   const undici = await import('undici');
 
   let connection: Socket | undefined;

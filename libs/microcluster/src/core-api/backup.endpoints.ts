@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -63,7 +64,7 @@ export class BackupEndpoints {
     const { args, state, identity, runtime } = this;
     const source = sourceOf({ args, state, identity, runtime });
     const take = (onCopied?: (bytes: number) => void): Promise<Readable> =>
-      takeBackup(source, AbortSignal.any([signal, this.daemon.drained]), onCopied);
+      takeBackup(source, anySignal(signal, this.daemon.drained), onCopied);
     const id = query.get('id');
     const bytes = await (id === null ? take() : this.downloads.track(id, take));
     // No Content-Length: a browser may keep a download that is shorter than that, but not one without its last chunk.
@@ -149,7 +150,7 @@ export class BackupEndpoints {
     work: (file: string, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     try {
-      const combined = AbortSignal.any([signal, this.daemon.drained]);
+      const combined = anySignal(signal, this.daemon.drained);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
         await receiveUpload(bodyStream ?? Readable.from([]), [{ file, bytes: Infinity }], {

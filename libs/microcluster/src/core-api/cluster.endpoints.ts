@@ -1,4 +1,5 @@
 /** Lists, admits and removes members (protocol.md, "Endpoints"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { Membership } from '../cluster/join/membership.js';
@@ -69,7 +70,7 @@ export class ClusterEndpoints {
     const joiner = parseValue(clusterMemberSchema, body, 'ClusterMember');
     // Among unauthenticated clients, only a joining member needs the state.
     if (!status.open) throw databaseNotOpen(status, false);
-    const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);
+    const signal = anySignal(this.daemon.signal, timeLimit(this.args.timeouts.request));
     try {
       return encodeValue(tokenResponseSchema, await this.membership.admit(joiner, signal));
     } catch (error) {
@@ -107,7 +108,7 @@ export class ClusterEndpoints {
       address: address === '' ? undefined : Address.parse(address).toString(),
       force: query.get('force') === '1',
       isWithdrawal: context.peer?.name === name || query.get('withdrawn') === '1',
-      signal: AbortSignal.any([this.daemon.signal, timeLimit(REMOVAL_TIMEOUT_MS)]),
+      signal: anySignal(this.daemon.signal, timeLimit(REMOVAL_TIMEOUT_MS)),
       afterReply,
     });
     if (skipped.length === 0) return {};

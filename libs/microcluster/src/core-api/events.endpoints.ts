@@ -1,4 +1,5 @@
 /** `GET /core/1.0/events`: cluster events, as server-sent events or over a WebSocket. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Injectable } from '@nestjs/common';
 import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
@@ -35,7 +36,7 @@ export class EventsEndpoints {
   follow({ headers, query, signal, draining }: CoreRequest): RawReply {
     this.streams.requireCapacity();
     const { body, sink } = serverSentEvents();
-    void this.streams.serve(lastIdOf(headers, query), AbortSignal.any([signal, draining]), sink);
+    void this.streams.serve(lastIdOf(headers, query), anySignal(signal, draining), sink);
     return new RawReply(200, body, EVENT_STREAM_HEADERS);
   }
 
@@ -43,7 +44,7 @@ export class EventsEndpoints {
     this.streams.requireCapacity();
     this.webSockets.accept(request, socket, head, (sink, disconnected) => {
       const after = lastIdOf(request.headers, query);
-      void this.streams.serve(after, AbortSignal.any([disconnected, draining]), sink);
+      void this.streams.serve(after, anySignal(disconnected, draining), sink);
     });
   }
 }

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';
@@ -119,7 +120,7 @@ export class ImportEndpoints {
           { directory: this.state.path, minimumFreeBytes: this.args.minimumFreeBytes },
         );
         return await work(file, {
-          signal: AbortSignal.any([signal, this.daemon.drained]),
+          signal: anySignal(signal, this.daemon.drained),
           onProgress: (done, total) => void this.running.set(request, { id, done, total }),
         });
       } catch (cause) {

@@ -1,4 +1,5 @@
 /** Transfers leadership: `/core/1.0/leader` (protocol.md, "Leadership transfer"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { transferLeadership } from '../cluster/leadership/transfer-leadership.js';
@@ -32,7 +33,7 @@ export class LeaderEndpoints {
   async transfer({ body, audit }: CoreRequest): Promise<LeaderReply> {
     const name = parseValue(leaderRequestSchema, body ?? {}, 'transfer').member ?? undefined;
     if (name !== undefined) audit({ target: name });
-    const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);
+    const signal = anySignal(this.daemon.signal, timeLimit(this.args.timeouts.request));
     const leader = await transferLeadership(this.runtime.opened, this.trust.list(), name, signal);
     audit({ target: leader });
     return { leader };

@@ -1,4 +1,5 @@
 /** Lets a member change its address: `/core/internal/move` (protocol.md, "Moves"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -59,7 +60,7 @@ export class MoveEndpoints {
   async move(request: CoreRequest) {
     const move = parseValue(moveRequestSchema, request.body, 'move');
     const name = callerOf(request);
-    const signal = AbortSignal.any([request.signal, this.daemon.signal]);
+    const signal = anySignal(request.signal, this.daemon.signal);
     return encodeValue(moveReplySchema, await this.coordinator.move({ ...move, name }, signal));
   }
 

@@ -1,4 +1,5 @@
 /** What a member reports about itself, for the doctor and the overview. Go Microcluster has no such endpoints. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
 import {
@@ -43,7 +44,7 @@ export class ReportEndpoints {
   })
   async report({ query, signal }: CoreRequest) {
     const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS) ?? DATABASE_TIMEOUT_MS;
-    const limit = AbortSignal.any([signal, timeLimit(timeoutMs)]);
+    const limit = anySignal(signal, timeLimit(timeoutMs));
     const names = query.get('reach')?.split(',');
     const [report, reached] = await Promise.all([
       this.reports.build(limit),

@@ -1,4 +1,5 @@
 /** Runs an operator's SQL (protocol.md, "SQL"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
@@ -99,6 +100,6 @@ export class SqlEndpoints {
   }
 
   private withTimeout(client: AbortSignal): AbortSignal {
-    return AbortSignal.any([client, this.daemon.drained, timeLimit(SQL_TIMEOUT_MS)]);
+    return anySignal(client, this.daemon.drained, timeLimit(SQL_TIMEOUT_MS));
   }
 }

@@ -13,8 +13,7 @@ export function sharedController(): AbortController {
 }
 
 /**
- * Aborts `controller` when one of `signals` aborts. Unlike `AbortSignal.any()`, this leaves nothing behind in a
- * long-lived signal.
+ * Aborts `controller` when one of `signals` aborts. Use it for a controller that also has other reasons to abort.
  *
  * @returns a function that removes the listeners
  */

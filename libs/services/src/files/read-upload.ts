@@ -1,7 +1,7 @@
 /** Reads an upload into memory, so that a slow client never holds the cluster's write lock. */
 import { createHash } from 'node:crypto';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
+import { anySignal, clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { ServiceError } from '../common/service-error.js';
 import { CHUNK_BYTES } from './file-table.js';
 
@@ -23,7 +23,7 @@ export async function readUpload(
   { requireRoom, idleTimeoutMs, signal: caller }: UploadLimits,
 ): Promise<Upload> {
   const idle = new AbortController();
-  const signal = caller === undefined ? idle.signal : AbortSignal.any([caller, idle.signal]);
+  const signal = caller === undefined ? idle.signal : anySignal(caller, idle.signal);
   const timer = setTimeout(() => {
     const message = `The upload sent no data for ${idleTimeoutMs} ms; upload the file again`;
     idle.abort(new ServiceError('UPLOAD_TIMEOUT', message));

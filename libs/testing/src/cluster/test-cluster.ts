@@ -1,4 +1,5 @@
 /** A cluster of real members, in one process or several, for testing an application. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { TestNetwork, type Slowness } from '../network/index.js';
 import { holdRealImmediates } from '../real-immediates.js';
@@ -170,7 +171,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
    */
   async leader(limitMs = TIMEOUT_MS): Promise<M> {
     const found = new AbortController();
-    const signal = AbortSignal.any([found.signal, timeLimit(limitMs)]);
+    const signal = anySignal(found.signal, timeLimit(limitMs));
     let leader: M | undefined;
     // Poll each member independently, because a partitioned member takes a long time to respond.
     const polls = this.members.map((member) =>

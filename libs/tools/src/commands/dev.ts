@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { anySignal } from '@microcluster/nest/timers';
 import { consoleLink } from '../dev/console-link.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevState, RESET_COMMAND, STATE_FOLDER } from '../dev/dev-state.js';
@@ -49,7 +50,7 @@ async function develop(project: Project, cluster: DevCluster, stop: AbortSignal)
   const sources = await SourceWatcher.start(directory);
   try {
     while (!stop.aborted) {
-      const superseded = AbortSignal.any([sources.nextChange(), stop]);
+      const superseded = anySignal(sources.nextChange(), stop);
       await withBuildLock(directory, superseded, printStatus, async () => {
         if (!(await build(directory, cluster, superseded))) return;
         const [problems] = await Promise.all([

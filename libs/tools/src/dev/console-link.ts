@@ -1,5 +1,6 @@
 /** Gets a login link for the web console of the development cluster. */
 import { Microcluster } from '@microcluster/nest/client';
+import { anySignal } from '@microcluster/nest/timers';
 import type { MemberPlan } from './plan-members.js';
 
 const TIMEOUT_MS = 10_000;
@@ -7,7 +8,7 @@ const TIMEOUT_MS = 10_000;
 /** @returns the link, or why there is none */
 export async function consoleLink(member: MemberPlan, stop: AbortSignal): Promise<string> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  const signal = AbortSignal.any([stop, timeout]);
+  const signal = anySignal(stop, timeout);
   const daemon = new Microcluster(member.stateDir);
   try {
     const page = await fetch(member.managementAddress, { signal });

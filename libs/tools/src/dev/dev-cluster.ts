@@ -1,5 +1,6 @@
 /** The processes of the development cluster. */
 import { z } from 'zod';
+import { anySignal } from '@microcluster/nest/timers';
 import {
   editedMigrations,
   migrationsSchema,
@@ -55,9 +56,9 @@ export class DevCluster {
       this.running.set(member, child);
       void this.reportCrash(member, child, crash);
     }
-    const failed = AbortSignal.any([stop, crash.signal]);
+    const failed = anySignal(stop, crash.signal);
     try {
-      await formCluster(this.members, AbortSignal.any([failed, superseded]), failed);
+      await formCluster(this.members, anySignal(failed, superseded), failed);
     } catch (error) {
       throw crash.signal.reason ?? error;
     }

@@ -1,5 +1,6 @@
 /** A pool of connections to the leader, each with the database open. */
 import { randomInt } from 'node:crypto';
+import { anySignal } from '../../any-signal.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
@@ -256,7 +257,7 @@ export class LeaderPool {
   async #connect(deadline: Deadline, left: AbortSignal): Promise<DqliteConnection> {
     const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
     const calledAt = deadline.at - deadline.ms;
-    const signal = deadline.signal === undefined ? left : AbortSignal.any([deadline.signal, left]);
+    const signal = deadline.signal === undefined ? left : anySignal(deadline.signal, left);
     const connection = await this.#connector.connect({
       ...wait,
       signal,

@@ -1,4 +1,5 @@
 /** Finds the leader for any number of callers. They share one search, and each keeps its own deadline. */
+import { anySignal } from '../../any-signal.js';
 import { DqliteError, toError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import { isSmallCluster } from '../../small-cluster.js';
@@ -219,7 +220,7 @@ export class LeaderSearch {
     const hasNewWaiter = [...this.#waiters].some(({ joinedAt }) => joinedAt > this.#failedRoundAt);
     if (hasNewWaiter || firstMs === pauseMs) return;
     this.#longPause = new AbortController();
-    const either = AbortSignal.any([signal, this.#longPause.signal]);
+    const either = anySignal(signal, this.#longPause.signal);
     await sleep(pauseMs - firstMs, undefined, { signal: either }).catch(() => undefined);
     signal.throwIfAborted();
   }

@@ -1,4 +1,5 @@
 /** One round of the leader search. It polls servers until one reports itself as the leader, or all have answered. */
+import { anySignal } from '../../any-signal.js';
 import { toError } from '../../errors/index.js';
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
@@ -75,7 +76,7 @@ export class PollRound {
         running++;
         stagger = setTimeout(startNext, staggerMs);
         // Each attempt has its own signal, because Node warns about a signal with more than ten listeners.
-        this.#attempt(next, AbortSignal.any([over.signal])).then(
+        this.#attempt(next, anySignal(over.signal)).then(
           (found) => (over.signal.aborted ? found.connection.close() : finish(found)),
           (error: unknown) => {
             if (over.signal.aborted) return;

@@ -8,6 +8,7 @@
  * This is for the pinned engine only. Other builds of libdqlite also run statements on that thread, and a node that
  * runs an endless statement must lose its leadership.
  */
+import { anySignal } from '../../any-signal.js';
 import { timeLimit } from '../../time-limit.js';
 import { clearInterval, performance, setInterval } from '../../timers.js';
 import { MIN_CHECK_INTERVAL_MS, type PeerFailureDetector } from './peer-failure-detector.js';
@@ -95,7 +96,7 @@ export class BusyEngineMonitor {
 
   async #probe(): Promise<void> {
     this.#probedAt = performance.now();
-    const signal = AbortSignal.any([this.#closing.signal, timeLimit(LONGEST_BUSY_MS)]);
+    const signal = anySignal(this.#closing.signal, timeLimit(LONGEST_BUSY_MS));
     try {
       const { leader } = await readView(await this.#node.openEngine(signal), signal);
       // A follower responds to the next heartbeat itself, and a former leader must send none.

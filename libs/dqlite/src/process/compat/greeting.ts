@@ -6,6 +6,7 @@
  * takes 3 to 12 s. A node that has started therefore sends each peer a request that the peer rejects. Losing that
  * response is harmless.
  */
+import { anySignal } from '../../any-signal.js';
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';
@@ -44,7 +45,7 @@ async function greetOne(
   dial: PeerDial,
   signal: AbortSignal,
 ): Promise<void> {
-  const { stream } = await dial(peer, AbortSignal.any([signal, timeLimit(DIAL_MS)]));
+  const { stream } = await dial(peer, anySignal(signal, timeLimit(DIAL_MS)));
   stream.on('error', () => stream.destroy());
   try {
     stream.write(preamble(self));

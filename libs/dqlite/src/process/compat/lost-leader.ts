@@ -5,6 +5,7 @@
  * other voters replaces that pre-vote: a voter that alone cannot reach the leader must not raise the term.
  */
 import type { Duplex } from 'node:stream';
+import { anySignal } from '../../any-signal.js';
 import { isDqliteError } from '../../errors/index.js';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { skimSegment } from '../../native/segment.js';
@@ -171,7 +172,7 @@ export class LeaderMonitor {
       (address) => address !== this.#node.address,
     );
     const decided = new AbortController();
-    const signal = AbortSignal.any([decided.signal, this.#timeout(2 * RESPONSE_MS)]);
+    const signal = anySignal(decided.signal, this.#timeout(2 * RESPONSE_MS));
     let agreeing = 1;
     const poll = async (address: string): Promise<void> => {
       if ((await this.#node.pollLeader(address, signal)) === 0n) agreeing += 1;
@@ -188,7 +189,7 @@ export class LeaderMonitor {
   }
 
   #timeout(ms: number): AbortSignal {
-    return AbortSignal.any([this.#closing.signal, timeLimit(ms)]);
+    return anySignal(this.#closing.signal, timeLimit(ms));
   }
 }
 

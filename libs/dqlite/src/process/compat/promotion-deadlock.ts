@@ -9,6 +9,7 @@
  * therefore complete, and the missing vote is safe. Once the second node confirms that it does not know of its
  * promotion, this process sends that vote to the local engine in the second node's name.
  */
+import { anySignal } from '../../any-signal.js';
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
@@ -77,7 +78,7 @@ export class PromotionDeadlockResolver {
    * first.
    */
   async #elect({ self, other }: Pair): Promise<void> {
-    const timeout = AbortSignal.any([this.#closing.signal, timeLimit(ELECTION_MS)]);
+    const timeout = anySignal(this.#closing.signal, timeLimit(ELECTION_MS));
     while (!timeout.aborted) {
       const vote = await readVote(this.#node.directory);
       if (vote.candidate === self.id) {
@@ -98,7 +99,7 @@ export class PromotionDeadlockResolver {
   }
 
   #timeout(): AbortSignal {
-    return AbortSignal.any([this.#closing.signal, timeLimit(RESPONSE_MS)]);
+    return anySignal(this.#closing.signal, timeLimit(RESPONSE_MS));
   }
 }
 

@@ -2,6 +2,7 @@
  * Provides libdqlite's outbound connections when they need a proxy: for TLS, a tunnel, or a host name that must be
  * resolved.
  */
+import { anySignal } from '../../any-signal.js';
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { socketFromDescriptor } from '../../compat/node/sockets.js';
@@ -39,7 +40,7 @@ export class PeerDialer {
     const link = new PeerLink({
       address,
       engine: socketFromDescriptor(ours),
-      dial: () => this.#dial(address, AbortSignal.any([this.#closing.signal, timeLimit(DIAL_MS)])),
+      dial: () => this.#dial(address, anySignal(this.#closing.signal, timeLimit(DIAL_MS))),
       isLost: this.#lost.has(address),
       onAppend: (header) => this.onAppend?.(header),
     });

@@ -1,4 +1,5 @@
 /** Keeps the store and the database in step: API tokens flow from the database, and revocations in both directions. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { RoundLoop } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -149,6 +150,6 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   private deadline(): AbortSignal {
-    return AbortSignal.any([this.closing.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
+    return anySignal(this.closing.signal, timeLimit(DATABASE_TIMEOUT_MS));
   }
 }

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal/timers';
@@ -166,7 +167,7 @@ export class OutboundLink {
 
   private async open(): Promise<WebSocket | 'unreachable' | 'unsupported'> {
     const timeoutMs = Math.max(CONNECT_TIMEOUT_MS, CONNECT_TIMEOUT_MS_PER_MEMBER * this.members);
-    const signal = AbortSignal.any([this.closing.signal, timeLimit(timeoutMs)]);
+    const signal = anySignal(this.closing.signal, timeLimit(timeoutMs));
     let socket: WebSocket | undefined;
     let status: number | undefined;
     try {

@@ -1,4 +1,5 @@
 /** Delivers certificates to members that were offline during a rotation. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { RequestOptions } from '../../client/exchange.js';
 import { fetchCertificateOf } from '../../client/fetch-certificate.js';
@@ -61,7 +62,7 @@ export class CertificateCatchUp {
 
   private async visit(member: TrustedMember, signal: AbortSignal): Promise<Presented> {
     const { args, identity, logger } = this.deps;
-    const bounded = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
+    const bounded = anySignal(signal, timeLimit(args.timeouts.probe));
     let certificate: string;
     try {
       const { address } = member;

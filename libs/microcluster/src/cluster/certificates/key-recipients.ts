@@ -1,4 +1,5 @@
 /** The only connections on which a member sends a private key to another member. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Socket } from 'node:net';
 import { memberEndpoint, type MemberTarget } from '../../client/endpoint.js';
@@ -53,7 +54,7 @@ export class KeyRecipients {
   ): Promise<MicroclusterClient> {
     const { args, identity, proofs } = this.deps;
     const timeout = timeLimit(Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request));
-    const signal = abort === undefined ? timeout : AbortSignal.any([abort, timeout]);
+    const signal = anySignal(abort, timeout);
     const target: MemberTarget = {
       address,
       identity: identity.clientIdentity,

@@ -1,5 +1,6 @@
 /** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
 import { randomInt, randomUUID } from 'node:crypto';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep } from '@microcluster/dqlite/internal/timers';
@@ -233,7 +234,7 @@ export class Formation {
     const { args, settings, status, daemon, life } = this.deps;
     const { machine } = this;
     await machine.reloadSecrets();
-    const signal = AbortSignal.any([daemon.signal, timeLimit(args.timeouts.statement)]);
+    const signal = anySignal(daemon.signal, timeLimit(args.timeouts.statement));
     // Without a leader, the member still looks for a second cluster.
     const view: ClusterView | Error = await recordMembership(
       { ...this.deps, machine },

@@ -1,6 +1,7 @@
 /** Sends a hello to one founder, over a TLS connection that only the shared secret authenticates. */
 import type { KeyObject } from 'node:crypto';
 import type tls from 'node:tls';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { tlsConnector } from '../../client/endpoint.js';
 import { HttpConnection } from '../../client/http-connection.js';
@@ -33,7 +34,7 @@ export async function sendHello(
 ): Promise<Contact> {
   const target = Address.parse(address);
   const timeout = timeLimit(TIMEOUT_MS);
-  const either = AbortSignal.any([signal, timeout]);
+  const either = anySignal(signal, timeout);
   const connect = tlsConnector({ address }, { minVersion: 'TLSv1.3', rejectUnauthorized: false });
   let socket: tls.TLSSocket | undefined;
   try {

@@ -1,4 +1,5 @@
 /** Sends heartbeats while this member is the leader, and otherwise handles the leader's (protocol.md, "Heartbeats"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { performance } from '@microcluster/dqlite/internal/timers';
@@ -131,7 +132,7 @@ export class HeartbeatService {
    */
   async beginRound(trigger: RoundTrigger, signal: AbortSignal): Promise<RoundOutcome> {
     if (this.running !== undefined) return 'running';
-    const round = this.round(trigger, AbortSignal.any([signal, this.closing.signal]));
+    const round = this.round(trigger, anySignal(signal, this.closing.signal));
     this.running = round;
     try {
       return await round;
@@ -269,7 +270,7 @@ export class HeartbeatService {
     const { deps } = this;
     const timeout = deps.sendTimeoutMs ?? Math.max(deps.intervalMs, 2_000);
     try {
-      await deps.send(row.address, info, AbortSignal.any([signal, timeLimit(timeout)]));
+      await deps.send(row.address, info, anySignal(signal, timeLimit(timeout)));
       return [row.name];
     } catch (error) {
       if (!signal.aborted) deps.logger.warn({ event: 'heartbeat-failed', member: row.name, error });

@@ -1,4 +1,5 @@
 /** Gives handlers and hooks access to their member and its cluster. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { DqliteDataSource, NodeInfo } from '@microcluster/dqlite';
 import { disableLocalReads } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -208,6 +209,6 @@ export class ClusterState {
   }
 
   private requestSignal(): AbortSignal {
-    return AbortSignal.any([this.deps.daemon.signal, timeLimit(this.deps.args.timeouts.request)]);
+    return anySignal(this.deps.daemon.signal, timeLimit(this.deps.args.timeouts.request));
   }
 }

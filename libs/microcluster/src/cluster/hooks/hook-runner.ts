@@ -8,6 +8,8 @@ import { HOOK_METADATA } from './hook-decorators.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
+const keepAlive = (): void => undefined;
+
 /** Runs cluster hooks: first the function in the `hooks` option, then decorated methods in module order. */
 @Injectable()
 export class HookRunner {
@@ -31,6 +33,8 @@ export class HookRunner {
     ...details: HookDetails<Name>
   ): Promise<void> {
     const state = this.modules.get(ClusterState);
+    // Keep the signal alive until it aborts. A hook may pass it to `AbortSignal.any()`, which refers to it weakly.
+    context.signal.addEventListener('abort', keepAlive, { once: true });
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
       await this.hookGate.runWithPriority(() =>

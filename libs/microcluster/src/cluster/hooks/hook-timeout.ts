@@ -1,4 +1,5 @@
 /** Bounds the wait for an application's hook, which may hang and ignore its signal. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -26,10 +27,7 @@ export async function runHookWithTimeout(
   { hook, timeoutMs, signal }: HookTimeout,
   run: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const bounded = AbortSignal.any([
-    timeLimit(timeoutMs),
-    ...(signal === undefined ? [] : [signal]),
-  ]);
+  const bounded = anySignal(timeLimit(timeoutMs), signal);
   if (await untilAbort(run(bounded), bounded)) return;
   signal?.throwIfAborted();
   throw new MicroclusterError(

@@ -1,5 +1,6 @@
 /** Decides the order in which the application's code may use a database that has just opened. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import {
   clearInterval,
   clearTimeout,
@@ -295,7 +296,7 @@ export class LifecycleHookGate {
       Promise.all(hook.predecessors.map((other) => other.settled)),
     );
     const { signal: stopped } = this.stopping;
-    const combined = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
+    const combined = signal === undefined ? stopped : anySignal(stopped, signal);
     if (await untilAbort(turn, combined)) return;
     // The hook no longer awaits this query. An unhandled rejection would terminate the process during the shutdown.
     if (stopped.aborted && hook.hasEnded) await new Promise(() => undefined);

@@ -1,4 +1,5 @@
 /** The conditions under which a member may have a host name as its address (protocol.md, "Host names"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { errorMessage } from '../../errors/causes.js';
@@ -82,7 +83,7 @@ export async function requireResolvable(
 ): Promise<void> {
   const { host } = Address.parse(address);
   try {
-    await resolver.resolve(host, AbortSignal.any([signal, timeLimit(TIMEOUT_MS)]));
+    await resolver.resolve(host, anySignal(signal, timeLimit(TIMEOUT_MS)));
   } catch (cause) {
     signal.throwIfAborted();
     const reason = `The host name "${host}" cannot be resolved on ${memberName} (${errorMessage(cause)}); ${hintFor('HOST_NAME_UNKNOWN')}`;

@@ -1,4 +1,5 @@
 /** The first steps, last steps and rollback that bootstrap and join share (protocol.md, "Bootstrap and join"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -57,7 +58,7 @@ export async function initializeMember(
   daemon.transition({ type: 'start' });
   const run = new StepRun(deps);
   try {
-    await run.run(steps(AbortSignal.any([daemon.signal, callerSignal])));
+    await run.run(steps(anySignal(daemon.signal, callerSignal)));
     daemon.transition({ type: 'opened' });
   } catch (error) {
     logger.error({ event: `${operation}-failed`, name: request.name, error });

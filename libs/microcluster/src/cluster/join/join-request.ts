@@ -3,6 +3,7 @@
  * (protocol.md, "Bootstrap and join").
  */
 import { performance } from 'node:perf_hooks';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
@@ -161,7 +162,7 @@ async function requestAt(
   const { identity, schema, args, logger } = deps;
   let certificate: string;
   try {
-    const timeout = AbortSignal.any([signal, timeLimit(FETCH_TIMEOUT_MS)]);
+    const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
     certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
   } catch (error) {
     signal.throwIfAborted();

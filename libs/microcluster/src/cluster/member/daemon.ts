@@ -1,4 +1,5 @@
 /** The daemon owns this member's lifecycle, from process start to exit. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
@@ -191,7 +192,7 @@ export class Daemon implements DaemonView {
     const { failed } = this.deps.hookGate;
     try {
       const outcome = await this.deps.restart(
-        AbortSignal.any([this.signal, forgotten, failed]),
+        anySignal(this.signal, forgotten, failed),
         (blockedBy, failure) => {
           if (forgotten.aborted) return;
           this.transition({ type: 'wait', blockedBy, ...(failure !== undefined && { failure }) });

@@ -1,4 +1,5 @@
 /** Probes a mover's addresses, from this member and from the others. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -32,7 +33,7 @@ export async function reportOn(
   signal: AbortSignal,
 ): Promise<MoveReport> {
   const { args, runtime } = deps;
-  const timeout = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
+  const timeout = anySignal(signal, timeLimit(args.timeouts.probe));
   const [leader = '', failure, running] = await Promise.all([
     runtime.isOpen ? runtime.opened.leader(timeout).catch(() => undefined) : undefined,
     probe(deps, check.name, check.to, signal),

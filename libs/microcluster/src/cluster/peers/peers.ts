@@ -1,5 +1,6 @@
 /** Clients for the other members of the cluster, and for its leader. */
 import type { Socket } from 'node:net';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { OnApplicationShutdown } from '@nestjs/common';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -55,7 +56,7 @@ export class Peers implements OnApplicationShutdown {
   /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
     const timeout = timeLimit(this.args.timeouts.request);
-    return this.endpoint(this.target(address)).connect(AbortSignal.any([signal, timeout]));
+    return this.endpoint(this.target(address)).connect(anySignal(signal, timeout));
   }
 
   /** Closes the keep-alive connections. Later calls each use a separate connection. */

@@ -1,4 +1,5 @@
 /** Finds the next leader, and retries a request that the former leader could not complete. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import { isClientError } from '../../errors/client-error.js';
@@ -32,7 +33,7 @@ export async function leaderAfter(
   timeoutMs = SUCCESSION_TIMEOUT_MS,
 ): Promise<string> {
   const timeout = timeLimit(timeoutMs);
-  const either = AbortSignal.any([signal, timeout]);
+  const either = anySignal(signal, timeout);
   try {
     for (;;) {
       const leader = await findLeader(either);

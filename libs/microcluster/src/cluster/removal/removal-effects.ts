@@ -1,4 +1,5 @@
 /** The network calls of a removal, to other members and to dqlite. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -100,7 +101,7 @@ export class NetworkEffects implements RemovalEffects {
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);
-    const timeout = AbortSignal.any([signal, timeLimit(args.timeouts.request)]);
+    const timeout = anySignal(signal, timeLimit(args.timeouts.request));
     const replies = await peers.callEach(rest, (client, { name: peer }) =>
       client.runHook(
         'post-remove',

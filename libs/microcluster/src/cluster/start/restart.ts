@@ -1,5 +1,6 @@
 /** Restarts an initialized member from its state directory (protocol.md, "Restart"). */
 import path from 'node:path';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isDqliteError } from '@microcluster/dqlite';
 import { isSmallCluster } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
@@ -173,13 +174,13 @@ async function unlessRemoved(
   const { identity } = deps;
   const watching = new AbortController();
   const opening = new AbortController();
-  const rejection = untilRemoved(deps, AbortSignal.any([signal, watching.signal])).then(
+  const rejection = untilRemoved(deps, anySignal(signal, watching.signal)).then(
     () => opening.abort(new MicroclusterError('MEMBER_REMOVED', { name: identity.name })),
     // The watch ends when the work is done, or the daemon stops.
     () => undefined,
   );
   try {
-    await work(AbortSignal.any([signal, opening.signal]));
+    await work(anySignal(signal, opening.signal));
   } catch (error) {
     opening.signal.throwIfAborted();
     throw error;

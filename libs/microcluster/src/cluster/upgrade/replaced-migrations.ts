@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { withCopy } from '../../database/migration-dry-run/database-copy.js';
@@ -68,7 +69,7 @@ async function compareResults(
   expansions: readonly Expansion[],
   stop: AbortSignal,
 ): Promise<SchemaUpdateError | undefined> {
-  const signal = AbortSignal.any([stop, timeLimit(args.updateTrialTimeout)]);
+  const signal = anySignal(stop, timeLimit(args.updateTrialTimeout));
   const actual = await dataSource.retrying(() => sessionsOf(dataSource)(objectNames), {
     signal,
     idempotent: true,

@@ -2,6 +2,7 @@
  * Controls the application's access to the database. The gate is locked while the schema may differ from this
  * release's.
  */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import {
   DqliteError,
   type SqlAcquireOptions,
@@ -128,8 +129,7 @@ export class GatedEngine implements SqlEngine {
   private async waitInBackground({ signal, deadlineMs }: SqlCallOptions = {}): Promise<
     (() => void) | undefined
   > {
-    const signals = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
-    const timeout = AbortSignal.any(signals.filter((given) => given !== undefined));
+    const timeout = anySignal(signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs));
     try {
       const reason = this.inner === undefined ? this.deps.reason() : notStarted().message;
       return await this.deps.waitInBackground(reason, timeout);

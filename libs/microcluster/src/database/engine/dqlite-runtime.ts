@@ -1,4 +1,5 @@
 /** The replicated engine: a supervised dqlite node, its role management and its client. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import {
   DqliteApp,
@@ -71,7 +72,7 @@ export async function openDqlite(
       onRound: ({ isLeader, leader, members }) =>
         onRound({ isLeader, leader: leader.address, members }),
     },
-    { signal: AbortSignal.any([options.signal, timeout]) },
+    { signal: anySignal(options.signal, timeout) },
   ).catch(explainTimeout(timeout, args));
   const { logger, timeouts } = args;
   const client = app.client(DATABASE_NAME, {
@@ -103,7 +104,7 @@ export async function openDqlite(
     },
     sql: guardedEngine(sql, guard, memory),
     async ready(signal) {
-      await app.ready(AbortSignal.any([signal, timeout])).catch(async (error: unknown) => {
+      await app.ready(anySignal(signal, timeout)).catch(async (error: unknown) => {
         const { plan } = options;
         if (!timeout.aborted || plan.kind !== 'restart' || plan.onReadyTimeout === undefined) {
           return explainTimeout(timeout, args)(error);
@@ -112,7 +113,7 @@ export async function openDqlite(
         return app.ready(signal);
       });
       if (options.plan.kind !== 'restart') return;
-      await catchUp(app, host, AbortSignal.any([signal, timeout, timeLimit(CATCH_UP_TIMEOUT_MS)]));
+      await catchUp(app, host, anySignal(signal, timeout, timeLimit(CATCH_UP_TIMEOUT_MS)));
       signal.throwIfAborted();
     },
     async leader(signal) {

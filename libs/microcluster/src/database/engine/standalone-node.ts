@@ -1,4 +1,5 @@
 /** A single-node cluster without networking, for working on a directory that no daemon is using. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import {
   DqliteApp,
@@ -57,7 +58,7 @@ export async function openStandaloneNode(
     host.suspend();
   };
   try {
-    await app.ready(AbortSignal.any([timeLimit(READY_TIMEOUT_MS), ...(signal ? [signal] : [])]));
+    await app.ready(anySignal(timeLimit(READY_TIMEOUT_MS), signal));
     await sql.open(signal && { signal });
     return { sql, close, abandon };
   } catch (error) {

@@ -1,5 +1,6 @@
 /** Runs a release's migrations on a copy of the database, while the cluster stays available. */
 import { randomUUID } from 'node:crypto';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
@@ -49,7 +50,7 @@ export async function dryRunMigrations(
     logger.log({ event: 'schema-trial-progress', ...status }),
   );
   const options = {
-    signal: AbortSignal.any([signal, timeLimit(timeoutMs)]),
+    signal: anySignal(signal, timeLimit(timeoutMs)),
     deadlineMs: timeoutMs,
     idempotent: true,
   };

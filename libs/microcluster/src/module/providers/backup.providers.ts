@@ -1,4 +1,5 @@
 /** The provider that takes scheduled backups. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Provider } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -34,7 +35,7 @@ export const BACKUP_PROVIDERS: Provider[] = [
           (await records.read(({ backupId }) => backupId.read(), { signal })) ??
           records.write(({ backupId }) => backupId.readOrCreate(), { idempotent: true }),
         isLeader: async (signal) => {
-          const deadline = AbortSignal.any([signal, timeLimit(args.timeouts.request)]);
+          const deadline = anySignal(signal, timeLimit(args.timeouts.request));
           return (await runtime.opened.leader(deadline)) === identity.address;
         },
         publish: (event) => events.publish(event),

@@ -3,6 +3,7 @@
  * otherwise.
  */
 import { createReadStream } from 'node:fs';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readEnvelope } from '../../client/read-envelope.js';
@@ -67,9 +68,8 @@ export async function backUpTo(
   options: BackUpOptions,
 ): Promise<BackupHeader> {
   const deadline = startDeadline(options.timeoutMs);
-  const signals = [deadline.signal, ...(options.signal === undefined ? [] : [options.signal])];
   try {
-    return await writeBackup(stateDir, client, file, AbortSignal.any(signals));
+    return await writeBackup(stateDir, client, file, anySignal(deadline.signal, options.signal));
   } catch (error) {
     if (options.signal?.aborted === true || !deadline.signal.aborted) throw error;
     const text =

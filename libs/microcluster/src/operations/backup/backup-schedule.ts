@@ -1,6 +1,7 @@
 /** Takes the backups of one destination when they are due, and deletes the oldest ones. */
 import { randomBytes } from 'node:crypto';
 import type { Readable } from 'node:stream';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
@@ -199,7 +200,7 @@ async function withTimeout<T>(
   const message = `${what} did not finish within ${timeoutMs / 60_000} minutes; check the storage and the network`;
   const timer = setTimeout(() => timeout.abort(new Error(message)), timeoutMs).unref();
   try {
-    const result = work(AbortSignal.any([signal, timeout.signal]));
+    const result = work(anySignal(signal, timeout.signal));
     await untilAbort(result, timeout.signal);
     timeout.signal.throwIfAborted();
     return await result;

@@ -3,6 +3,7 @@
  */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -281,9 +282,8 @@ async function checkHostName(
   call: Call,
 ): Promise<MemberResponse | undefined> {
   const { host } = Address.parse(address);
-  const signals = [timeLimit(call.timeoutMs), ...(call.signal === undefined ? [] : [call.signal])];
   try {
-    await resolver.resolve(host, AbortSignal.any(signals));
+    await resolver.resolve(host, anySignal(timeLimit(call.timeoutMs), call.signal));
     return undefined;
   } catch (error) {
     const { description } =

@@ -1,4 +1,5 @@
 /** Compares the entities with the database: for the log when the database opens, and for each report. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -42,7 +43,7 @@ export class EntityCheck {
 
   private compare(): Promise<EntityMismatch[]> {
     return findEntityMismatches(this.application.entityMetadatas, async (sql, parameters) => {
-      const signal = AbortSignal.any([this.daemon.signal, timeLimit(QUERY_TIMEOUT_MS)]);
+      const signal = anySignal(this.daemon.signal, timeLimit(QUERY_TIMEOUT_MS));
       return (await this.runtime.opened.sql.run(sql, parameters, { signal, internal: true })).rows;
     });
   }

@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import { totalmem } from 'node:os';
 import path from 'node:path';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
@@ -217,7 +218,7 @@ export class ReportBuilder {
   private queryLimit(): AbortSignal {
     const scaledMs = DATABASE_TIMEOUT_MS_PER_MEMBER * this.deps.trust.list().length;
     const limit = timeLimit(Math.max(DATABASE_TIMEOUT_MS, scaledMs));
-    return AbortSignal.any([this.deps.daemon.signal, limit]);
+    return anySignal(this.deps.daemon.signal, limit);
   }
 
   private databaseProcess(): Pick<MemberReport, 'database_process'> {

@@ -1,4 +1,5 @@
 /** Finds the machines that run the other side of a cluster that a recovery has split. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { fetchSplitEvidence, type SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import { routeTo, type Routes } from '../../settings/network-routes.js';
@@ -47,7 +48,7 @@ export class SplitProbe {
     const call =
       this.calls.get(address) ??
       new SharedCall(() =>
-        fetchSplitEvidence(target, AbortSignal.any([this.closing, timeLimit(TIMEOUT_MS)])),
+        fetchSplitEvidence(target, anySignal(this.closing, timeLimit(TIMEOUT_MS))),
       );
     this.calls.set(address, call);
     return call;

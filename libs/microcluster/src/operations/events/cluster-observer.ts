@@ -1,5 +1,6 @@
 /** Polls the cluster's state from this member, and reports what has changed since the previous poll. */
 import { performance } from 'node:perf_hooks';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { RoundLoop } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
@@ -80,7 +81,7 @@ export class ClusterObserver {
     if (state === 'uninitialized') this.view = undefined;
     if (state !== 'open') return;
     const timeoutMs = Math.max(2 * deps.intervalMs, 10_000);
-    const signal = AbortSignal.any([closing, timeLimit(timeoutMs)]);
+    const signal = anySignal(closing, timeLimit(timeoutMs));
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
     // Results from a database that was closing may be incomplete.

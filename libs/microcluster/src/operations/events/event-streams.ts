@@ -1,4 +1,5 @@
 /** Serves event streams to clients, with a connection limit, keep-alives and backpressure. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-events.js';
@@ -72,7 +73,7 @@ export class EventStreams {
     disconnected: AbortSignal,
     sink: EventSink,
   ): Promise<void> {
-    const signal = AbortSignal.any([disconnected, ...(this.stopping ? [this.stopping] : [])]);
+    const signal = anySignal(disconnected, this.stopping);
     const idleMs = this.limits.keepAliveMs;
     this.count += 1;
     try {

@@ -1,4 +1,5 @@
 /** Collects the details, events and metrics of one member. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -56,7 +57,7 @@ export async function collectMember(
 async function replayEvents(client: MicroclusterClient, call: Call): Promise<unknown[]> {
   const events: unknown[] = [];
   const paused = new AbortController();
-  const signal = AbortSignal.any([call.signal, paused.signal, timeLimit(call.timeoutMs)]);
+  const signal = anySignal(call.signal, paused.signal, timeLimit(call.timeoutMs));
   let timer: NodeJS.Timeout | undefined;
   try {
     for await (const event of client.events({ timeoutMs: 0, signal, lastEventId: 'start' })) {
@@ -75,7 +76,7 @@ async function replayEvents(client: MicroclusterClient, call: Call): Promise<unk
 
 async function readMetrics(client: MicroclusterClient, call: Call): Promise<string> {
   // A raw request's timeout covers only the response headers.
-  const signal = AbortSignal.any([call.signal, timeLimit(call.timeoutMs)]);
+  const signal = anySignal(call.signal, timeLimit(call.timeoutMs));
   const { status, body } = await client.raw('GET', '/core/1.0/metrics', { ...call, signal });
   const chunks: Buffer[] = [];
   for await (const chunk of body) chunks.push(Buffer.from(chunk));

@@ -1,5 +1,6 @@
 /** Sends signed requests to one bucket. Every request is idempotent, has a deadline, and has a bounded response. */
 import { createHash } from 'node:crypto';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, currentDate, setTimeout, sleep } from '@microcluster/dqlite/internal/timers';
 import { AwsV4Signer } from 'aws4fetch';
 import { causesOf, errorMessage } from '../../../errors/causes.js';
@@ -142,7 +143,7 @@ export class S3Client {
         ...(body !== undefined && { body }),
         // A redirect would send the request to a host that the operator has not named.
         redirect: 'manual',
-        signal: AbortSignal.any([signal, deadline.signal]),
+        signal: anySignal(signal, deadline.signal),
       });
       return { status: response.status, headers: response.headers, body: await bodyOf(response) };
     } catch (error) {

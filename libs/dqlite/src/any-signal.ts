@@ -1,0 +1,84 @@
+/**
+ * Combines abort signals without `AbortSignal.any()`. On Node 20, that function leaves an entry in each of its sources
+ * until the source is collected, and many of our sources live as long as the process.
+ */
+import { addAbortListener, getEventListeners } from 'node:events';
+
+/** Connects a combined signal to its sources, without keeping it alive unless it has listeners. */
+interface Link {
+  readonly sources: readonly AbortSignal[];
+  readonly controller: WeakRef<AbortController>;
+  /** A strong reference while the combined signal has listeners, because nothing else may refer to them. */
+  listened: AbortController | undefined;
+}
+
+/** One listener serves all links of a source, so a source never exceeds its limit of listeners. */
+interface Dependents {
+  readonly links: Set<Link>;
+  readonly listener: Disposable;
+}
+
+const dependentsOf = new WeakMap<AbortSignal, Dependents>();
+/** Refers to links weakly, so that a link with listeners is collected together with its sources. */
+const collected = new FinalizationRegistry((weak: WeakRef<Link>) => {
+  const link = weak.deref();
+  if (link !== undefined) unlink(link);
+});
+
+/**
+ * Like `AbortSignal.any()`, but leaves nothing in a long-lived signal after the result has been garbage-collected. The
+ * result works for as long as your code refers to it or listens to it.
+ *
+ * @param signals `undefined` is ignored
+ * @returns a signal that aborts with the reason of the first of `signals` that aborts
+ */
+export function anySignal(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
+  const sources = signals.filter((signal) => signal !== undefined);
+  const aborted = sources.find((source) => source.aborted);
+  if (aborted !== undefined) return AbortSignal.abort(aborted.reason);
+  const controller = new AbortController();
+  const link: Link = { sources, controller: new WeakRef(controller), listened: undefined };
+  for (const source of sources) (dependentsOf.get(source) ?? listenTo(source)).links.add(link);
+  collected.register(controller, new WeakRef(link));
+  trackListeners(controller, link);
+  return controller.signal;
+}
+
+function listenTo(source: AbortSignal): Dependents {
+  const links = new Set<Link>();
+  const listener = addAbortListener(source, () => {
+    for (const link of links) {
+      unlink(link);
+      link.controller.deref()?.abort(source.reason);
+    }
+  });
+  const dependents = { links, listener };
+  dependentsOf.set(source, dependents);
+  return dependents;
+}
+
+function unlink(link: Link): void {
+  for (const source of link.sources) {
+    const dependents = dependentsOf.get(source);
+    if (dependents?.links.delete(link) !== true || dependents.links.size > 0) continue;
+    // Remove the listener, because it keeps a source alive that is itself a combined signal.
+    dependents.listener[Symbol.dispose]();
+    dependentsOf.delete(source);
+  }
+}
+
+/** A signal does not report its listeners, so this wraps its methods. They also keep its controller alive. */
+function trackListeners(controller: AbortController, link: Link): void {
+  const { signal } = controller;
+  const update = (): void => {
+    link.listened = getEventListeners(signal, 'abort').length > 0 ? controller : undefined;
+  };
+  signal.addEventListener = (...args: Parameters<EventTarget['addEventListener']>): void => {
+    EventTarget.prototype.addEventListener.apply(signal, args);
+    update();
+  };
+  signal.removeEventListener = (...args: Parameters<EventTarget['removeEventListener']>): void => {
+    EventTarget.prototype.removeEventListener.apply(signal, args);
+    update();
+  };
+}
