@@ -3,6 +3,8 @@ import { InvalidValueError } from '../errors/invalid-value-error.js';
 
 /** Go's zero time in milliseconds since 1970: 1 January of the year 1, UTC. */
 const ZERO_TIME_MS = -62_135_596_800_000;
+/** A time before this code was released. */
+const EARLIEST_PLAUSIBLE_MS = Date.UTC(2026, 0, 1);
 
 const RFC_3339 =
   /^(\d{4}-\d{2}-\d{2})[Tt](\d{2}:\d{2}:\d{2})(?:\.(\d{1,18}))?([Zz]|[+-]\d{2}:\d{2})$/;
@@ -15,6 +17,11 @@ export function zeroTime(): Date {
 /** Whether `time` is Go's zero time: 'never' or 'not yet'. */
 export function isZeroTime(time: Date): boolean {
   return time.getTime() === ZERO_TIME_MS;
+}
+
+/** Whether a clock can be right. A machine that has lost its time starts in a year such as 1970 or 2000. */
+export function isPlausibleTime(time: number): boolean {
+  return time >= EARLIEST_PLAUSIBLE_MS;
 }
 
 /**

@@ -86,6 +86,7 @@ export const STATE_LAYOUT = {
   managementCertificate: file('management.crt', KEY_PAIR_MODES.crt, { scope: 'daemon' }),
   managementKey: file('management.key', KEY_PAIR_MODES.key, { scope: 'daemon', ...secret }),
   managementCa: file('management.ca', KEY_PAIR_MODES.ca, { scope: 'daemon' }),
+  previousManagementKeyPairs: file('.management.previous', PRIVATE, { scope: 'daemon', ...secret }),
   revocationList: entry('ca.crl'),
   exposedKeys: file('exposed-keys.json', PRIVATE),
   certificates: folder('certificates', { scope: 'daemon', ...secret }),

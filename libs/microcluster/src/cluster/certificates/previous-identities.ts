@@ -1,15 +1,10 @@
 /** This member's previous key pairs, in `.server.previous`. A peer that missed a rotation trusts only one of these. */
-import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
+import { keyPairListFile } from '../../state/certificates/key-pair-list.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { jsonFormat, StateFile } from '../../state/state-file.js';
 
-const file = new StateFile({
-  entry: STATE_LAYOUT.previousServerKeyPairs,
-  format: jsonFormat(z.array(z.object({ certificate: z.string(), privateKey: z.string() }))),
-  onCorrupt: { action: 'ignore', includeReadErrors: true },
-});
+const file = keyPairListFile(STATE_LAYOUT.previousServerKeyPairs);
 
 /** Returns them, the newest last. An unreadable file counts as empty, because peers also read the member table. */
 export async function readPreviousIdentities(directory: string): Promise<readonly KeyPair[]> {

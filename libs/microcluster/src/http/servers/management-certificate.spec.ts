@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { generateKeyPair } from '../../state/certificates/generate.js';
+import { isWithinValidity } from '../../state/certificates/inspect.js';
 import { loadAdditionalKeyPairs, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { wipeState } from '../../state/wipe.js';
 import { managementKeyPair } from './management-certificate.js';
@@ -11,6 +12,7 @@ import { managementKeyPair } from './management-certificate.js';
 const DAY_MS = 86_400_000;
 const NAMES = ['console.example.com', '10.9.8.7', 'fd00::7'];
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS);
+const daysUntil = (date: string) => Math.floor((Date.parse(date) - Date.now()) / DAY_MS);
 
 let state: { path: string; certificatesPath: string };
 const load = async (names = NAMES, days = 0) =>
@@ -35,14 +37,36 @@ it('generates a certificate for the names, for at most 825 days, that no joining
   expect(await loadAdditionalKeyPairs(state.certificatesPath)).toEqual(new Map());
 });
 
-it('renews it only for a new name, before its expiry, or after the clock was set back', async () => {
+it('renews it only for a new name, or before its expiry', async () => {
   const first = await load();
   expect(await load(NAMES, 660)).toBe(first);
   expect(await load(['10.9.8.7'])).toBe(first);
   const renamed = await load(['new.example.com']);
   const renewed = await load(['new.example.com'], 680);
-  const corrected = await load(['new.example.com']);
-  expect(new Set([first, renamed, renewed, corrected]).size).toBe(4);
+  expect(new Set([first, renamed, renewed]).size).toBe(3);
+});
+
+it('keeps it while the clock is in 2000, and returns to it after other wrong dates', async () => {
+  const first = await load();
+  expect(await load(NAMES, daysUntil('2000-01-01'))).toBe(first);
+  for (const days of [700, 5_000, 9_000, -100]) await load(NAMES, days);
+  expect(await load()).toBe(first);
+});
+
+it.each([daysUntil('2000-01-01'), 5_000])(
+  'replaces a certificate that was generated with a clock %d days ahead',
+  async (days) => {
+    await load(NAMES, days);
+    expect(isWithinValidity(await load())).toBe(true);
+  },
+);
+
+it('never returns to a key that the operator has deleted', async () => {
+  const first = await load();
+  await load(NAMES, 5_000);
+  await Promise.all(['crt', 'key'].map((type) => rm(join(state.path, `management.${type}`))));
+  await load(NAMES, 5_000);
+  expect(await load()).not.toBe(first);
 });
 
 it("never replaces the operator's certificate", async () => {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { ownIps } from '../../protocol/member-address.js';
+import { isPlausibleTime } from '../../protocol/time.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { describeIncompletePair } from '../../state/certificates/incomplete-pair.js';
 import {
@@ -13,6 +14,8 @@ import {
   subjectOf,
 } from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
+import { keyPairListFile } from '../../state/certificates/key-pair-list.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 
 /** The name of the key pair, in the state directory and in `microctl certificates set`. */
@@ -24,6 +27,9 @@ const ORGANIZATION = 'Self-signed management certificate';
 const VALID_DAYS = 730;
 /** Earlier than the doctor's warning, in milliseconds. */
 const RENEW_BEFORE_MS = 60 * 24 * 3_600_000;
+/** The replaced key pairs, oldest first. The oldest current one is used, which undoes a renewal by a wrong clock. */
+const PREVIOUS = keyPairListFile(STATE_LAYOUT.previousManagementKeyPairs);
+const MAX_PREVIOUS = 20;
 
 /**
  * Returns the key pair to present: the cluster's from `certificates/`, or else this machine's, which is generated and
@@ -41,28 +47,41 @@ export async function managementKeyPair(
   const shared = await loadWholePair(state.certificatesPath);
   if (shared !== undefined) return shared;
   const own = await loadWholePair(state.path);
-  if (own !== undefined && !needsRenewal(own.certificate, names, now)) return own;
-  const generated = await generateKeyPair({
-    subject: { organization: ORGANIZATION, commonName: hostname() },
-    alternatives: [...new Set(['localhost', ...names, ...ownIps()])],
-    validDays: VALID_DAYS,
-    now,
-  });
-  await writeKeyPair(state.path, MANAGEMENT_CERTIFICATE, generated);
-  return generated;
+  if (own !== undefined && !subjectOf(own.certificate).includes(`O=${ORGANIZATION}`)) return own;
+  const isUsable = own !== undefined && hasNames(own.certificate, names);
+  if (isUsable && !isPlausibleTime(now.getTime())) return own;
+  // Never return to an older pair after the names have changed, or after the operator has deleted the key.
+  const known = isUsable ? [...((await PREVIOUS.read(state.path)) ?? []), own] : [];
+  const next =
+    known.find(({ certificate }) => hasNames(certificate, names) && isCurrent(certificate, now)) ??
+    (await generateKeyPair({
+      subject: { organization: ORGANIZATION, commonName: hostname() },
+      alternatives: [...new Set(['localhost', ...names, ...ownIps()])],
+      validDays: VALID_DAYS,
+      now,
+    }));
+  if (next.certificate === own?.certificate) return own;
+  const distinct = new Map(known.map((pair) => [pair.certificate, pair]));
+  const kept = [...distinct.values()].slice(-MAX_PREVIOUS);
+  await (kept.length > 0 ? PREVIOUS.write(state.path, kept) : PREVIOUS.remove(state.path));
+  await writeKeyPair(state.path, MANAGEMENT_CERTIFICATE, next);
+  return next;
 }
 
 /**
  * A new certificate invalidates browsers' exceptions and scripts' fingerprints. A name that is no longer needed, or a
  * new IP address that is not among `names`, therefore causes no renewal.
  */
-function needsRenewal(certificate: string, names: readonly string[], now: Date): boolean {
-  if (!subjectOf(certificate).includes(`O=${ORGANIZATION}`)) return false;
+function hasNames(certificate: string, names: readonly string[]): boolean {
   const parsed = new X509Certificate(certificate);
-  const lacks = (name: string): boolean =>
-    isIP(name) === 0 ? !dnsNamesOf(certificate).includes(name) : parsed.checkIP(name) === undefined;
-  const expiresSoon = expiryOf(certificate).getTime() - now.getTime() < RENEW_BEFORE_MS;
-  return expiresSoon || !isWithinValidity(certificate, now) || names.some(lacks);
+  return names.every((name) =>
+    isIP(name) === 0 ? dnsNamesOf(certificate).includes(name) : parsed.checkIP(name) !== undefined,
+  );
+}
+
+function isCurrent(certificate: string, now: Date): boolean {
+  const remainingMs = expiryOf(certificate).getTime() - now.getTime();
+  return remainingMs >= RENEW_BEFORE_MS && isWithinValidity(certificate, now);
 }
 
 async function loadWholePair(directory: string): Promise<KeyPair | undefined> {
