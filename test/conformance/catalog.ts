@@ -290,6 +290,7 @@ export const catalog: readonly Row[] = [
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/removal-evidence',        internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/split-evidence',          internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/overview',                     internal, true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),
   row('GET',    '/core/1.0/doctor',                       internal, true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),

@@ -18,6 +18,7 @@ import { HooksEndpoints } from './hooks.endpoints.js';
 import { ImportEndpoints } from './import.endpoints.js';
 import { LeaderEndpoints } from './leader.endpoints.js';
 import { MoveEndpoints } from './move.endpoints.js';
+import { RemovalEvidenceEndpoints } from './removal-evidence.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SessionsEndpoints } from './sessions.endpoints.js';
@@ -47,6 +48,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   SqlEndpoints,
   DaemonEndpoints,
   ReportEndpoints,
+  RemovalEvidenceEndpoints,
   StatusEndpoints,
   SupportEndpoints,
   HealthEndpoints,

@@ -26,7 +26,7 @@ export async function certificateFaults(
   deps: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  for (const check of [invalidDates, unusablePairs, otherCertificate]) {
+  for (const check of [invalidDates, unusablePairs, brokenTrust]) {
     const faults = await check(deps, signal);
     if (faults.length > 0) return faults;
   }
@@ -51,22 +51,33 @@ async function unusablePairs({ identity, state }: CertificateFaultsDeps): Promis
   return faults;
 }
 
-async function otherCertificate(
+async function brokenTrust(
   { state, peers, probeMs }: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
   // All members may be waiting for a quorum at once, and a few peers show the fault as well as all.
   const replies = await peers.callEach(new PeerTurns().next(undefined, peers.others()), (client) =>
-    client.serverInfo({ signal, timeoutMs: probeMs }),
+    client.ready({ signal, timeoutMs: probeMs }),
   );
-  const names = replies
-    .filter((reply) => 'error' in reply && isClientError(reply.error, 'UNTRUSTED'))
-    .map(({ member }) => member.name);
-  if (names.length === 0) return [];
-  const file = path.join(state.path, 'cluster.crt');
+  const fault = (isCause: (error: unknown) => boolean, verb: string, rest: string): string[] => {
+    const names = replies
+      .filter((reply) => 'error' in reply && isCause(reply.error))
+      .map(({ member }) => member.name);
+    if (names.length === 0) return [];
+    return [`${names.join(' and ')} ${verb}${names.length === 1 ? 's' : ''} ${rest}`];
+  };
   return [
-    `${names.join(' and ')} ${names.length === 1 ? 'presents' : 'present'} a certificate that differs from ` +
-      `${file}; if that file was replaced, restore the previous cluster.crt and cluster.key or copy them from a ` +
-      'healthy member, then start the daemon',
+    ...fault(
+      (error) => isClientError(error, 'UNTRUSTED'),
+      'present',
+      `a certificate that differs from ${path.join(state.path, 'cluster.crt')}; if that file was replaced, restore ` +
+        'the previous cluster.crt and cluster.key or copy them from a healthy member, then start the daemon',
+    ),
+    ...fault(
+      (error) => isClientError(error, 'REPLIED') && error.status === 403,
+      'reject',
+      "this member's certificate; check the clocks, and run microctl doctor on another member. If " +
+        'the cluster no longer lists this member, move its state directory aside, and join it again',
+    ),
   ];
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
+import { isRejectedBy, type PeerVerdict } from './decide-absence.js';
 
 const verdict = fc.constantFrom<PeerVerdict>('accepts', 'rejects', 'unclear');
 
@@ -16,14 +16,14 @@ describe('whether the cluster removed this member', () => {
     [['rejects', 'rejects', 'rejects', 'unclear'], true],
     [['rejects', 'rejects', 'rejects', 'accepts'], false],
   ])('%j: %s', (verdicts, expected) => {
-    expect(isRemovedBy(verdicts)).toBe(expected);
+    expect(isRejectedBy(verdicts)).toBe(expected);
   });
 
   it('is false if any member accepts this one, or if none rejects it', () => {
     fc.assert(
       fc.property(fc.array(verdict, { maxLength: 12 }), (verdicts) => {
         fc.pre(verdicts.includes('accepts') || !verdicts.includes('rejects'));
-        expect(isRemovedBy(verdicts)).toBe(false);
+        expect(isRejectedBy(verdicts)).toBe(false);
       }),
     );
   });
@@ -32,7 +32,7 @@ describe('whether the cluster removed this member', () => {
     fc.assert(
       fc.property(fc.array(verdict, { minLength: 2, maxLength: 12 }), (verdicts) => {
         const rejections = verdicts.filter((verdict) => verdict === 'rejects').length;
-        fc.pre(isRemovedBy(verdicts));
+        fc.pre(isRejectedBy(verdicts));
         expect(rejections * 2).toBeGreaterThan(verdicts.length);
       }),
     );

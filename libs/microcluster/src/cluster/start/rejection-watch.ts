@@ -1,15 +1,13 @@
 /** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
 import { randomInt } from 'node:crypto';
-import { currentDate, sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
-import { fingerprintOf, isWithinValidity } from '../../state/certificates/inspect.js';
-import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
-import { SPLIT_EVIDENCE_PATH, splitEvidenceSchema } from '../peers/split-evidence.js';
-import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
+import { isRejectedBy, type PeerVerdict } from './decide-absence.js';
+import { REMOVAL_EVIDENCE_PATH, removalEvidenceSchema } from './removal-evidence.js';
 
 /**
  * This many consecutive checks must agree, because trust may be changing. The pause between them is in milliseconds.
@@ -20,7 +18,6 @@ const PAUSE = 2_000;
 const PAUSE_PER_PEER = 300;
 
 export interface RejectionWatchDeps {
-  readonly identity: Pick<MemberIdentity, 'server'>;
   readonly peers: Pick<Peers, 'others' | 'callEach'>;
   /** The timeout of each probe, in milliseconds. */
   readonly probeMs: number;
@@ -40,40 +37,36 @@ export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSigna
     const witness = peers.others().filter((_, at, all) => at === turn % all.length);
     const [verdict] = await verdictsOf(deps, witness, signal);
     if (verdict === 'unclear') turn += 1;
-    agreed = verdict === 'rejects' && (await isRejected(deps, signal)) ? agreed + 1 : 0;
+    agreed = verdict === 'rejects' && (await isRemoved(deps, signal)) ? agreed + 1 : 0;
   }
 }
 
-/** Probes every known member once. If this member's certificate has expired, all reject it, which proves nothing. */
-export async function isRejected(
-  { identity, peers, probeMs }: RejectionWatchDeps,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (!isWithinValidity(identity.server.certificate, currentDate())) return false;
+/**
+ * Probes every known member once. A rejection alone proves nothing, because a wrong clock or a damaged trust store
+ * causes it too. A peer must therefore confirm the removal from the member table, and none may contradict it.
+ */
+async function isRemoved(deps: RejectionWatchDeps, signal: AbortSignal): Promise<boolean> {
+  const { peers, probeMs } = deps;
   const others = peers.others();
-  const verdicts = await verdictsOf({ peers, probeMs }, others, signal);
-  if (!isRemovedBy(verdicts)) return false;
-  // A recovery also makes the peers reject this member, which may then hold writes that they lack.
-  const own = fingerprintOf(identity.server.certificate);
+  const verdicts = await verdictsOf(deps, others, signal);
+  if (!isRejectedBy(verdicts)) return false;
   const responders = others.filter((_, at) => verdicts[at] === 'rejects');
-  const evidence = await peers.callEach(responders, async (client) =>
-    splitEvidenceSchema.parse(
-      await client.request('GET', SPLIT_EVIDENCE_PATH, { signal, timeoutMs: probeMs }),
+  const replies = await peers.callEach(responders, async (client) =>
+    removalEvidenceSchema.parse(
+      await client.request('GET', REMOVAL_EVIDENCE_PATH, { signal, timeoutMs: probeMs }),
     ),
   );
-  return !evidence.some((reply) => 'answer' in reply && reply.answer.lost.includes(own));
+  const evidence = replies.flatMap((reply) => ('answer' in reply ? [reply.answer] : []));
+  return evidence.length > 0 && evidence.every(({ removed }) => removed);
 }
 
 /** Whether any known member accepts this one now. */
-export async function isAccepted(
-  deps: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
-  signal: AbortSignal,
-): Promise<boolean> {
+export async function isAccepted(deps: RejectionWatchDeps, signal: AbortSignal): Promise<boolean> {
   return (await verdictsOf(deps, deps.peers.others(), signal)).includes('accepts');
 }
 
 async function verdictsOf(
-  { peers, probeMs }: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
+  { peers, probeMs }: RejectionWatchDeps,
   members: readonly TrustedMember[],
   signal: AbortSignal,
 ): Promise<PeerVerdict[]> {

@@ -196,7 +196,7 @@ async function unlessRemoved(
  */
 async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { args, identity, peers, runtime, state } = deps;
-  const watch = { identity, peers, probeMs: args.timeouts.probe };
+  const watch = { peers, probeMs: args.timeouts.probe };
   await untilRejected(watch, signal);
   const present = identity.server;
   const pending = await readPendingIdentity(state.path);

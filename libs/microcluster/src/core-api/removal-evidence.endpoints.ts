@@ -1,0 +1,59 @@
+/** Tells a rejected member whether the cluster has removed it (protocol.md, "Restart"). */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { Injectable } from '@nestjs/common';
+import { ClusterRecords } from '../cluster/records/cluster-records.js';
+import {
+  REMOVAL_EVIDENCE_PATH,
+  removalEvidenceSchema,
+  type RemovalEvidence,
+} from '../cluster/start/removal-evidence.js';
+import { MicroclusterError } from '../errors/microcluster-error.js';
+import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { DATABASE_TIMEOUT_MS } from '../operations/doctor/report-builder.js';
+import { SharedCall } from '../operations/doctor/shared-call.js';
+import { fingerprintOf } from '../state/certificates/inspect.js';
+import { readLostMembers } from '../state/lost-members.js';
+import { StateDirectory } from '../state/state-directory.js';
+import { TrustStore } from '../state/trust/trust-store.js';
+
+@Injectable()
+export class RemovalEvidenceEndpoints {
+  /** Requests share a read, so that untrusted clients cost the leader one query at a time. */
+  private readonly table = new SharedCall(() => this.readFingerprints());
+
+  constructor(
+    private readonly state: StateDirectory,
+    private readonly trust: TrustStore,
+    private readonly records: ClusterRecords,
+  ) {}
+
+  /** The response does not depend on the certificate's dates, or on this member's clock. */
+  @CoreRoute('GET', REMOVAL_EVIDENCE_PATH, {
+    allowedBeforeInit: true,
+    allowUntrusted: true,
+    doc: {
+      summary: "Tell whether the cluster no longer has the client's certificate",
+      reply: removalEvidenceSchema,
+    },
+  })
+  async evidence({ context, signal }: CoreRequest): Promise<RemovalEvidence> {
+    if (context.peerCertificate === undefined) return { removed: false };
+    const client = fingerprintOf(context.peerCertificate);
+    if (this.trust.byFingerprint(client) !== undefined) return { removed: false };
+    // A lost member must keep its state, because it may have writes that the recovered cluster lacks.
+    const lost = await readLostMembers(this.state.path);
+    if (lost.some(({ fingerprint }) => fingerprint === client)) return { removed: false };
+    const members = (await this.table.result(signal)) ?? [];
+    // A removal never empties the table.
+    if (members.length === 0) {
+      throw new MicroclusterError('UNAVAILABLE', { reason: 'The member table cannot be read' });
+    }
+    return { removed: !members.includes(client) };
+  }
+
+  private async readFingerprints(): Promise<string[]> {
+    const signal = timeLimit(DATABASE_TIMEOUT_MS);
+    const rows = await this.records.read(({ members }) => members.list(), { signal });
+    return rows.map(({ certificate }) => fingerprintOf(certificate));
+  }
+}
