@@ -71,7 +71,7 @@ export class Subject {
     const [member, unknown, expired] = await Promise.all([
       generateKeyPair({ commonName: 'c2' }),
       generateKeyPair({ commonName: 'c2' }),
-      generateKeyPair({ commonName: 'c3', now: new Date('2010-01-01T00:00:00Z') }),
+      generateKeyPair({ commonName: 'c3', validDays: 3650, now: new Date('2010-01-01T00:00:00Z') }),
     ]);
     const callers = { member, unknown, expired };
     const subject = new Subject(directory, preInitAddress, address, extraAddress, callers);

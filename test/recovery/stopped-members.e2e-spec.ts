@@ -92,7 +92,7 @@ describe('a cluster whose certificate has expired', () => {
   it(
     'names the file and the fix, and the fix restores it with all data',
     async () => {
-      await putClusterPair(await generateKeyPair({ now: new Date('2001-01-01') }));
+      await putClusterPair(await generateKeyPair({ validDays: 3650, now: new Date('2001-01-01') }));
       await first.start();
       expect(await first.log(100)).toContain(
         `the certificate ${join(first.stateDir, 'cluster.crt')} expired on ${EXPIRED}`,

@@ -69,7 +69,11 @@ describe('an unusable key pair', () => {
     const before = await digests();
     const good = (await pair('cluster')).body;
     const other = (await pair('cluster')).body;
-    const old = await generateKeyPair({ commonName: 'cluster', now: new Date('2001-01-01') });
+    const old = await generateKeyPair({
+      commonName: 'cluster',
+      validDays: 3650,
+      now: new Date('2001-01-01'),
+    });
     const cases: readonly (readonly [string, string, unknown, number, string])[] = [
       [
         'no PEM',

@@ -159,7 +159,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
   /**
    * Rotates this member's certificate without failing any request. Default timeout: 5 minutes.
    *
-   * @param pair the new key pair in PEM format. If it is omitted, the daemon generates one that is valid for ten years.
+   * @param pair the new key pair in PEM format. If it is omitted, the daemon generates one that does not expire.
    */
   replaceOwnCertificate(pair?: WireKeyPair, options?: CallOptions): Promise<void> {
     return this.withClient((client) =>

@@ -35,7 +35,7 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
     .option('--cluster', 'rotate the cluster certificate instead, on all members')
     .addHelpText(
       'after',
-      '\nThe files are PEM. Without them, the daemon generates a certificate that is valid for ten years.',
+      '\nThe files are PEM. Without them, the daemon generates a certificate that does not expire.',
     )
     .action(
       (

@@ -96,10 +96,16 @@ export function memberTls(
   };
 }
 
-/** @param onConnect called with each verified connection, and the fingerprint that its server presented */
+export interface MemberEndpointOptions {
+  /** Called with each verified connection, and the fingerprint that its server presented. */
+  readonly onConnect?: (socket: tls.TLSSocket, fingerprint: string) => void;
+  /** Accepts a trusted certificate outside its validity period. Only for requests that repair a clock or a certificate. */
+  readonly ignoresDates?: boolean;
+}
+
 export function memberEndpoint(
   target: MemberTarget,
-  onConnect?: (socket: tls.TLSSocket, fingerprint: string) => void,
+  { onConnect, ignoresDates = false }: MemberEndpointOptions = {},
 ): Endpoint {
   const { address, identity, trusted } = target;
   const parsed = Address.parse(address);
@@ -116,11 +122,12 @@ export function memberEndpoint(
       `The server at ${label} presents a certificate that is not the cluster's; ${hintFor('PEER_CERTIFICATE_UNKNOWN')}`,
     );
   };
+  const options = { ...memberTls(certificates, identity), rejectUnauthorized: !ignoresDates };
   return {
     label,
     host: parsed.toHostHeader(),
     origin: `https://${label}`,
-    connect: tlsConnector(target, memberTls(certificates, identity), requirePinned),
+    connect: tlsConnector(target, options, requirePinned),
   };
 }
 

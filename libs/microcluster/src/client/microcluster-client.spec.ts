@@ -295,7 +295,10 @@ describe('a call to a member', () => {
   });
 
   it('rejects an expired certificate even if it is pinned', async () => {
-    const expired = await generateKeyPair({ now: new Date('2001-01-01T00:00:00Z') });
+    const expired = await generateKeyPair({
+      validDays: 3650,
+      now: new Date('2001-01-01T00:00:00Z'),
+    });
     const { client } = await remote(expired);
     await expect(client.ready()).rejects.toMatchObject({
       code: 'UNTRUSTED',
@@ -580,6 +583,7 @@ describe('the entry point of the client', () => {
     // These entries are small files that import only Node itself.
     for (const entry of [
       'internal/dialing',
+      'internal/any-signal',
       'internal/root-context',
       'internal/timers',
       'time-limit',

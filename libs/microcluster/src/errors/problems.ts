@@ -397,7 +397,7 @@ export const PROBLEMS = {
   PEER_CERTIFICATE_EXPIRED: {
     system: ['connect-member', 'CERT_HAS_EXPIRED'],
     description: 'its certificate has expired',
-    hint: 'rotate the cluster certificate',
+    hint: "check this machine's clock, and rotate the cluster certificate",
   },
   PEER_CERTIFICATE_NOT_YET_VALID: {
     system: ['connect-member', 'CERT_NOT_YET_VALID'],
@@ -465,11 +465,11 @@ export const PROBLEMS = {
   },
   MEMBER_CERTIFICATE_EXPIRED: {
     description: 'server.crt has expired',
-    hint: 'run microctl certificates renew here if this is the only member; otherwise run microctl cluster remove --force for this member on another one, empty its state directory, and join it again',
+    hint: 'check the clock first. If it is right, run microctl doctor, because the repair depends on the certificates of the other members',
   },
   CLUSTER_CERTIFICATE_EXPIRED: {
     description: 'cluster.crt has expired',
-    hint: 'run microctl certificates set cluster CERTIFICATE KEY if this is the only member; otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them',
+    hint: 'check the clock first. If the other members have a newer certificate, wait for them to send it, or copy their cluster.crt and cluster.key. Otherwise run microctl certificates set cluster CERTIFICATE KEY if this is the only member, or stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them',
   },
   SERVER_CERTIFICATE_EXPIRED: {
     description: 'The certificate of an additional server has expired',

@@ -42,7 +42,9 @@ export function MemberTable({ overview }: { readonly overview: Overview }): JSX.
     { title: 'Disk', render: ({ disk }) => (disk === null ? <Missing /> : <Disk {...disk} />) },
     {
       title: 'Certificate expiry',
-      render: (member) => <OptionalTime value={member.certificate_expires_at} />,
+      // RFC 5280 reserves the year 9999 for a certificate that does not expire.
+      render: ({ certificate_expires_at: expiry }) =>
+        expiry?.startsWith('9999') ? 'Never' : <OptionalTime value={expiry} />,
     },
   ];
   if (can('leader') || can('members')) {

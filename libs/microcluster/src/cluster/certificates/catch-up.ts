@@ -95,7 +95,8 @@ export class CertificateCatchUp {
     pair: KeyPair,
     options: RequestOptions,
   ): Promise<void> {
-    const recipients = new KeyRecipients(this.deps);
+    // The cluster certificate that the recipient presents may have expired while it was offline.
+    const recipients = new KeyRecipients(this.deps, { ignoresDates: true });
     try {
       const client = await recipients.client(member, options.signal);
       await client.updateCertificate(name, wireOf(pair), { ...options, notification: true });

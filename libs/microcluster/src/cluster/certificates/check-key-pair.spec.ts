@@ -10,14 +10,16 @@ const requirements = { names: 'dns', now } as const;
 
 describe('checkKeyPair', () => {
   it('accepts a valid key pair, and drops an empty CA', async () => {
-    const pair = await generateKeyPair({ commonName: 'c1', now });
+    const pair = await generateKeyPair({ commonName: 'c1', validDays: 3650, now });
     expect(checkKeyPair('cluster', wireOf(pair), requirements)).toEqual(pair);
     const withCa = { ...wireOf(pair), ca: pair.certificate };
     expect(checkKeyPair('cluster', withCa, requirements).ca).toBe(pair.certificate);
   });
 
   it('accepts trailing whitespace in PEM lines, as startup does', async () => {
-    const { cert, key, ca } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
+    const { cert, key, ca } = wireOf(
+      await generateKeyPair({ commonName: 'c1', validDays: 3650, now }),
+    );
     const blanks = (text: string) => text.replaceAll('\n', ' \r\n');
     expect(() =>
       checkKeyPair('cluster', { cert: blanks(cert), key: blanks(key), ca }, requirements),
@@ -25,7 +27,7 @@ describe('checkKeyPair', () => {
   });
 
   it('names the PEM type that was supplied by mistake', async () => {
-    const { cert, key } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
+    const { cert, key } = wireOf(await generateKeyPair({ commonName: 'c1', validDays: 3650, now }));
     const pkcs7 = cert.replaceAll('CERTIFICATE', 'PKCS7');
     for (const [wire, fault] of [
       [
@@ -44,7 +46,7 @@ describe('checkKeyPair', () => {
   });
 
   it('rejects a certificate outside its validity period', async () => {
-    const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
+    const wire = wireOf(await generateKeyPair({ commonName: 'c1', validDays: 3650, now }));
     for (const moment of ['2026-03-02T23:59:00Z', '2036-06-01T00:00:00Z']) {
       const then = { ...requirements, now: new Date(moment) };
       expect(() => checkKeyPair('cluster', wire, then)).toThrow(
@@ -59,7 +61,7 @@ describe('checkKeyPair', () => {
   ] as const)(
     'rejects malformed alternative names if it requires %s names',
     async (names, fault) => {
-      const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
+      const wire = wireOf(await generateKeyPair({ commonName: 'c1', validDays: 3650, now }));
       const der = Buffer.from(new X509Certificate(wire.cert).raw);
       // Replaces the tag of the DNS name.
       der[der.indexOf('\x82\x02c1', 0, 'latin1')] = 0;
@@ -75,7 +77,7 @@ describe('checkKeyPair', () => {
   });
 
   it('never includes the key in an error message', async () => {
-    const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
+    const wire = wireOf(await generateKeyPair({ commonName: 'c1', validDays: 3650, now }));
     const { privateKey } = generateKeyPairSync('rsa', {
       modulusLength: 2048,
       publicKeyEncoding: { type: 'spki', format: 'pem' },

@@ -11,12 +11,16 @@ const daysBefore = (days: number): Date => new Date(end.getTime() - days * DAY_M
 
 describe('expiryWarnings', () => {
   it('names certificates in their last 30 days, the most urgent first', async () => {
-    const { certificate } = await generateKeyPair({ commonName: 'c1', now });
+    const { certificate } = await generateKeyPair({ commonName: 'c1', validDays: 3650, now });
     expect(expiryWarnings([{ name: 'a', certificate }], daysBefore(30))).toEqual([]);
     expect(expiryWarnings([{ name: 'a', certificate }], daysBefore(29))).toEqual([
       { name: 'a', expires: end, days: 29 },
     ]);
-    const younger = await generateKeyPair({ commonName: 'c2', now: new Date('2026-06-02') });
+    const younger = await generateKeyPair({
+      commonName: 'c2',
+      validDays: 3650,
+      now: new Date('2026-06-02'),
+    });
     const both = [
       { name: 'b', certificate: younger.certificate },
       { name: 'a', certificate },
@@ -30,7 +34,7 @@ describe('expiryWarnings', () => {
 
 describe('dateFaults', () => {
   it('reports the file, the date, the local time and a remedy for each invalid certificate', async () => {
-    const { certificate } = await generateKeyPair({ commonName: 'c1', now });
+    const { certificate } = await generateKeyPair({ commonName: 'c1', validDays: 3650, now });
     const presented = ['server', 'cluster', 'metrics'].map((name) => ({
       name,
       certificate,
@@ -44,7 +48,7 @@ describe('dateFaults', () => {
       'the certificate /state/server.crt expired on 2036-05-28T23:59:00.000Z, and the clock of this machine says 2036-05-29T23:59:00.000Z',
     );
     expect(faults.map(({ todo }) => todo)).toEqual([
-      expect.stringContaining('microctl cluster remove --force'),
+      expect.stringContaining('run microctl doctor'),
       expect.stringContaining(
         'put the same new cluster.crt and cluster.key into the state directory of every member',
       ),
@@ -62,9 +66,10 @@ describe('dateFaults', () => {
 
 describe('logExpiry', () => {
   it('logs an error for an expired certificate, and a warning for one that expires soon', async () => {
-    const old = await generateKeyPair({ commonName: 'c1', now });
+    const old = await generateKeyPair({ commonName: 'c1', validDays: 3650, now });
     const younger = await generateKeyPair({
       commonName: 'c1',
+      validDays: 3650,
       now: new Date(now.getTime() + 10 * DAY_MS),
     });
     const lines: object[] = [];

@@ -4,7 +4,8 @@
  */
 import { performance } from 'node:perf_hooks';
 import { isClientError } from '../../errors/client-error.js';
-import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { memberEndpoint } from '../../client/endpoint.js';
+import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { routeTo } from '../../settings/network-routes.js';
@@ -80,13 +81,19 @@ export class IdentityCatchUp {
   ): Promise<void> {
     const { args, identity, logger } = this.deps;
     for (const pair of previous.toReversed()) {
-      const client = new MicroclusterClient({
+      const target = {
         address,
         checkRecipient: true,
         identity: pair,
         trusted: identity.knownClusterCertificates,
         timeoutMs: args.timeouts.probe,
         ...routeTo(address, args),
+      };
+      // The peer may present a previous cluster certificate that has expired.
+      const endpoint = memberEndpoint(target, { ignoresDates: true });
+      const client = withTransport(new MicroclusterClient(target), {
+        endpoint,
+        keepAlive: undefined,
       });
       try {
         await client.request(

@@ -2,7 +2,11 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Socket } from 'node:net';
-import { memberEndpoint, type MemberTarget } from '../../client/endpoint.js';
+import {
+  memberEndpoint,
+  type MemberEndpointOptions,
+  type MemberTarget,
+} from '../../client/endpoint.js';
 import { KeepAliveConnection } from '../../client/http-connection.js';
 import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -28,7 +32,10 @@ export class KeyRecipients {
   private readonly clients = new Map<string, MicroclusterClient>();
   private readonly connections: { socket: Socket; keepAlive: KeepAliveConnection }[] = [];
 
-  constructor(private readonly deps: KeyRecipientsDeps) {}
+  constructor(
+    private readonly deps: KeyRecipientsDeps,
+    private readonly options: Pick<MemberEndpointOptions, 'ignoresDates'> = {},
+  ) {}
 
   /**
    * Returns a client for sequential requests. It never reconnects, because a proof is valid for one connection.
@@ -62,7 +69,7 @@ export class KeyRecipients {
       checkRecipient: true,
       ...routeTo(address, args),
     };
-    const endpoint = memberEndpoint(target);
+    const endpoint = memberEndpoint(target, this.options);
     const socket = await endpoint.connect(signal);
     // The client handles errors, but only from its first request on.
     socket.on('error', () => undefined);

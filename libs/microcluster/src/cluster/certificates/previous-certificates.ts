@@ -1,5 +1,5 @@
 /** Stores the previous and announced cluster certificates, which some member may still present. */
-import { isWithinValidity } from '../../state/certificates/inspect.js';
+import { certificateDer } from '../../state/certificates/inspect.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile, type FileFormat } from '../../state/state-file.js';
 
@@ -7,7 +7,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE
 
 /** Concatenated PEM certificates, without keys. */
 const format: FileFormat<readonly string[]> = {
-  parse: (text) => (text.match(PEM_CERTIFICATE) ?? []).filter(isUsable),
+  parse: (text) => (text.match(PEM_CERTIFICATE) ?? []).filter(isReadable),
   stringify: (certificates) => certificates.map(terminated).join(''),
 };
 
@@ -23,7 +23,7 @@ const announcedFile = new StateFile({
   onCorrupt: { action: 'ignore' },
 });
 
-/** Returns the previous certificates, omitting expired and unreadable ones. */
+/** Returns the readable certificates. Expired ones are included, because an offline member may still have them. */
 export function loadPreviousCertificates(directory: string): Promise<string[]> {
   return load(previousFile, directory);
 }
@@ -69,9 +69,10 @@ function terminated(pem: string): string {
   return pem.endsWith('\n') ? pem : `${pem}\n`;
 }
 
-function isUsable(pem: string): boolean {
+function isReadable(pem: string): boolean {
   try {
-    return isWithinValidity(pem);
+    certificateDer(pem);
+    return true;
   } catch {
     return false;
   }

@@ -146,7 +146,7 @@ describe('a join request with a valid token', () => {
   it("is rejected immediately if the joiner's clock is ahead or far behind", async () => {
     for (const years of [1, -11]) {
       const now = new Date(Date.now() + years * 365 * 24 * 3_600_000);
-      const { certificate } = await generateKeyPair({ commonName: 'c2', now });
+      const { certificate } = await generateKeyPair({ commonName: 'c2', validDays: 3650, now });
       await expect(admit(deps, await joiner({ certificate }), signal)).rejects.toMatchObject({
         message: expect.stringMatching(
           /^The certificate of "c2" is valid from .*; check the clocks/,

@@ -67,9 +67,10 @@ export class Peers implements OnApplicationShutdown {
   private endpoint(target: MemberTarget, options?: PeerOptions): Endpoint {
     const { identity, trust } = this;
     const address = options?.survivesRemoval === true ? undefined : target.address;
-    const endpoint = memberEndpoint(target, (socket, fingerprint) =>
-      trackOutbound({ identity, trust }, socket, fingerprint, address),
-    );
+    const endpoint = memberEndpoint(target, {
+      onConnect: (socket, fingerprint) =>
+        trackOutbound({ identity, trust }, socket, fingerprint, address),
+    });
     const connect = async (signal: AbortSignal): Promise<Socket> => {
       // One handshake per turn of the event loop. Those to all members at once would block it for half a second.
       await (this.lastDial = this.lastDial.then(() => nextTurn()));

@@ -26,7 +26,7 @@ import {
 import { parseReceivedCa } from './received-ca.js';
 
 const NOW = new Date('2027-01-01T00:00:00Z');
-const pair = await generateKeyPair({ commonName: 'a.test', now: NOW });
+const pair = await generateKeyPair({ commonName: 'a.test', validDays: 3650, now: NOW });
 const keyText = pair.privateKey.split('\n')[1] ?? '';
 
 const pems = [pair.certificate, SAMPLE_CERTIFICATE];

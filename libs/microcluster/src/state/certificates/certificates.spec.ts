@@ -86,9 +86,15 @@ describe('a generated key pair', () => {
     expect(certificate.toString()).toBe(pair.certificate);
   });
 
-  it('is valid for ten 365-day years, even beyond 2050, and is backdated', async () => {
+  it('is valid from 1970 to the end of 9999, whatever the clock says', async () => {
+    const { certificate } = await generateKeyPair({ now: new Date('2000-01-01') });
+    const { validFrom, validTo } = new X509Certificate(certificate);
+    expect([validFrom, validTo]).toEqual(['Jan  1 00:00:00 1970 GMT', 'Dec 31 23:59:59 9999 GMT']);
+  });
+
+  it('can be valid for a number of days, even beyond 2050, and is then backdated', async () => {
     const now = new Date('2045-06-01T12:00:00Z');
-    const { certificate } = await generateKeyPair({ commonName: 'c1', now });
+    const { certificate } = await generateKeyPair({ commonName: 'c1', validDays: 3650, now });
     const parsed = new X509Certificate(certificate);
     expect(new Date(parsed.validFrom)).toEqual(new Date('2045-03-03T12:00:00Z'));
     expect(new Date(parsed.validTo)).toEqual(new Date('2055-05-30T11:59:00Z'));
