@@ -24,6 +24,7 @@ export {
   type RequestContext,
   type RequestPeer,
 } from './http/access/request-context.js';
+export type { ClusterTime } from './cluster/clock/decide-time.js';
 export { ClusterState, type StatePaths } from './cluster/hooks/cluster-state.js';
 export { Consistency } from './http/access/consistency.decorator.js';
 export {

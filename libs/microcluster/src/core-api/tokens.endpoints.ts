@@ -2,9 +2,9 @@
  * Issues and lists join tokens on the control socket and the management server. Any trusted client can revoke one
  * (protocol.md, "Join token").
  */
-import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { ClusterClock } from '../cluster/clock/cluster-clock.js';
 import { encodeTokenOf } from '../cluster/join/encode-token.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
@@ -29,6 +29,7 @@ export class TokensEndpoints {
     private readonly trust: TrustStore,
     private readonly runtime: MemberRuntime,
     private readonly consistency: ConsistencyCheck,
+    private readonly clock: ClusterClock,
   ) {}
 
   @CoreRoute('POST', '/core/control/tokens', {
@@ -44,7 +45,7 @@ export class TokensEndpoints {
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
     }
     await this.consistency.require(signal);
-    const now = currentDate();
+    const now = this.clock.now();
     const secret = generateTokenSecret();
     await this.records.write(({ tokens }) =>
       tokens.issue(
@@ -65,7 +66,7 @@ export class TokensEndpoints {
     doc: { summary: 'List the join tokens', reply: tokenRecordsSchema },
   })
   async list() {
-    const stored = await this.records.read(({ tokens }) => tokens.list(currentDate()));
+    const stored = await this.records.read(({ tokens }) => tokens.list(this.clock.now()));
     return encodeValue(
       tokenRecordsSchema,
       stored.map(({ name, secret, expiresAt, anyName }) => ({

@@ -53,6 +53,10 @@ export const WARNING_EVENTS = {
     "This machine's clock is behind, or the certificate starts in the future. Set the clock.",
   'certificate-replaced-only-here':
     'A certificate was rotated while the database was closed. Rotate it again when the member is `ONLINE`.',
+  'clock-transfer-failed':
+    'This leader has a wrong clock, and could not transfer leadership. It retries. Set the clock.',
+  'clock-wrong':
+    "This machine's clock differs from those of the voters, so the member uses their time. Set the clock.",
   'cluster-event-listener-failed':
     'An event listener of the application threw. The other listeners received the event.',
   'cluster-message-listener-failed':

@@ -252,7 +252,7 @@ export class SimulatedMember {
         leader: async () => world.replication.leader(),
         send: (address, info, signal) =>
           peers.with(address, (client) => client.heartbeat(info, { signal })),
-        now: () => new Date(world.now()),
+        clock: { now: () => new Date(world.now()), isObsolete: (time) => time <= world.now() },
         logger: silentLogger,
       }),
     };

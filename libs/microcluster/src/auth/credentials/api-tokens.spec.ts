@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
 import { openMember } from './credentials.fixture.js';
 import { hashOf, newApiToken, newId } from './formats.js';
@@ -44,4 +44,19 @@ it('rejects an expired token, and frees its name', async () => {
   await expect(apiTokens.authenticate(token, STATUS)).rejects.toThrow(/"ci" expired at 1970/);
   const created = await apiTokens.create(LOCAL_ACTOR, REQUEST);
   expect((await table.apiTokens()).map((record) => record.id)).toEqual([created.id]);
+});
+
+it('deletes a token that has expired, but not one that only a step of the clock has expired', async () => {
+  vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { apiTokens, table } = await openMember();
+  const create = (name: string, seconds: number) =>
+    apiTokens.create(LOCAL_ACTOR, { ...REQUEST, name, expires_in_seconds: seconds });
+  await create('brief', 60);
+  await create('nightly', 86_400);
+  vi.advanceTimersByTime(120_000);
+  await create('later', 60);
+  vi.setSystemTime(Date.now() + 365 * 86_400_000);
+  await create('other', 60);
+  expect((await table.apiTokens()).map(({ name }) => name)).toEqual(['later', 'nightly', 'other']);
 });

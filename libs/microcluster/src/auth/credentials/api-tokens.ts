@@ -1,6 +1,6 @@
 /** Creates, lists, revokes and verifies API tokens. The database holds only their hashes. */
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -28,6 +28,7 @@ export interface ApiTokensDeps {
   readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent' | 'announceTokens'>;
   readonly scopes: ScopeCatalog;
   readonly identity: Pick<MemberIdentity, 'name'>;
+  readonly clock: Pick<ClusterClock, 'now' | 'isObsolete'>;
 }
 
 export class ApiTokens {
@@ -37,12 +38,12 @@ export class ApiTokens {
   constructor(private readonly deps: ApiTokensDeps) {}
 
   /**
-   * Also deletes the tokens that have expired, so that their names can be used again.
+   * Also deletes the expired tokens that are obsolete, or whose name or place the new one needs.
    *
    * @throws MicroclusterError `CONFLICT` if the name is taken, and `FORBIDDEN` if the token would exceed `issuer`
    */
   async create(issuer: Actor, request: ApiTokenRequest): Promise<CreatedApiToken> {
-    const now = currentDate().getTime();
+    const now = this.deps.clock.now().getTime();
     const scopes = decideScopes(this.deps.scopes, issuer, request.scopes);
     const seconds = request.expires_in_seconds ?? undefined;
     const { expiresAt, warning } = decideTokenExpiry(issuer, seconds, now);
@@ -68,7 +69,11 @@ export class ApiTokens {
           all.filter((other) => !hasExpired(other, now)),
           record.name,
         );
-        for (const { name } of expired) await credentials.removeApiToken(name);
+        for (const { name, expires_at } of expired) {
+          const isInTheWay = name === record.name || all.length >= MAX_TOKENS;
+          if (isInTheWay || this.deps.clock.isObsolete(expires_at ?? Infinity))
+            await credentials.removeApiToken(name);
+        }
         await credentials.addApiToken(record);
       },
       { idempotent: true },
@@ -121,7 +126,7 @@ export class ApiTokens {
     const record = this.deps.store.apiTokens.get(hashOf(token));
     if (record === undefined)
       throw invalid('The API token is unknown, was revoked, or has expired');
-    const clock = { self: this.deps.identity.name, now: currentDate().getTime() };
+    const clock = { self: this.deps.identity.name, now: this.deps.clock.now().getTime() };
     if (hasExpired(record, clock.now)) {
       throw invalid(expiryText(`The API token "${record.name}"`, record.expires_at ?? 0, clock));
     }
@@ -129,15 +134,18 @@ export class ApiTokens {
   }
 
   private recordUse({ id, last_used_at }: ApiTokenRecord): void {
-    const now = currentDate().getTime();
-    const due = now - LAST_USED_INTERVAL_MS;
-    if (Math.max(last_used_at ?? 0, this.recorded.get(id) ?? 0) > due) return;
-    for (const [other, time] of this.recorded) if (time <= due) this.recorded.delete(other);
+    const now = this.deps.clock.now().getTime();
+    const isRecent = (time: number): boolean => Math.abs(now - time) < LAST_USED_INTERVAL_MS;
+    if ([last_used_at ?? -Infinity, this.recorded.get(id) ?? -Infinity].some(isRecent)) return;
+    for (const [other, time] of this.recorded) if (!isRecent(time)) this.recorded.delete(other);
     this.recorded.set(id, now);
     inRootContext(() =>
-      this.deps.records.write(({ credentials }) => credentials.recordUse(id, now, due), {
-        idempotent: true,
-      }),
+      this.deps.records.write(
+        ({ credentials }) => credentials.recordUse(id, now, LAST_USED_INTERVAL_MS),
+        {
+          idempotent: true,
+        },
+      ),
     )
       // The time is only informative, and the request must not fail because of it.
       .catch(() => undefined);

@@ -1,6 +1,6 @@
 /** What a member knows about credentials without the database. It is held in memory and copied to one state file. */
-import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { z } from 'zod';
+import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import {
   apiTokenRecordSchema,
@@ -15,7 +15,7 @@ import { jsonFormat, StateFile } from '../../state/state-file.js';
 import { sessionClaimsSchema } from './session-claims.js';
 
 /** How long a record outlives its session, in milliseconds. A member whose clock is behind still needs it. */
-export const RETENTION_MS = 3_600_000;
+const RETENTION_MS = 3_600_000;
 
 const issuedSessionSchema = z.object({
   claims: sessionClaimsSchema,
@@ -42,6 +42,7 @@ export interface CredentialStoreDeps {
   readonly life: Pick<DaemonState, 'name' | 'onTransition'>;
   /** Whether this member has a management server. Without one, it writes no file. */
   readonly isEnabled: boolean;
+  readonly clock: Pick<ClusterClock, 'isObsolete'>;
   readonly logger: Pick<EventLogger, 'warn'>;
 }
 
@@ -108,6 +109,11 @@ export class CredentialStore {
     return this.changed();
   }
 
+  /** Whether the record of a session may be deleted. Deleting a revocation too early would make the session valid again. */
+  isObsolete({ expires_at }: Pick<Revocation, 'expires_at'>): boolean {
+    return this.deps.clock.isObsolete(expires_at + RETENTION_MS);
+  }
+
   /** Resolves when no write is in progress. */
   async flushed(): Promise<void> {
     await this.writes.run(() => Promise.resolve());
@@ -122,12 +128,11 @@ export class CredentialStore {
   }
 
   private changed(): Promise<void> {
-    const before = currentDate().getTime() - RETENTION_MS;
     for (const [id, { claims }] of this.sessionsById) {
-      if (claims.expires_at < before) this.sessionsById.delete(id);
+      if (this.isObsolete(claims)) this.sessionsById.delete(id);
     }
-    for (const [id, { expires_at }] of this.revocationsById) {
-      if (expires_at < before) this.revocationsById.delete(id);
+    for (const [id, revocation] of this.revocationsById) {
+      if (this.isObsolete(revocation)) this.revocationsById.delete(id);
     }
     for (const listener of this.listeners) listener();
     return this.writes.run(() => this.write());

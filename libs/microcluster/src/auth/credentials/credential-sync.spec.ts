@@ -1,15 +1,15 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
-import { RETENTION_MS } from './credential-store.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openMember } from './credentials.fixture.js';
 
-const live = { id: 'live', expires_at: Date.now() + 3_600_000 };
+const HOUR_MS = 3_600_000;
+const live = { id: 'live', expires_at: Date.now() + HOUR_MS };
 
 describe('a round', () => {
   it('writes nothing if the database is up to date', async () => {
     const { sync, table, store, database } = await openMember();
-    await table.updateRevocations([live], 0);
+    await table.updateRevocations([live], []);
     await sync.reconcile();
     expect([[...store.revocations.keys()], database.writes]).toEqual([['live'], 0]);
   });
@@ -26,14 +26,25 @@ describe('a round', () => {
     expect(await table.revocations()).toEqual([live]);
   });
 
-  it('prunes a revocation an hour after its session has expired', async () => {
+  it('prunes a revocation an hour after its session has expired, but not after a step of the clock', async () => {
+    vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
     const { sync, table, store } = await openMember();
-    const recent = { id: 'recent', expires_at: Date.now() - 1 };
-    const old = { id: 'old', expires_at: Date.now() - RETENTION_MS - 1 };
-    await table.updateRevocations([recent, old], 0);
+    const start = Date.now();
+    const [early, late] = [1, 2].map((hours) => ({
+      id: `${hours}`,
+      expires_at: start + hours * HOUR_MS,
+    }));
+    await table.updateRevocations([early, late], []);
+    for (const time of [start + 9_000 * HOUR_MS, start]) {
+      vi.setSystemTime(time);
+      await sync.reconcile();
+    }
+    expect(await table.revocations()).toEqual([early, late]);
+    vi.advanceTimersByTime(2.5 * HOUR_MS);
     await sync.reconcile();
-    expect(await table.revocations()).toEqual([recent]);
-    expect([...store.revocations.keys()]).toEqual(['recent']);
+    expect(await table.revocations()).toEqual([late]);
+    expect([...store.revocations.keys()]).toEqual([late.id]);
   });
 });
 

@@ -9,7 +9,7 @@ import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { Revocation } from '../../database/tables/credentials-tables.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import type { CredentialPeers } from './credential-peers.js';
-import { RETENTION_MS, type CredentialStore } from './credential-store.js';
+import type { CredentialStore } from './credential-store.js';
 
 /** The longest time for which a connected member misses a change if its notification is lost, in milliseconds. */
 const INTERVAL_MS = 5_000;
@@ -108,10 +108,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
       return;
     }
     const missing = live.filter(({ id }) => !this.replicated.has(id));
-    const hasObsolete = [...this.replicated.values()].some(
-      ({ expires_at }) => expires_at < now - RETENTION_MS,
-    );
-    if (missing.length > 0 || hasObsolete) await this.write(missing);
+    if (missing.length > 0 || this.obsoleteIds().length > 0) await this.write(missing);
   }
 
   private stop(): Promise<void> {
@@ -137,9 +134,9 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   private write(revocations: readonly Revocation[]): Promise<boolean> {
-    const pruneBefore = currentDate().getTime() - RETENTION_MS;
+    const obsolete = this.obsoleteIds();
     return this.deps.records
-      .write(({ credentials }) => credentials.updateRevocations(revocations, pruneBefore), {
+      .write(({ credentials }) => credentials.updateRevocations(revocations, obsolete), {
         idempotent: true,
         signal: this.deadline(),
       })
@@ -147,6 +144,11 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
         () => true,
         () => false,
       );
+  }
+
+  private obsoleteIds(): string[] {
+    const { store } = this.deps;
+    return [...this.replicated.values()].filter((it) => store.isObsolete(it)).map(({ id }) => id);
   }
 
   private deadline(): AbortSignal {

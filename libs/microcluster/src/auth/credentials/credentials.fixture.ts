@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { openTables } from '../../cluster/records/tables.fixture.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
@@ -38,7 +39,8 @@ export async function openMember({ isEnabled = true } = {}) {
     notify: vi.fn<() => Promise<void>>(async () => undefined),
     spread: vi.fn<() => Promise<void>>(async () => undefined),
   };
-  const reopen = () => CredentialStore.open({ directory, life, isEnabled, logger });
+  const clock = new ClusterClock();
+  const reopen = () => CredentialStore.open({ directory, life, clock, isEnabled, logger });
   const store = await reopen();
   const sync = new CredentialSync({ store, records, peers, life, isEnabled });
   const sessions = new Sessions({ identity, trust: { byName: () => undefined }, life, store });
@@ -59,6 +61,6 @@ export async function openMember({ isEnabled = true } = {}) {
     sync,
     sessions,
     handOvers: new HandOvers({ sessions, store, peers }),
-    apiTokens: new ApiTokens({ records, store, sync, scopes: new ScopeCatalog(), identity }),
+    apiTokens: new ApiTokens({ records, store, sync, scopes: new ScopeCatalog(), identity, clock }),
   };
 }

@@ -7,6 +7,7 @@ import { Admissions } from './admissions.js';
 let tables: FixtureTables['tables'];
 let admissions: Admissions;
 let abandoned: string[];
+const clock = { now: () => new Date() };
 const reaper = { reportAbandoned: (name: string) => void abandoned.push(name) };
 
 beforeEach(async () => {
@@ -14,7 +15,12 @@ beforeEach(async () => {
   onTestFinished(() => fixture.close());
   ({ tables } = fixture);
   abandoned = [];
-  admissions = new Admissions({ records: fixture.records, reaper, tokenFor: (secret) => secret });
+  admissions = new Admissions({
+    records: fixture.records,
+    reaper,
+    clock,
+    tokenFor: (secret) => secret,
+  });
   await tables.formation.create('A');
   await join(1);
 });
@@ -80,6 +86,7 @@ describe('a member', () => {
     const leaderless = new Admissions({
       records: { read: fail, write: fail },
       reaper,
+      clock,
       tokenFor: String,
     });
     expect(await leaderless.request('c2')).toEqual({

@@ -5,6 +5,7 @@ import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateTokenSecret } from '../../protocol/join-token.js';
 import { isZeroTime } from '../../protocol/time.js';
+import type { ClusterClock } from '../clock/cluster-clock.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 import type { Reaper } from '../removal/reaper.js';
 import { canJoinOnline } from '../upgrade/plan-upgrade.js';
@@ -22,6 +23,7 @@ const READ_TIMEOUT_MS = 3_000;
 export interface AdmissionsDeps {
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly reaper: Pick<Reaper, 'reportAbandoned'>;
+  readonly clock: Pick<ClusterClock, 'now'>;
   /** Encodes the join token that has this secret. @throws if this member cannot have peers */
   readonly tokenFor: (secret: string) => string;
 }
@@ -88,7 +90,7 @@ export class Admissions {
   private async issue(tables: Tables, name: string): Promise<Admission> {
     const refusal = decideRefusal(name, await readRoster(tables));
     if (refusal !== undefined) return refusal;
-    const now = currentDate();
+    const now = this.deps.clock.now();
     // A name has one token. Another member, an earlier round or an operator may have issued it.
     const issued = (await tables.tokens.list(now)).find((token) => token.name === name);
     const secret = issued?.secret ?? generateTokenSecret();

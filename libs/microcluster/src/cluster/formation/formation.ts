@@ -16,6 +16,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { ClusterClock } from '../clock/cluster-clock.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { encodeTokenOf } from '../join/encode-token.js';
 import type { Membership } from '../join/membership.js';
@@ -57,6 +58,7 @@ export interface FormationDeps {
   readonly records: ClusterRecords;
   readonly membership: Membership;
   readonly reaper: Reaper;
+  readonly clock: ClusterClock;
   readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase'>;
   readonly status: FormationStatus;
 }
@@ -83,7 +85,7 @@ export class Formation {
       if (deps.runtime.opened.name === 'dqlite') return encodeTokenOf(deps, secret);
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
     };
-    this.admissions = new Admissions({ records: deps.records, reaper: deps.reaper, tokenFor });
+    this.admissions = new Admissions({ ...deps, tokenFor });
   }
 
   /** @throws InvalidValueError if the secret file is unusable. A member starts anyway, because it needs no secret. */

@@ -10,6 +10,7 @@ import type { EventLogger } from '../../errors/log-events.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import type { ClusterClock } from '../clock/cluster-clock.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import { askPaced } from '../peers/pacer.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
@@ -50,8 +51,8 @@ export interface HeartbeatDeps {
   readonly leader: (signal: AbortSignal) => Promise<string | undefined>;
   /** Sends a heartbeat to the member at `address`; rejects unless it was accepted. */
   readonly send: (address: string, info: HeartbeatInfo, signal: AbortSignal) => Promise<unknown>;
-  /** The wall clock, whose time the table stores. */
-  readonly now: () => Date;
+  /** The table stores its time. */
+  readonly clock: Pick<ClusterClock, 'now' | 'isObsolete'>;
   /** A monotonic clock for durations, in milliseconds. Default: `performance.now()`. */
   readonly monotonicMs?: () => number;
   /**
@@ -171,7 +172,7 @@ export class HeartbeatService {
     signal.throwIfAborted();
     const { deps } = this;
     const self = deps.self();
-    const now = deps.now();
+    const now = deps.clock.now();
     const rows = await deps.records.read(({ members }) => members.list());
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
     if (decision.kind === 'reject') throw roundError(decision.reason);
@@ -203,7 +204,7 @@ export class HeartbeatService {
         })),
       );
       await tokens.reconcile();
-      await tokens.purgeExpired(now);
+      await tokens.purgeExpired((expiresAt) => deps.clock.isObsolete(expiresAt));
     });
     this.last = this.monotonicMs();
     await this.runHook(roleChanges(decision.members), signal);

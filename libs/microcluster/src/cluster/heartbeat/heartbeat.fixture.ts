@@ -107,7 +107,7 @@ export class VirtualCluster {
       },
       leader: async () => addressOf(this.leader),
       send: (address, info, signal) => this.deliver(name, address, info, signal),
-      now: () => new Date(this.time),
+      clock: { now: () => new Date(this.time), isObsolete: (time) => time <= this.time },
       monotonicMs: () => this.elapsedMs,
       onNewerSchema: (newest) => {
         this.member(name).newer.push(newest);

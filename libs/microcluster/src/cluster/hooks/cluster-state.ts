@@ -19,6 +19,8 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import type { ClusterClock } from '../clock/cluster-clock.js';
+import type { ClusterTime } from '../clock/decide-time.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
 
 /** The dependencies of {@link ClusterState}. */
@@ -31,6 +33,7 @@ export interface ClusterStateDeps {
   readonly runtime: { readonly opened: Pick<OpenEngine, 'members' | 'leader'> };
   readonly schema: Release;
   readonly peers: Peers;
+  readonly clock: Pick<ClusterClock, 'time'>;
   readonly dataSource: DqliteDataSource;
   readonly declared: DeclaredServers;
 }
@@ -97,6 +100,14 @@ export class ClusterState {
   get databaseStatus(): { readonly open: boolean; readonly text: string } {
     const { open, text } = this.deps.daemon.databaseStatus();
     return { open, text };
+  }
+
+  /**
+   * The time on which the voters' clocks agree. One wrong clock does not affect it, so check it before you delete or start
+   * something because of a date. It is `undefined` if no other member's clock is known, as in a cluster of one.
+   */
+  get time(): ClusterTime | undefined {
+    return this.deps.clock.time;
   }
 
   /** The schema versions that this release migrates the database to. */

@@ -32,6 +32,7 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     servers: { checkCoreAddress: never, openBeforeInit: done, retirePreInit: never },
     runtime: { handOver: done, closeListeners: done, closeDatabase: done },
     hooks,
+    clockWatch: { start: done },
     databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, timeoutMs: 1_000 }),
     hookGate: new LifecycleHookGate({ warn: never }),
     logger: { log: never, warn: never, error: never },

@@ -13,6 +13,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { ClockWatch } from '../clock/clock-watch.js';
 import type { DatabaseHooks } from '../hooks/database-hooks.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
@@ -44,6 +45,7 @@ export interface DaemonDeps {
     'failed' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
+  readonly clockWatch: Pick<ClockWatch, 'start'>;
   readonly logger: EventLogger;
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
@@ -169,8 +171,9 @@ export class Daemon implements DaemonView {
    * `databaseOpen`. If a hook fails, the process exits.
    */
   async startApplication(): Promise<void> {
-    const { life, hookGate, databaseHooks } = this.deps;
+    const { life, clockWatch, hookGate, databaseHooks } = this.deps;
     // The member can be stopped or removed during each step.
+    if (life.name === 'ready') await clockWatch.start(this.signal);
     if (life.name === 'ready') await hookGate.open();
     if (life.name !== 'ready') return;
     await databaseHooks.open().catch((error: Error) => {

@@ -17,6 +17,8 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbound.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import type { ClusterTime } from '../clock/decide-time.js';
+import { readClock } from '../clock/read-clock.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
 
 /** The result of a call to one member. */
@@ -59,6 +61,11 @@ export class Peers implements OnApplicationShutdown {
     return this.endpoint(this.target(address)).connect(anySignal(signal, timeout));
   }
 
+  /** Like {@link readClock}, for the member at `address`. */
+  async readClock(address: string, signal: AbortSignal): Promise<ClusterTime | undefined> {
+    return this.isLostAt(address) ? undefined : readClock(this.target(address), signal);
+  }
+
   /** Closes the keep-alive connections. Later calls each use a separate connection. */
   onApplicationShutdown(): void {
     this.connections.close();
@@ -80,9 +87,13 @@ export class Peers implements OnApplicationShutdown {
     return { ...endpoint, connect };
   }
 
+  private isLostAt(address: string): boolean {
+    return this.trust.list().some((member) => member.address === address && isLost(member));
+  }
+
   private target(address: string) {
     // A lost member that still runs trusts this one, and would apply its requests to the old cluster.
-    if (this.trust.list().some((member) => member.address === address && isLost(member))) {
+    if (this.isLostAt(address)) {
       const message = `Cannot connect to ${address}: ${explain(PROBLEMS.MEMBER_LOST)}`;
       throw MicroclusterClientError.local('UNREACHABLE', message);
     }

@@ -1,5 +1,4 @@
 /** The steps of a removal on the leader. Each is idempotent (protocol.md, "Removal"). */
-import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
@@ -184,8 +183,7 @@ async function deleteRow(
   await members.remove(name);
   await removals.begin({ name, address, nodeId });
   // A member that leaves also requests its own removal, but its join was complete.
-  const isUndone =
-    isWithdrawal && row !== undefined && (await tokens.release(row.certificate, currentDate()));
+  const isUndone = isWithdrawal && row !== undefined && (await tokens.release(row.certificate));
   if (row !== undefined) await tokens.confirm(row.certificate);
   if (clusterKey !== undefined && !isUndone) {
     await exposedKeys.add({ key: clusterKey, how: 'removed', member: name });

@@ -74,11 +74,11 @@ export class CredentialsTables {
     return (await this.executor.execute(sql, [name])).affected > 0;
   }
 
-  /** Records a use at `now`, unless another member has recorded one after `unlessAfter`. */
-  async recordUse(id: string, now: number, unlessAfter: number): Promise<void> {
+  /** Records a use at `now`, unless the recorded one is less than `intervalMs` earlier or later. */
+  async recordUse(id: string, now: number, intervalMs: number): Promise<void> {
     await this.executor.execute(
-      'UPDATE core_api_tokens SET last_used_at = ? WHERE id = ? AND COALESCE(last_used_at, 0) <= ?',
-      [now, id, unlessAfter],
+      'UPDATE core_api_tokens SET last_used_at = ? WHERE id = ? AND COALESCE(abs(last_used_at - ?) >= ?, 1)',
+      [now, id, now, intervalMs],
     );
   }
 
@@ -88,17 +88,21 @@ export class CredentialsTables {
     return parseRows(revocationSchema, rows);
   }
 
-  /** Adds `revocations`, and deletes those of sessions that expired before `pruneBefore`. Idempotent. */
-  async updateRevocations(revocations: readonly Revocation[], pruneBefore: number): Promise<void> {
+  /** Adds `revocations`, and deletes those with the IDs `obsolete`. Idempotent. */
+  async updateRevocations(
+    revocations: readonly Revocation[],
+    obsolete: readonly string[],
+  ): Promise<void> {
     await this.executor.execute(
       `CREATE TABLE IF NOT EXISTS core_revoked_sessions (
   id         TEXT    PRIMARY KEY NOT NULL,
   expires_at INTEGER NOT NULL
 )`,
     );
-    await this.executor.execute('DELETE FROM core_revoked_sessions WHERE expires_at < ?', [
-      pruneBefore,
-    ]);
+    await this.executor.execute(
+      'DELETE FROM core_revoked_sessions WHERE id IN (SELECT value FROM json_each(?))',
+      [JSON.stringify(obsolete)],
+    );
     for (const { id, expires_at } of revocations) {
       await this.executor.execute(
         'INSERT OR REPLACE INTO core_revoked_sessions (id, expires_at) VALUES (?, ?)',

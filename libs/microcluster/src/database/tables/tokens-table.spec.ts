@@ -49,7 +49,7 @@ async function admit(secret: string, member: NewMember, now = NOW) {
 async function undo(member: NewMember): Promise<void> {
   await session.transaction(async () => {
     await members.remove(member.name);
-    await tokens.release(member.certificate, NOW);
+    await tokens.release(member.certificate);
   });
 }
 
@@ -102,7 +102,7 @@ describe('issuing and listing', () => {
          ('unix', '3', 1729596152), ('never', '4', NULL)`,
     );
 
-    await tokens.purgeExpired(NOW);
+    await tokens.purgeExpired((time) => time <= NOW.getTime());
 
     const left = await session.query('SELECT name FROM core_token_records ORDER BY name');
     expect(left.map((row) => row['name'])).toEqual(['never', 'valid']);
@@ -217,7 +217,7 @@ describe('using a token', () => {
   it('cannot be released while its member is still in the table', async () => {
     await admit('secret-a', newMember('a'));
 
-    await expect(tokens.release('cert-a', NOW)).rejects.toThrow(/remove that row first/);
+    await expect(tokens.release('cert-a')).rejects.toThrow(/remove that row first/);
   });
 
   it('is spent when another member, including a Go member, removes the joining member', async () => {
@@ -248,10 +248,10 @@ describe('using a token', () => {
     await tokens.issue(token('ccc', { secret: 'successor' }), NOW);
     for (const name of ['a', 'bb', 'ccc']) {
       await members.remove(name);
-      await tokens.release(`cert-${name}`, LATER);
+      await tokens.release(`cert-${name}`);
     }
 
-    expect((await tokens.list(NOW)).map((entry) => entry.secret)).toEqual(['successor']);
+    expect((await tokens.list(LATER)).map((entry) => entry.secret)).toEqual(['successor']);
   });
 });
 

@@ -59,14 +59,14 @@ export class TokensTable {
   }
 
   /**
-   * Stores a new token, and deletes expired ones.
+   * Stores a new token. It replaces an expired one of the same name.
    *
    * @throws MicroclusterError 409 if the name is taken
    */
   async issue(token: StoredToken, now: Date): Promise<void> {
-    await this.purgeExpired(now);
-    if ((await this.select('WHERE name = ?', [token.name])).length > 0)
-      throw tokenExists(token.name);
+    const [old] = await this.select('WHERE name = ?', [token.name]);
+    if (old !== undefined && !isExpired(old, now)) throw tokenExists(token.name);
+    await this.executor.execute('DELETE FROM core_token_records WHERE name = ?', [token.name]);
     await this.insert(token);
     const known = [...(await this.select('')), ...(await this.reservations.list())];
     await this.anyName.keepOnly(known.map(({ secret }) => secret));
@@ -148,13 +148,13 @@ export class TokensTable {
 
   /**
    * Makes the token reserved for `certificate` usable again, at the request of the joining member. The token is deleted
-   * instead if it has expired, or if a newer token has its name. Idempotent.
+   * instead if a newer token has its name. Idempotent.
    *
    * @returns whether there was a reservation, which means that the join was incomplete
    * @throws Error if the member's row still exists. Remove it first in the same transaction, or the token would admit
    * two members.
    */
-  async release(certificate: string, now: Date): Promise<boolean> {
+  async release(certificate: string): Promise<boolean> {
     if ((await this.members.byCertificate(certificate)) !== undefined) {
       throw new Error(
         'Cannot release a token while its member is still in the member table; remove that row first',
@@ -164,7 +164,7 @@ export class TokensTable {
     if (reservation === undefined) return false;
     await this.reservations.removeByCertificate(certificate);
     const successors = await this.select('WHERE name = ?', [reservation.name]);
-    if (!isExpired(reservation, now) && successors.length === 0) await this.insert(reservation);
+    if (successors.length === 0) await this.insert(reservation);
     return true;
   }
 
@@ -180,10 +180,12 @@ export class TokensTable {
     }
   }
 
-  /** Deletes expired tokens. The expiry of a reserved token is checked when it is used or released. */
-  async purgeExpired(now: Date): Promise<void> {
+  /** Deletes the tokens whose expiry time `isObsolete` accepts. A reserved token is checked when it is used. */
+  async purgeExpired(isObsolete: (expiresAt: number) => boolean): Promise<void> {
     const rows = await this.select('WHERE expiry_date IS NOT NULL');
-    const expired = rows.filter((token) => isExpired(token, now)).map((token) => token.id);
+    const expired = rows
+      .filter(({ expiresAt }) => expiresAt !== undefined && isObsolete(expiresAt.getTime()))
+      .map((token) => token.id);
     if (expired.length === 0) return;
     // The times are compared in code, because members write the same instant with different UTC offsets.
     await this.executor.execute(

@@ -2,6 +2,7 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Provider } from '@nestjs/common';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
@@ -24,8 +25,9 @@ export const BACKUP_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       records: ClusterRecords,
       events: ClusterEvents,
+      clock: ClusterClock,
     },
-    ({ args, state, identity, daemon, runtime, records, events }) =>
+    ({ args, state, identity, daemon, runtime, records, events, clock }) =>
       new ScheduledBackups({
         state,
         settings: args.backups,
@@ -38,6 +40,7 @@ export const BACKUP_PROVIDERS: Provider[] = [
           const deadline = anySignal(signal, timeLimit(args.timeouts.request));
           return (await runtime.opened.leader(deadline)) === identity.address;
         },
+        now: () => clock.now(),
         publish: (event) => events.publish(event),
         logger: args.logger,
       }),

@@ -1,5 +1,6 @@
 /** Providers of login links, sessions, API tokens and download tickets. */
 import type { Provider } from '@nestjs/common';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
@@ -25,9 +26,15 @@ import { provide } from './provide.js';
 export const CREDENTIAL_PROVIDERS: Provider[] = [
   provide(
     CredentialStore,
-    { args: DAEMON_ARGS, state: StateDirectory, life: DaemonState, management: ManagementServer },
-    ({ args, state, life, management: { isEnabled } }) =>
-      CredentialStore.open({ directory: state.path, life, isEnabled, logger: args.logger }),
+    {
+      args: DAEMON_ARGS,
+      state: StateDirectory,
+      life: DaemonState,
+      management: ManagementServer,
+      clock: ClusterClock,
+    },
+    ({ args, state, management: { isEnabled }, ...deps }) =>
+      CredentialStore.open({ ...deps, directory: state.path, isEnabled, logger: args.logger }),
   ),
   provide(CredentialPeers, { peers: Peers }, ({ peers }) => new CredentialPeers(peers)),
   provide(
@@ -66,6 +73,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     sync: CredentialSync,
     scopes: ScopeCatalog,
     identity: MemberIdentity,
+    clock: ClusterClock,
   }),
   provide(Tickets, { identity: MemberIdentity, peers: CredentialPeers }),
   provide(

@@ -1,5 +1,6 @@
 /** Providers that form a cluster without an operator. */
 import type { Provider } from '@nestjs/common';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { FORMATION, FormationStatus } from '../../cluster/formation/formation-status.js';
 import { Formation } from '../../cluster/formation/formation.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
@@ -32,6 +33,7 @@ export const FORMATION_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       membership: Membership,
       reaper: Reaper,
+      clock: ClusterClock,
       hookGate: LifecycleHookGate,
       status: FormationStatus,
     },

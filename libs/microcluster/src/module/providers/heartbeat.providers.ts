@@ -1,7 +1,7 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
 import { isSmallCluster } from '@microcluster/dqlite/internal';
-import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
 import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
@@ -71,9 +71,10 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
+      clock: ClusterClock,
       observer: ClusterObserver,
     },
-    ({ args, identity, peers, runtime, hooks, updates, observer, trust, records }) =>
+    ({ args, identity, peers, runtime, hooks, updates, observer, trust, records, clock }) =>
       new HeartbeatService({
         trust,
         records,
@@ -82,7 +83,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         self: () => ({ name: identity.name, address: identity.address }),
         leader: (signal) => runtime.opened.leader(signal),
         send: (address, info, signal) => sendHeartbeat(peers, address, info, signal),
-        now: () => currentDate(),
+        clock,
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
         // Each poll reads the member table, so a large cluster polls only after each role check.

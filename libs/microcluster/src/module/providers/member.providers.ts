@@ -1,5 +1,7 @@
 /** Providers that start, stop and describe this member. */
 import type { Provider } from '@nestjs/common';
+import { ClockWatch } from '../../cluster/clock/clock-watch.js';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
@@ -50,6 +52,20 @@ export const MEMBER_PROVIDERS: Provider[] = [
     },
     (deps) => new MemberRuntime({ ...deps, logger: deps.args.logger }),
   ),
+  ClusterClock,
+  provide(
+    ClockWatch,
+    {
+      args: DAEMON_ARGS,
+      clock: ClusterClock,
+      identity: MemberIdentity,
+      peers: Peers,
+      life: DaemonState,
+      runtime: MemberRuntime,
+    },
+    ({ args, ...deps }) =>
+      new ClockWatch({ ...deps, probeMs: args.timeouts.probe, logger: args.logger }),
+  ),
   provide(
     Daemon,
     {
@@ -68,6 +84,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       runtime: MemberRuntime,
       management: ManagementServer,
+      clockWatch: ClockWatch,
     },
     (injected) => {
       const { logger, timeouts } = injected.args;
@@ -96,6 +113,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     runtime: MemberRuntime,
     schema: SchemaGate,
     peers: Peers,
+    clock: ClusterClock,
     dataSource: ApplicationDataSource,
     declared: DeclaredServers,
   }),

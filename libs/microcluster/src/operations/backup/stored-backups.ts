@@ -1,5 +1,6 @@
 /** Finds scheduled backups in a directory or in S3. It needs no daemon. */
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { S3Connection } from '../../settings/s3-options.js';
 import { isS3Url, parseS3Location, type Environment } from '../../settings/s3-settings.js';
@@ -8,6 +9,8 @@ import type { BackupStorage } from './storage/backup-storage.js';
 import { DirectoryStorage } from './storage/directory-storage.js';
 
 /** An error lists at most this many owners. */
+/** How far the clock of a member may be ahead of this machine's, in milliseconds. */
+const MAX_CLOCK_SKEW_MS = 3_600_000;
 const MAX_CHOICES = 10;
 
 /** Options for reading from a directory or from S3. */
@@ -56,14 +59,21 @@ export async function listStoredBackups(
  * has taken of its empty database.
  *
  * @param backups oldest first
- * @throws InvalidValueError if there is none, or if they have several owners
+ * @throws InvalidValueError if there is none, if they have several owners, or if a wrong clock has dated some of them
  */
 export function latestOf(backups: readonly StoredBackup[], location: string): StoredBackup {
   const newestOfOwners = [...new Map(backups.map((backup) => [backup.owner, backup])).values()];
   const [only, ...others] = newestOfOwners;
   if (only === undefined)
     throw new InvalidValueError(`There are no scheduled backups in ${location}`);
-  if (others.length === 0) return only;
+  if (others.length === 0) {
+    const limit = currentDate().getTime() + MAX_CLOCK_SKEW_MS;
+    const past = backups.findLast(({ time }) => time.getTime() <= limit) ?? only;
+    if (past === only) return only;
+    throw new InvalidValueError(
+      `${only.location} is dated in the future, so a clock is or was wrong. Name the backup to use. The latest one with a past date is ${past.location}`,
+    );
+  }
   const choices = newestOfOwners
     .toSorted((a, b) => b.time.getTime() - a.time.getTime())
     .slice(0, MAX_CHOICES)

@@ -1,0 +1,184 @@
+/** Compares this member's clock with the voters', and gives up leadership if it is wrong. See DESIGN.md. */
+import { RoundLoop } from '@microcluster/dqlite/internal';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
+import type { NodeInfo } from '@microcluster/dqlite';
+import type { EngineRound, OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { EventLogger } from '../../errors/log-events.js';
+import { sameAddress } from '../../protocol/address.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
+import type { Peers } from '../peers/peers.js';
+import type { ClusterClock } from './cluster-clock.js';
+import { agreesWith, decideTime, shifted, type ClusterTime } from './decide-time.js';
+
+/** How often the local clock is checked for a step. A comparison that was not conclusive is first repeated this soon. */
+const TICK_MS = 1_000;
+/** The longest time between two comparisons, and the same while the result overrides the local clock. */
+const INTERVAL_MS = { agreeing: 60_000, overriding: 5_000 };
+/** If no peer responds for this long, the last result is discarded. */
+const MAX_AGE_MS = 5 * 60_000;
+/** The timeout of a transfer, and the pause before the next one. */
+const TRANSFER_MS = 10_000;
+/** Two peers can outvote the local clock. */
+const MIN_PEERS = 2;
+
+export interface ClockWatchDeps {
+  readonly clock: ClusterClock;
+  readonly identity: Pick<MemberIdentity, 'address'>;
+  readonly peers: Pick<Peers, 'others' | 'readClock'>;
+  readonly life: { onTransition(listener: (state: { readonly name: string }) => void): void };
+  readonly runtime: {
+    readonly opened: Pick<OpenEngine, 'knownLeader' | 'members' | 'transferLeadership'>;
+    onRound(listener: (round: EngineRound) => Promise<void>): void;
+  };
+  /** The timeout of each request, in milliseconds. */
+  readonly probeMs: number;
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
+}
+
+/** All times in this class are offsets from the monotonic clock, so that a reading stays valid. */
+export class ClockWatch {
+  private readonly loop = new RoundLoop({
+    round: (signal) => this.round(signal),
+    onError: (error) => this.deps.logger.warn({ event: 'clock-transfer-failed', error }),
+  });
+  private isActive = false;
+  private nodes: readonly NodeInfo[] = [];
+  /** What the last comparison was based on. A change causes the next one. */
+  private compared = { peers: '', own: Infinity, at: -Infinity };
+  private intervalMs = 0;
+  private respondedAt = -Infinity;
+  /** The peers with a right clock, while the local one is wrong. */
+  private correctPeers: readonly string[] | undefined;
+  private transferredAt = -Infinity;
+  private onResponse = (): void => undefined;
+
+  constructor(private readonly deps: ClockWatchDeps) {
+    deps.runtime.onRound(async ({ members }) => {
+      this.nodes = members;
+    });
+    deps.life.onTransition(({ name }) => {
+      this.isActive = name === 'ready';
+      if (name === 'stopping') void this.loop.stop();
+    });
+  }
+
+  /** Call this when the database has opened. Resolves as soon as one peer's clock is known, or none can be read. */
+  async start(signal: AbortSignal): Promise<void> {
+    const { clock, runtime, probeMs } = this.deps;
+    clock.update(undefined);
+    if (this.nodes.length === 0)
+      this.nodes = await runtime.opened
+        .members(anySignal(signal, timeLimit(probeMs)))
+        .catch(() => []);
+    this.compared.at = -Infinity;
+    const responded = new Promise<void>((resolve) => (this.onResponse = resolve));
+    this.loop.schedule({ intervalMs: TICK_MS });
+    this.loop.wake();
+    await untilAbort(Promise.race([responded, this.loop.settled()]), signal);
+  }
+
+  private async round(signal: AbortSignal): Promise<void> {
+    if (!this.isActive) return;
+    // The clock notices a step only when it is read.
+    this.deps.clock.now();
+    const mayResign = await this.leadsWithWrongClock(signal);
+    const peers = this.referencePeers();
+    const hasChanged =
+      peers.join() !== this.compared.peers || Math.abs(ownOffset() - this.compared.own) > TICK_MS;
+    if (hasChanged) this.intervalMs = 0;
+    // Compare again before a transfer, because all clocks may have been stepped at almost the same time.
+    if (mayResign || performance.now() - this.compared.at >= this.intervalMs)
+      await this.compare(peers, signal);
+    if (mayResign) await this.resign(signal);
+  }
+
+  /** The addresses of the other voters. If they are too few, further members fill the list. */
+  private referencePeers(): string[] {
+    const others = this.deps.peers.others().map(({ address }) => address);
+    const voters = others.filter((other) => this.voterAt(other) !== undefined);
+    return [...new Set([...voters, ...others])].slice(0, Math.max(MIN_PEERS, voters.length)).sort();
+  }
+
+  private async compare(peers: readonly string[], signal: AbortSignal): Promise<void> {
+    const { clock, probeMs } = this.deps;
+    const own = { earliest: ownOffset(), latest: ownOffset() };
+    this.compared = { peers: peers.join(), own: own.earliest, at: performance.now() };
+    const readings = new Map<string, ClusterTime>();
+    const read = async (address: string): Promise<void> => {
+      const timeout = anySignal(signal, timeLimit(probeMs));
+      const reading = await this.deps.peers.readClock(address, timeout);
+      if (reading === undefined) return;
+      readings.set(address, reading);
+      this.respondedAt = performance.now();
+      // The first result need not wait for a peer that is down.
+      if (clock.time === undefined) clock.update(decideOffset(own, [reading]));
+      this.onResponse();
+    };
+    await Promise.all(peers.map(read));
+    if (readings.size > 0) this.conclude(own, readings);
+    else if (peers.length === 0 || performance.now() - this.respondedAt > MAX_AGE_MS) {
+      clock.update(undefined);
+      this.correctPeers = undefined;
+    }
+    const isOverriding = Math.abs(clock.now().getTime() - currentDate().getTime()) > TICK_MS;
+    const longestMs = INTERVAL_MS[isOverriding ? 'overriding' : 'agreeing'];
+    const isConclusive =
+      readings.size === peers.length && [...readings.values()].every((it) => agreesWith(it, own));
+    this.intervalMs = isConclusive
+      ? longestMs
+      : Math.min(Math.max(2 * this.intervalMs, TICK_MS), longestMs);
+  }
+
+  private conclude(own: ClusterTime, readings: ReadonlyMap<string, ClusterTime>): void {
+    const { clock, logger } = this.deps;
+    const offset = decideOffset(own, [...readings.values()]);
+    clock.update(offset);
+    const wasWrong = this.correctPeers !== undefined;
+    const isWrong = !agreesWith(own, offset);
+    const correct = [...readings].filter(([, reading]) => agreesWith(reading, offset));
+    this.correctPeers = isWrong ? correct.map(([address]) => address) : undefined;
+    if (isWrong === wasWrong) return;
+    const times = { local: currentDate().toISOString(), cluster: clock.now().toISOString() };
+    if (isWrong) logger.warn({ event: 'clock-wrong', ...times });
+    else logger.log({ event: 'clock-corrected', ...times });
+  }
+
+  private async leadsWithWrongClock(signal: AbortSignal): Promise<boolean> {
+    const { identity, runtime, probeMs } = this.deps;
+    if (this.successor() === undefined || performance.now() - this.transferredAt < TRANSFER_MS)
+      return false;
+    const timeout = anySignal(signal, timeLimit(probeMs));
+    const leader = await runtime.opened.knownLeader(timeout).catch(() => undefined);
+    return sameAddress(leader ?? '', identity.address);
+  }
+
+  /** SQL reads the leader's clock, so the application's rows would get wrong times. */
+  private async resign(signal: AbortSignal): Promise<void> {
+    const successor = this.successor();
+    if (successor === undefined) return;
+    this.transferredAt = performance.now();
+    const timeout = anySignal(signal, timeLimit(TRANSFER_MS));
+    await this.deps.runtime.opened.transferLeadership(timeout, successor.id);
+  }
+
+  private successor(): NodeInfo | undefined {
+    return this.correctPeers?.map((address) => this.voterAt(address)).find(Boolean);
+  }
+
+  private voterAt(address: string): NodeInfo | undefined {
+    return this.nodes.find((node) => node.role === 'voter' && sameAddress(node.address, address));
+  }
+}
+
+function ownOffset(): number {
+  return currentDate().getTime() - performance.now();
+}
+
+/** Like `decideTime`, for offsets from the monotonic clock. */
+function decideOffset(own: ClusterTime, peers: readonly ClusterTime[]): ClusterTime {
+  const now = performance.now();
+  return shifted(decideTime([shifted(own, now), ...peers.map((peer) => shifted(peer, now))]), -now);
+}
