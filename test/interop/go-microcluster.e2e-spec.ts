@@ -254,6 +254,10 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
         await settled(member, names);
         await write('ours', member, `row 2 of ${member.name}`);
       }
+      // The Go daemons then run with certificates that are valid from 1970 to 9999.
+      expect(await control('ours', first, ['doctor'])).toContain('only ten years: c1, c2 and c3');
+      for (const member of members) await control('ours', member, ['certificates', 'renew']);
+      await control('ours', first, ['certificates', 'renew', '--cluster']);
       expect(await control('ours', first, ['doctor'])).toBe('Nothing is wrong with 3 members.\n');
 
       for (const member of members) {

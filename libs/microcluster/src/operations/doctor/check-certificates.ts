@@ -1,8 +1,16 @@
 /** Checks that certificates are valid and consistent across members. */
 import { fingerprintOf } from '../../state/certificates/inspect.js';
+import { clusterTimeOf } from './check-clocks.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { formatList, microctl, reportersOf, type Reporter } from './fact-queries.js';
+import {
+  abbreviatedList,
+  formatList,
+  microctl,
+  reportersOf,
+  type Reporter,
+} from './fact-queries.js';
+import type { ReportedCertificate } from './reported-certificate.js';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 /** The doctor warns this long before a certificate expires. */
@@ -10,74 +18,133 @@ const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
 export function checkCertificates(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
+  const holders = holdersOf(facts);
   return [
-    ...reporters.flatMap((reporter) => validity(facts, reporter)),
+    ...holders.flatMap((holder) => validity(facts, holder)),
     ...identities(facts, reporters),
     ...clusterCertificate(facts, reporters),
+    ...renewals(facts, holders),
   ];
 }
 
-function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Finding[] {
-  return report.certificates.flatMap((certificate): Finding[] => {
+/** Whether the local member or cluster certificate is outside its dates, so that no other member can be trusted. */
+export function hasInvalidDates(facts: Facts): boolean {
+  const own = holdersOf(facts).find(({ name }) => name === facts.self?.name)?.certificates ?? [];
+  return own.some(
+    ({ name, not_before: from, not_after: to }) =>
+      ['server', 'cluster'].includes(name) && (facts.now < from || facts.now > to),
+  );
+}
+
+interface Holder {
+  readonly name: string;
+  readonly skewMs: number;
+  readonly certificates: readonly ReportedCertificate[];
+}
+
+/** A daemon with expired certificates may have exited, so its files take the place of its report. */
+function holdersOf(facts: Facts): Holder[] {
+  const { self, certificates = [] } = facts;
+  const holders = reportersOf(facts).map(({ name, skewMs, report }) => ({
+    ...report,
+    name,
+    skewMs,
+  }));
+  if (self === undefined || holders.some(({ name }) => name === self.name)) return holders;
+  return [{ name: self.name, skewMs: 0, certificates }, ...holders];
+}
+
+function validity(facts: Facts, { name: member, certificates, skewMs }: Holder): Finding[] {
+  // A wrong local clock must not lead to the advice for an expired certificate.
+  const now = clusterTimeOf(facts).earliest;
+  return certificates.flatMap((certificate): Finding[] => {
     const { name, fingerprint, not_before: from, not_after: to } = certificate;
     const what = `The ${certificateLabel(name)} certificate of ${member}`;
-    const finding = { check: 'certificates', member } as const;
-    const repair = rotationCommand(facts, name, member);
-    const manualRepair = manualRotation(facts, name, member);
+    const finding = { check: 'certificates', member, severity: 'critical' } as const;
     if (fingerprint === '') {
-      return [
-        {
-          ...finding,
-          severity: 'critical',
-          problem: `${what} cannot be read`,
-          repair: manualRepair,
-        },
-      ];
+      const repair = manualRotation(facts, certificate, member);
+      return [{ ...finding, problem: `${what} cannot be read`, repair }];
     }
-    const now = facts.now.getTime();
     if (now > to.getTime()) {
       const problem = `${what} expired on ${dayOf(to)} and is no longer trusted`;
-      return [{ ...finding, severity: 'critical', problem, repair: manualRepair }];
+      const repair = `Check the clocks first: they say ${dayOf(new Date(now))}. ${manualRotation(facts, certificate, member)}`;
+      return [{ ...finding, problem, repair }];
     }
-    if (now + skewMs < from.getTime()) {
+    if (facts.now.getTime() + skewMs < from.getTime()) {
       const problem = `${what} is not valid until ${from.toISOString()}`;
-      const clock = `Correct the clock of ${member}`;
-      return [{ ...finding, severity: 'critical', problem, repair: clock }];
+      return [{ ...finding, problem, repair: `Correct the clock of ${member}` }];
     }
     if (now + EXPIRY_WARNING_MS > to.getTime()) {
       const days = Math.ceil((to.getTime() - now) / DAY_MS);
       const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;
+      const repair = rotationCommand(facts, certificate, member);
       return [{ ...finding, severity: 'warning', problem, repair }];
     }
     return [];
   });
 }
 
+/** Recommends replacing the ten-year certificates of earlier releases, long before `validity` warns about them. */
+function renewals(facts: Facts, holders: readonly Holder[]): Finding[] {
+  const soon = clusterTimeOf(facts).earliest + EXPIRY_WARNING_MS;
+  return ['server', 'cluster'].flatMap((name): Finding[] => {
+    const found = holders.flatMap(({ name: member, certificates }) =>
+      certificates
+        .filter((it) => it.name === name && it.renewable === true && it.not_after.getTime() >= soon)
+        .map((certificate) => ({ member, certificate })),
+    );
+    const [first] = found.toSorted((a, b) => +a.certificate.not_after - +b.certificate.not_after);
+    if (first === undefined) return [];
+    const members = found.map(({ member }) => member);
+    const which = name === 'server' ? `: ${abbreviatedList(members)}` : '';
+    const subject = name === 'server' ? 'Member certificates were' : 'The cluster certificate was';
+    const where = members.length === 1 ? first.member : 'each of these members, one at a time';
+    return [
+      {
+        severity: 'info',
+        check: 'certificates',
+        member: '',
+        problem: `${subject} generated for only ten years${which}; the cluster needs an operator by ${dayOf(first.certificate.not_after)}`,
+        repair: `A renewed certificate does not expire. ${rotationCommand(facts, first.certificate, where)}`,
+      },
+    ];
+  });
+}
+
 /** How to rotate a certificate while the members still trust each other. */
-function rotationCommand(facts: Facts, certificate: string, member: string): string {
-  switch (certificate) {
+function rotationCommand(
+  facts: Facts,
+  { name, renewable }: ReportedCertificate,
+  member: string,
+): string {
+  switch (name) {
     case 'cluster':
-      return `Run: ${microctl(facts, 'certificates set cluster CERTIFICATE KEY')}`;
+      return `Run: ${microctl(facts, renewable ? 'certificates renew --cluster' : 'certificates set cluster CERTIFICATE KEY')}`;
     case 'server':
       return `On ${member}, run: microctl certificates renew`;
     default:
-      return `On ${member}, run: microctl certificates set ${certificate} CERTIFICATE KEY`;
+      return `On ${member}, run: microctl certificates set ${name} CERTIFICATE KEY`;
   }
 }
 
 /**
  * How to replace an expired or unreadable certificate. The other members reject it, so online rotation is impossible.
  */
-function manualRotation(facts: Facts, certificate: string, member: string): string {
+function manualRotation(facts: Facts, certificate: ReportedCertificate, member: string): string {
   if (facts.members.length < 2) return rotationCommand(facts, certificate, member);
-  switch (certificate) {
+  switch (certificate.name) {
     case 'cluster':
-      return 'Stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them';
-    case 'server':
       return (
-        `Remove ${member}, then join it again with a new certificate: ` +
-        `${microctl(facts, `cluster remove ${member} --force`)}`
+        `If another member has a valid one, copy its cluster.crt and cluster.key to ${member}, and restart that daemon. ` +
+        'Otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them'
       );
+    case 'server':
+      // The other members reject the local one, so it cannot know whether their certificates are valid.
+      return member === facts.self?.name
+        ? 'On another member, run: microctl doctor. If its certificate has expired too, set all clocks to a day before the ' +
+            'first expiry, and correct them again after the next step. On each member, run: microctl certificates renew'
+        : `Remove ${member}, then join it again with a new certificate: ` +
+            `${microctl(facts, `cluster remove ${member} --force`)}`;
     default:
       return rotationCommand(facts, certificate, member);
   }

@@ -1,12 +1,7 @@
-/** Checks the members' clocks and disk space. */
-import { repairFor } from '../../errors/hints.js';
+/** Checks the members' disk space. */
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { reportersOf, type Reporter } from './fact-queries.js';
-
-/** The tolerated clock skew. Heartbeats, join tokens and certificates all compare timestamps. */
-const SKEW_WARNING_MS = 2_000;
-const SKEW_CRITICAL_MS = 60_000;
 
 const MIB = 2 ** 20;
 /** The database needs headroom, because it writes new snapshots and log segments before it deletes old ones. */
@@ -14,22 +9,7 @@ const FREE_WARNING = { fraction: 0.1, bytes: 1024 * MIB };
 const FREE_CRITICAL = { fraction: 0.02, bytes: 128 * MIB };
 
 export function checkMachines(facts: Facts): Finding[] {
-  return reportersOf(facts).flatMap((reporter) => [...clock(reporter), ...disk(reporter)]);
-}
-
-function clock({ name, skewMs, uncertaintyMs }: Reporter): Finding[] {
-  const certain = Math.abs(skewMs) - uncertaintyMs;
-  if (certain < SKEW_WARNING_MS) return [];
-  const seconds = (Math.abs(skewMs) / 1_000).toFixed(1);
-  return [
-    {
-      severity: certain < SKEW_CRITICAL_MS ? 'warning' : 'critical',
-      check: 'clocks',
-      member: name,
-      problem: `The clock of ${name} is ${seconds} s ${skewMs < 0 ? 'behind' : 'ahead of'} this machine's`,
-      repair: repairFor('CLOCK_SKEW'),
-    },
-  ];
+  return reportersOf(facts).flatMap((reporter) => disk(reporter));
 }
 
 function disk({ name, report }: Reporter): Finding[] {

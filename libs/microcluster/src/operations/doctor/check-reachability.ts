@@ -2,6 +2,8 @@
 import { databaseStatus } from '../../cluster/member/life-cycle.js';
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
+import { hasInvalidDates } from './check-certificates.js';
+import { hasWrongClock } from './check-clocks.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -9,6 +11,7 @@ import { isBlockedByUpgrade } from './upgrade-state.js';
 import {
   formatList,
   hasLostOwnAddress,
+  isDistrusted,
   isOnlineButUnresolved,
   isReachedByOthers,
   lacksQuorum,
@@ -87,6 +90,8 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
   const name = knownName || address;
   const endpoint = knownName === '' ? address : `${name} at ${address}`;
   const isSelf = sameAddress(address, facts.self?.address ?? '');
+  // `checkClocks` and `checkCertificates` report these causes, for which no member has to be removed.
+  if (isDistrusted(member) && (hasWrongClock(member) || hasInvalidDates(facts))) return [];
   switch (response.kind) {
     case 'unreachable':
       // `checkLocalDaemon` reports this case.

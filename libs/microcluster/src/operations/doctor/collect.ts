@@ -1,7 +1,7 @@
 /**
  * Collects the doctor's facts from the state directory, the local daemon, and every member that any record mentions.
  */
-import { stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
@@ -11,6 +11,7 @@ import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { readClock } from '../../cluster/clock/read-clock.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { askPaced } from '../../cluster/peers/pacer.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -26,7 +27,9 @@ import { findInsecurePaths } from '../../state/insecure-paths.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import { withClock } from './clock-probe.js';
 import type { Facts, MemberResponse, MemberFacts } from './facts.js';
+import { describeCertificate } from './reported-certificate.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 import { SplitProbe } from './split-probe.js';
 
@@ -103,7 +106,11 @@ export async function collectFacts(
       isSelf && daemonError === undefined
         ? localResponse
         : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, credentials, call)));
-    return { ...endpoint, response };
+    return withClock({ ...endpoint, response }, async (address) =>
+      typeof credentials === 'string'
+        ? undefined
+        : readClock({ address, ...credentials }, anySignal(timeLimit(call.timeoutMs), call.signal)),
+    );
   });
   options.signal?.throwIfAborted();
   const table = localTable ?? (await tableFromPeers(members, credentials, call));
@@ -128,7 +135,13 @@ export async function collectFacts(
 
 type FileFacts = Pick<
   Facts,
-  'stateDir' | 'failedUpdates' | 'lastNodes' | 'exposedKeys' | 'recordedKeys' | 'insecurePaths'
+  | 'stateDir'
+  | 'failedUpdates'
+  | 'lastNodes'
+  | 'exposedKeys'
+  | 'recordedKeys'
+  | 'insecurePaths'
+  | 'certificates'
 >;
 
 /** The facts that the state directory provides without a daemon. */
@@ -145,6 +158,11 @@ export async function readFileFacts({
       .catch(() => undefined)
       .then((socket) => findInsecurePaths(stateDir, socket?.gid)),
   ]);
+  const describeFile = (name: string) =>
+    readFile(path.join(stateDir, `${name}.crt`), 'utf8').then(
+      (pem) => [describeCertificate(name, pem)],
+      () => [],
+    );
   return {
     stateDir,
     failedUpdates,
@@ -152,6 +170,7 @@ export async function readFileFacts({
     exposedKeys: readableKeys,
     recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
     insecurePaths,
+    certificates: (await Promise.all(['server', 'cluster'].map(describeFile))).flat(),
   };
 }
 

@@ -28,6 +28,20 @@ interface Case {
   readonly found: readonly Partial<Finding>[];
 }
 
+/** A report with generated certificates that expire in `ms`. */
+const expiring = (number: number, ms: number) =>
+  report(number, {
+    certificates: report(number).certificates.map((it) => ({
+      ...it,
+      not_after: new Date(NOW.getTime() + ms),
+      renewable: true,
+    })),
+  });
+const rejecting = (number: number, skewMs: number) => ({
+  ...machine(number, { kind: 'forbidden', reason: 'not authorized' }),
+  clock: { skewMs, uncertaintyMs: 500 },
+});
+
 const unresolved = { kind: 'unreachable', reason: 'no answer', isUnresolved: true } as const;
 
 /** A cluster in which `c1` reports these facts about its database process, and omits the optional ones. */
@@ -426,16 +440,68 @@ const cases: readonly Case[] = [
         severity: 'critical',
         member: 'c1',
         problem: 'The member certificate of c1 expired on 2026-05-31 and is no longer trusted',
-        repair:
-          'Remove c1, then join it again with a new certificate: microctl --state-dir /var/lib/x cluster remove c1 --force',
+        repair: expect.stringMatching(/^Check the clocks first(?!.*remove).*certificates renew$/i),
       },
       {
         severity: 'critical',
         member: 'c1',
         problem: 'The cluster certificate of c1 expired on 2026-05-31 and is no longer trusted',
-        repair:
-          'Stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them',
+        repair: expect.stringMatching(/copy its cluster.crt.*Otherwise stop all daemons/),
       },
+    ],
+  },
+  {
+    when: 'the members reject each other because all certificates have expired',
+    facts: healthy(
+      members(machine(1, reported(expiring(1, -DAY))), rejecting(2, 0), rejecting(3, 0)),
+    ),
+    found: [{ check: 'certificates' }, { check: 'certificates' }],
+  },
+  {
+    when: 'a member in 1970 rejects this one',
+    facts: healthy(members(machine(1), rejecting(2, -NOW.getTime()))),
+    found: [
+      {
+        check: 'clocks',
+        member: 'c2',
+        problem: "The clock of c2 is 20606 days behind this machine's",
+      },
+    ],
+  },
+  {
+    when: 'the local clock is past the expiry of the certificates, unlike the other clocks',
+    facts: healthy(
+      members(
+        machine(1, reported(expiring(1, -DAY))),
+        rejecting(2, -90 * DAY),
+        rejecting(3, -90 * DAY),
+      ),
+    ),
+    found: [
+      {
+        check: 'clocks',
+        member: 'c1',
+        problem: "The clock of this machine is 90 days ahead of the other members'",
+      },
+      { severity: 'info' },
+      { severity: 'info' },
+    ],
+  },
+  {
+    when: 'an earlier release has generated the certificates',
+    facts: healthy(
+      members(
+        machine(1, reported(expiring(1, 900 * DAY))),
+        machine(2, reported(expiring(2, 800 * DAY))),
+      ),
+    ),
+    found: [
+      {
+        severity: 'info',
+        problem: expect.stringMatching(/^Member certificates.*: c1 and c2; .* by 2028-08-09$/),
+        repair: expect.stringMatching(/run: microctl certificates renew$/),
+      },
+      { severity: 'info', repair: expect.stringMatching(/certificates renew --cluster$/) },
     ],
   },
   {

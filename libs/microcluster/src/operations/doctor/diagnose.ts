@@ -2,6 +2,7 @@
 import { checkAddresses } from './check-addresses.js';
 import { checkBackups } from './check-backups.js';
 import { checkCertificates } from './check-certificates.js';
+import { checkClocks } from './check-clocks.js';
 import { checkLibraries, checkStalls } from './check-database-processes.js';
 import { checkEntities } from './check-entities.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
@@ -31,6 +32,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkSplit,
   checkAddresses,
   checkLocalDaemon,
+  checkClocks,
   checkMachines,
   checkCertificates,
   checkTrust,

@@ -35,9 +35,15 @@ export function nameAt(facts: Facts, address: string): string {
 }
 
 /** Whether the member sent any response, including a rejection. */
-export function isResponding({ response }: MemberFacts): boolean {
+export function isResponding({ response, clock }: MemberFacts): boolean {
+  return ['report', 'no-report', 'forbidden'].includes(response.kind) || clock !== undefined;
+}
+
+/** Whether the member has rejected the local member's certificate, or the reverse. */
+export function isDistrusted({ response }: MemberFacts): boolean {
   return (
-    response.kind === 'report' || response.kind === 'no-report' || response.kind === 'forbidden'
+    response.kind === 'forbidden' ||
+    (response.kind === 'unreachable' && response.isUntrusted === true)
   );
 }
 

@@ -33,6 +33,8 @@ export interface Facts {
   readonly unreachableFrom: readonly string[];
   /** The machines that run the other side of a split cluster. */
   readonly otherSide?: readonly SplitMember[];
+  /** The local member and cluster certificates, for use when the local daemon gives no report. */
+  readonly certificates?: MemberReport['certificates'];
   /** Local key files that users other than the owner can access. */
   readonly exposedKeys: readonly string[];
   /** Local keys that were exposed in the past, for use when the local daemon gives no report. */
@@ -56,6 +58,14 @@ export interface MemberFacts {
   readonly presence?: Presence;
   /** The members that reach this one, if the local member does not. Only a daemon collects it. */
   readonly reachedBy?: readonly string[];
+  /** The clock of a member that gives no report because a certificate was rejected. */
+  readonly clock?: ClockSkew;
+}
+
+/** A member's clock minus the local clock, accurate to within `uncertaintyMs`. */
+export interface ClockSkew {
+  readonly skewMs: number;
+  readonly uncertaintyMs: number;
 }
 
 /** The result of requesting a member's report. */

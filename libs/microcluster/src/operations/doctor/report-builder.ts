@@ -1,5 +1,4 @@
 /** Builds this member's report for the doctor. Fields that cannot be read are left empty. */
-import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import { totalmem } from 'node:os';
 import path from 'node:path';
@@ -18,7 +17,6 @@ import { memberMemory } from '../../database/engine/process-memory.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
-import { zeroTime } from '../../protocol/time.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
@@ -31,6 +29,7 @@ import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
 import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
+import { describeCertificate } from './reported-certificate.js';
 import { SharedCall } from './shared-call.js';
 import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
@@ -284,23 +283,5 @@ export class ReportBuilder {
     } catch {
       return { disk_free: 0, disk_total: 0 };
     }
-  }
-}
-
-/** A certificate's entry in a report. */
-export function describeCertificate(
-  name: string,
-  pem: string,
-): MemberReport['certificates'][number] {
-  try {
-    const { fingerprint256, validFrom, validTo } = new X509Certificate(pem);
-    return {
-      name,
-      fingerprint: fingerprint256.replaceAll(':', '').toLowerCase(),
-      not_before: new Date(validFrom),
-      not_after: new Date(validTo),
-    };
-  } catch {
-    return { name, fingerprint: '', not_before: zeroTime(), not_after: zeroTime() };
   }
 }

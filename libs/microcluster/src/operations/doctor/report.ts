@@ -32,6 +32,8 @@ const certificateSchema = goObject({
   fingerprint: textSchema,
   not_before: timeSchema,
   not_after: timeSchema,
+  /** Set for a generated certificate that this member would renew with one that does not expire. */
+  renewable: z.boolean().optional(),
 });
 
 const exposedKeySchema = goObject({

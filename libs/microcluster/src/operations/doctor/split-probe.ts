@@ -3,7 +3,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { fetchSplitEvidence, type SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import { routeTo, type Routes } from '../../settings/network-routes.js';
-import { reportersOf } from './fact-queries.js';
+import { isDistrusted, reportersOf } from './fact-queries.js';
 import type { MemberFacts, SplitMember } from './facts.js';
 import { SharedCall } from './shared-call.js';
 
@@ -53,11 +53,4 @@ export class SplitProbe {
     this.calls.set(address, call);
     return call;
   }
-}
-
-function isDistrusted({ response }: MemberFacts): boolean {
-  return (
-    response.kind === 'forbidden' ||
-    (response.kind === 'unreachable' && response.isUntrusted === true)
-  );
 }

@@ -17,6 +17,7 @@ import { sameAddress } from '../../protocol/address.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { withClock } from '../doctor/clock-probe.js';
 import {
   distinct,
   failedResponse,
@@ -32,7 +33,14 @@ import { SplitProbe } from '../doctor/split-probe.js';
 import { VirtualAddress } from '../virtual-address/virtual-address.js';
 
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
-const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8, split: 0.2 };
+const LIMITS = {
+  localNode: 0.4,
+  presence: 0.6,
+  reportQueries: 0.5,
+  report: 0.8,
+  clock: 0.2,
+  split: 0.2,
+};
 /** How many members are asked whether they reach a member that the local one does not. */
 const WITNESSES = 3;
 
@@ -188,7 +196,9 @@ export class MemberSurvey {
     const response = await this.peers
       .with(member.address, (client) => fetchReport(client, options))
       .catch((error: unknown) => withoutReport(member, error));
-    return { ...member, response };
+    return withClock({ ...member, response }, (address) =>
+      this.peers.readClock(address, this.limit('clock')),
+    );
   }
 
   private async readRows(signal: AbortSignal): Promise<PresenceCheck['rows']> {
