@@ -157,7 +157,7 @@ export class ReconcilerJobs {
     const jobs = [...new Set([...changed, ...listed])].map((key) =>
       jobFor(name, key, isChanged.has(key)),
     );
-    const [sql, parameters] = upsertOf(jobs);
+    const [sql, parameters] = upsertOf(jobs, this.database.latest);
     try {
       // A transaction would hold the write lock during its round trips.
       await this.dataSource.batch([

@@ -23,6 +23,14 @@ it('keeps its delay for the same work, and counts it from when the work is due',
   expect(deferral.remainingMs(1, 7_000)).toBe(0);
 });
 
+it('counts its delay from now if a step of the clock has made the work due', () => {
+  const deferral = deferralAmong(13);
+  draw(0.5);
+  expect(deferral.remainingMs(1, 0, 3_600_000)).toBe(3_605_000);
+  expect(deferral.remainingMs(1, 1_000)).toBe(5_000);
+  expect(deferral.remainingMs(1, 6_000)).toBe(0);
+});
+
 it('draws a new delay for other work, and for a further attempt', () => {
   const deferral = deferralAmong(13);
   draw(0.1, 0.2, 0.3);

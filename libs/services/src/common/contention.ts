@@ -21,7 +21,9 @@ export function contentionDelayMs({ trustedMembers }: Cluster, attemptMs: number
  * another member was faster. At a busy leader, leases expire behind that queue, which makes further writes due.
  */
 export class Deferral {
-  private current: { readonly work: number; readonly until: number } | undefined;
+  private current:
+    | { readonly work: number; readonly delayMs: number; readonly until: number }
+    | undefined;
 
   constructor(private readonly cluster: Cluster) {}
 
@@ -32,11 +34,11 @@ export class Deferral {
    * @returns 0 if the member may attempt the work. Otherwise when to read again, in milliseconds after `now`.
    */
   remainingMs(work: number, now: number, dueInMs = 0): number {
-    const until =
-      this.current?.work === work
-        ? this.current.until
-        : now + dueInMs + contentionDelayMs(this.cluster, DEFERRED_ATTEMPT_MS);
-    this.current = until > now ? { work, until } : undefined;
+    const known = this.current?.work === work ? this.current : undefined;
+    const delayMs = known?.delayMs ?? contentionDelayMs(this.cluster, DEFERRED_ATTEMPT_MS);
+    // Keep the earlier deadline. The work is due sooner than before if the wall clock has stepped forward.
+    const until = Math.min(known?.until ?? Infinity, now + dueInMs + delayMs);
+    this.current = until > now ? { work, delayMs, until } : undefined;
     return Math.max(dueInMs, until - now);
   }
 }

@@ -1,5 +1,6 @@
 /** Runs the SQL of the services on the application's data source, so that it can join the application's transactions. */
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { ClusterState } from '@microcluster/nest';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { ServiceError } from './service-error.js';
@@ -7,6 +8,18 @@ import { sharedController } from './signals.js';
 
 /** The leader's clock, in milliseconds since 1970. SQLite 3.40 has no `unixepoch('subsec')`. */
 export const NOW = `CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)`;
+
+/** Clocks that differ by more than this many milliseconds cannot both be right. */
+export const CLOCK_TOLERANCE_MS = 30_000;
+
+/**
+ * Like {@link NOW}, but the cluster's time replaces a wrong clock. Use it for every time that starts or delays work.
+ *
+ * @param parameter a numbered placeholder for `ServiceDatabase.earliest` or `ServiceDatabase.latest`
+ */
+export function checkedNow(parameter: string): string {
+  return `iif(abs(${NOW} - ${parameter}) > ${CLOCK_TOLERANCE_MS}, ${parameter}, ${NOW})`;
+}
 
 export type Parameter = string | number | bigint | Buffer | null;
 
@@ -27,7 +40,20 @@ const DEADLINE_MS = 20_000;
 export class ServiceDatabase implements OnApplicationShutdown {
   private readonly shutdown = sharedController();
 
-  constructor(private readonly dataSource: DqliteDataSource) {}
+  constructor(
+    private readonly dataSource: DqliteDataSource,
+    private readonly cluster: ClusterState,
+  ) {}
+
+  /** The parameter of {@link checkedNow} in a statement that asks whether a time has come. */
+  get earliest(): number | null {
+    return rounded(this.cluster.time?.earliest);
+  }
+
+  /** The parameter of {@link checkedNow} in a statement that stores when something is due. */
+  get latest(): number | null {
+    return rounded(this.cluster.time?.latest);
+  }
 
   /** Aborts when the database has closed for good. */
   get closed(): AbortSignal {
@@ -125,6 +151,10 @@ export class ServiceDatabase implements OnApplicationShutdown {
       if (runner !== manager?.queryRunner) await runner.release();
     }
   }
+}
+
+function rounded(time: number | undefined): number | null {
+  return time === undefined ? null : Math.round(time);
 }
 
 export function shuttingDown(): ServiceError {

@@ -4,7 +4,7 @@
  */
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { checkedNow, NOW, ServiceDatabase } from '../common/service-database.js';
 import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
 import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
 import { inStartOrder, jsonRows, nextFinishOrder, READY_STATE } from './job-schema.js';
@@ -97,12 +97,13 @@ const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyK
 /** A canceled job accepts no other outcome. It stays active, and its worker finds it again. */
 const END = `UPDATE cluster_jobs AS job
   SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
-      finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${NOW} + retryInMs, run_at),
+      finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${checkedNow('?1')} + retryInMs, run_at),
+      delayed_at = ${checkedNow('?1')}, fallback_at = NULL,
       finish_order = ${nextFinishOrder(`iif(kind = 'completed', kind, 'failed')`)},
       suspect = iif(isCrash, coalesce(suspect, 0) + 1, NULL),
       data = iif(kind = 'completed', NULL, data), lease = NULL, error = it.error, stack = it.stack,
       result = it.result, result_error = resultError, progress = coalesce(it.progress, job.progress)
-  FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
+  FROM ${jsonRows('?2', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
   WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;
 
 /** Like {@link END} for {@link COMPLETED} jobs of one lease, at a fraction of the cost. */
@@ -173,7 +174,10 @@ export class JobClaims {
       attempt,
       ...outcome,
     }));
-    const { affected } = await this.database.execute(END, [JSON.stringify(rows)]);
+    const { affected } = await this.database.execute(END, [
+      this.database.latest,
+      JSON.stringify(rows),
+    ]);
     return affected;
   }
 

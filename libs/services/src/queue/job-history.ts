@@ -3,22 +3,23 @@ import { ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
-import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 
-/** How long {@link JobHistory.retain} lasts, by the leader's clock. It ends the protection if a member has crashed. */
+/** How long {@link JobHistory.retain} lasts. It ends the protection if a member has crashed. */
 export const RETENTION_MS = 600_000;
 /** A pass reads the index entries of all kept jobs. The pause grows with their number, which keeps the load constant. */
 const PAUSE_MS_PER_JOB = 0.01;
 const MIN_PAUSE_MS = 100;
 const MAX_DELETED = 5_000;
 
+const NOW = checkedNow('?1');
 const PRUNE = `DELETE FROM cluster_jobs WHERE number IN (
   SELECT number FROM (
     SELECT number, id FROM cluster_jobs INDEXED BY cluster_jobs_history
-      WHERE state = ? AND name = ? AND finished_at IS NOT NULL
-      ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?)
+      WHERE state = ?2 AND name = ?3 AND finished_at IS NOT NULL
+      ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?4)
     WHERE NOT EXISTS (SELECT 1 FROM cluster_job_waiters WHERE job = id AND expires_at > ${NOW}) LIMIT ${MAX_DELETED})`;
 
 interface Pass {
@@ -56,8 +57,8 @@ export class JobHistory {
   /** Keeps these jobs in the history for this member. */
   async retain(ids: readonly string[]): Promise<void> {
     await this.database.execute(
-      `INSERT OR REPLACE INTO cluster_job_waiters (job, member, expires_at) SELECT value, ?, ${NOW} + ? FROM json_each(?)`,
-      [this.cluster.name, RETENTION_MS, JSON.stringify(ids)],
+      `INSERT OR REPLACE INTO cluster_job_waiters (job, member, expires_at) SELECT value, ?2, ${NOW} + ?3 FROM json_each(?4)`,
+      [this.database.latest, this.cluster.name, RETENTION_MS, JSON.stringify(ids)],
     );
   }
 
@@ -69,7 +70,9 @@ export class JobHistory {
   }
 
   async releaseExpired(): Promise<void> {
-    await this.database.execute(`DELETE FROM cluster_job_waiters WHERE expires_at <= ${NOW}`);
+    await this.database.execute(`DELETE FROM cluster_job_waiters WHERE expires_at <= ${NOW}`, [
+      this.database.earliest,
+    ]);
   }
 
   private async prune(): Promise<number> {
@@ -81,7 +84,12 @@ export class JobHistory {
     this.passes.delete(key);
     let isDone = false;
     try {
-      const { affected } = await this.database.execute(PRUNE, [pass.state, pass.name, pass.keep]);
+      const { affected } = await this.database.execute(PRUNE, [
+        this.database.earliest,
+        pass.state,
+        pass.name,
+        pass.keep,
+      ]);
       isDone = affected < MAX_DELETED;
     } finally {
       if (!isDone) this.passes.set(key, { ...pass, dueAt: performance.now() });

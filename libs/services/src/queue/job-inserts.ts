@@ -1,7 +1,7 @@
 /** The statements of a producer. Each call is one write, so a failover can neither repeat it nor apply a part of it. */
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { NOW, ServiceDatabase, type Statement } from '../common/service-database.js';
+import { checkedNow, ServiceDatabase, type Statement } from '../common/service-database.js';
 import { jsonRows, nextKey, READY_STATE } from './job-schema.js';
 import type { JobSettings } from './queue-options.js';
 
@@ -12,9 +12,12 @@ export interface NewJob extends JobSettings {
 }
 
 const COLUMNS =
-  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, state';
+  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, delayed_at, state';
 
-const INSERT_ONE = `INSERT INTO cluster_jobs (${COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ${NOW}, ${NOW} + ?, ?)`;
+const NOW = checkedNow('?1');
+
+const INSERT_ONE = `INSERT INTO cluster_jobs (${COLUMNS})
+  VALUES (?2, ?3, ?4, ?5, ?6, ?7, ${NOW}, ${NOW} + ?8, ${NOW}, ?9)`;
 
 const NEXT_KEY = nextKey('added.name', 'added.uniqueKey');
 /** The job that has the unique key, and the job that waits for it. */
@@ -26,27 +29,28 @@ const UPSERT = `WITH placed AS MATERIALIZED (
     SELECT id, name, priority, attempts, concurrencyKey, data, delayMs, uniqueKey,
         iif(EXISTS (${SUCCESSOR}) OR EXISTS (${HOLDER} AND state = 'active' AND (added.onDuplicate <> 'ignore' OR canceled)),
           ${NEXT_KEY}, NULL) AS nextKey
-      FROM ${jsonRows('?', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
+      FROM ${jsonRows('?2', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
   INSERT INTO cluster_jobs (${COLUMNS}, unique_key, next_key)
-    SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs,
+    SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs, ${NOW},
         CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END,
         iif(nextKey IS NULL, uniqueKey, NULL), nextKey
       FROM placed WHERE true
   ON CONFLICT DO UPDATE
     SET data = excluded.data, priority = excluded.priority, max_attempts = excluded.max_attempts,
         concurrency_key = excluded.concurrency_key, run_at = excluded.run_at,
+        delayed_at = excluded.delayed_at, fallback_at = NULL,
         state = iif(excluded.state = 'waiting', ${READY_STATE}, excluded.state),
         attempts = 0, error = NULL, stack = NULL, progress = NULL
-    WHERE excluded.id IN (SELECT value FROM json_each(?))`;
+    WHERE excluded.id IN (SELECT value FROM json_each(?3))`;
 
 const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER})) AS other
   FROM ${jsonRows('?', 'id', 'name', 'uniqueKey')} AS added
   WHERE NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE id = added.id)`;
 
-/** The statement that adds `jobs`. Its sender must then announce them. */
-export function upsertOf(jobs: readonly NewJob[]): Statement {
+/** The statement that adds `jobs`. Its sender must then announce them. @param now `ServiceDatabase.latest` */
+export function upsertOf(jobs: readonly NewJob[], now: number | null): Statement {
   const replacing = jobs.filter(({ onDuplicate }) => onDuplicate === 'replace');
-  return [UPSERT, [JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]];
+  return [UPSERT, [now, JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]];
 }
 
 @Injectable()
@@ -69,7 +73,7 @@ export class JobInserts {
     const state = delayMs > 0 ? 'delayed' : 'waiting';
     await this.database.execute(
       INSERT_ONE,
-      [id, name, priority, attempts, concurrencyKey, data, delayMs, state],
+      [this.database.latest, id, name, priority, attempts, concurrencyKey, data, delayMs, state],
       manager,
     );
   }
@@ -80,7 +84,7 @@ export class JobInserts {
   ): Promise<Map<string, string>> {
     const keyed = jobs.filter(({ uniqueKey }) => uniqueKey !== undefined);
     const rows = await this.database.executeAndRead<{ id: string; other: string }>(
-      upsertOf(jobs),
+      upsertOf(jobs, this.database.latest),
       [DUPLICATES, [JSON.stringify(keyed, ['id', 'name', 'uniqueKey'])]],
       manager,
     );

@@ -60,6 +60,14 @@ const addLongOperations: SchemaUpdate = async (sql) => {
 ) WITHOUT ROWID`);
 };
 
+const addDelayStart: SchemaUpdate = async (sql) => {
+  await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN delayed_at INTEGER');
+  await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN fallback_at INTEGER');
+  await sql.execute(
+    `CREATE INDEX cluster_jobs_delayed_at ON cluster_jobs (delayed_at) WHERE state = 'delayed'`,
+  );
+};
+
 /**
  * Jobs are restored, because they were committed together with the application's rows.
  *
@@ -70,7 +78,7 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
   { name: 'queue', migrations: [createJobs] },
   {
     name: 'queue-operations',
-    migrations: [expand(addLongOperations)],
+    migrations: [expand(addLongOperations), expand(addDelayStart)],
     excludeFromBackup: ['cluster_job_waiters'],
     exemptFromMemoryLimit: ['cluster_job_waiters'],
   },

@@ -10,6 +10,7 @@ import { ScheduleRunner } from './schedule-runner.js';
 import { ScheduleTable, type RunInfo, type ScheduleRow } from './schedule-table.js';
 import { SCHEDULE_CHANGED } from './schedule-worker.js';
 import { ScheduledJobs } from './scheduled-jobs.js';
+import { endOfPeriodAt, periodsUntil, withoutPeriods } from './started-periods.js';
 
 export interface ScheduledJobInfo {
   readonly name: string;
@@ -18,7 +19,7 @@ export interface ScheduledJobInfo {
   readonly state: 'active' | 'paused' | 'disabled' | 'unknown';
   /** The next planned time of an active job. */
   readonly next: Date | null;
-  /** How far the last claimed time lies in the future, because a leader's clock was wrong. Normally 0. */
+  /** How long the job waits, because a clock that was ahead has already started its next times. Normally 0. */
   readonly aheadMs: number;
   /** The newest history entry. */
   readonly last: RunInfo | null;
@@ -100,7 +101,13 @@ export class ClusterSchedule {
    */
   async reset(name: string): Promise<boolean> {
     await this.require(name);
-    const isReset = await this.table.resetMark(name);
+    const isReset = await this.database.transaction(async () => {
+      const { now, rows } = await this.table.read();
+      const row = rows.find((candidate) => candidate.name === name);
+      if (row === undefined || Math.max(row.mark, ...row.periods.flat()) <= now) return false;
+      await this.table.storePeriods(name, periodsUntil(row.periods, now));
+      return this.table.rewind(name, row.mark, Math.min(row.mark, now));
+    });
     this.bus.emit(SCHEDULE_CHANGED);
     return isReset;
   }
@@ -124,17 +131,20 @@ export class ClusterSchedule {
   ): Promise<ScheduledJobInfo> {
     const job = this.jobs.byName.get(name);
     const [last = null] = await this.table.runs(name, 1);
-    const mark = row?.mark ?? now;
+    const periods = row?.periods ?? [];
+    const waitsUntil = Math.max(row?.mark ?? now, endOfPeriodAt(periods, now) ?? now);
     let state: ScheduledJobInfo['state'] = row?.paused === true ? 'paused' : 'active';
     if (job?.isDisabled !== false) state = job === undefined ? 'unknown' : 'disabled';
     const next =
-      state === 'active' ? (job?.timetable.next(Math.max(mark, now)) ?? Infinity) : Infinity;
+      state === 'active' && job !== undefined
+        ? withoutPeriods(job.timetable, periods).next(waitsUntil)
+        : Infinity;
     return {
       name,
       schedule: job?.timetable.expression ?? row?.expression ?? '',
       state,
       next: next === Infinity ? null : new Date(next),
-      aheadMs: Math.max(0, mark - now),
+      aheadMs: waitsUntil - now,
       last,
     };
   }

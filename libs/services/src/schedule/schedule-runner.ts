@@ -13,8 +13,9 @@ import type { Lease } from '../leases/lease.js';
 import { Leases } from '../leases/leases.js';
 import { describeMissed, type TickDecision } from './decide-tick.js';
 import { SCHEDULE_SETTINGS, type ScheduleSettings } from './schedule-options.js';
-import { ScheduleTable, type RunOutcome } from './schedule-table.js';
+import { ScheduleTable, type RunOutcome, type ScheduleRow } from './schedule-table.js';
 import type { ScheduledJob } from './scheduled-jobs.js';
+import { withStart } from './started-periods.js';
 
 @Injectable()
 export class ScheduleRunner {
@@ -44,7 +45,7 @@ export class ScheduleRunner {
   /** Claims a planned time and starts its run, unless another member is faster. The history changes in the same commit. */
   async claim(
     job: ScheduledJob,
-    mark: number,
+    { mark, periods }: ScheduleRow,
     { time, shouldRun, missed }: TickDecision & { kind: 'claim' },
   ): Promise<void> {
     const { name } = job;
@@ -56,6 +57,10 @@ export class ScheduleRunner {
       async (insertLease) => {
         isClaimed = await this.table.advance(name, mark, time);
         if (!isClaimed) return;
+        await this.table.storePeriods(
+          name,
+          shouldRun ? withStart(periods, job.timetable, time) : periods,
+        );
         if (missed !== undefined) {
           await this.table.addRun({
             name,

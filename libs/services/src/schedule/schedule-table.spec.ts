@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { LeasesModule } from '../leases/leases.module.js';
 import { Leases } from '../leases/leases.js';
 import { startMember } from '../services.fixture.js';
-import { createSchedules, ScheduleTable } from './schedule-table.js';
+import { createPeriods, createSchedules, ScheduleTable } from './schedule-table.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -12,7 +12,7 @@ const HOUR_MS = 3_600_000;
 async function start(mark = 0) {
   const feature = MicroclusterModule.forFeature({
     name: 'schedule',
-    migrations: [createSchedules],
+    migrations: [createSchedules, createPeriods],
   });
   const { get, sql } = await startMember({
     imports: [LeasesModule, feature],
@@ -63,7 +63,6 @@ it('skips no due time for a command that changes nothing', async () => {
   const { table, currentMark } = await start();
   await table.register('tick', 'every 1 ms');
   await table.resume('tick');
-  await table.resetMark('tick');
   expect(await currentMark()).toBe(0);
 });
 

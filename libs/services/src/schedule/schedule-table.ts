@@ -4,7 +4,8 @@
  */
 import type { SchemaUpdate } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
-import { NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
+import { checkedNow, NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
+import type { Period } from './started-periods.js';
 
 /** `skipped` means that the previous run was still running. */
 export type RunOutcome = 'running' | 'finished' | 'failed' | 'interrupted' | 'missed' | 'skipped';
@@ -27,13 +28,14 @@ export interface ScheduleRow {
   readonly name: string;
   readonly expression: string;
   readonly mark: number;
+  /** The planned times that have started. */
+  readonly periods: readonly Period[];
   readonly paused: boolean;
   /** The member that has added the job's newest history entry. */
   readonly lastMember: string | null;
 }
 
 export interface ScheduleState {
-  /** The leader's clock. */
   readonly now: number;
   readonly rows: readonly ScheduleRow[];
   /** The id of a run whose lease no longer exists, if there is one. */
@@ -75,9 +77,19 @@ export const createSchedules: SchemaUpdate = async (sql) => {
   );
 };
 
+export const createPeriods: SchemaUpdate = async (sql) => {
+  await sql.execute(
+    'CREATE TABLE cluster_schedule_periods (name TEXT PRIMARY KEY NOT NULL, periods TEXT NOT NULL)',
+  );
+};
+
 /** The most history entries that a statement deletes, and that pruning reads per run on average. */
 const BATCH_ROWS = 1_000;
 
+const CHECKED_NOW = checkedNow('?1');
+/** Earlier releases record no periods, so any time up to the mark may have started. */
+const PERIODS = `json(coalesce((SELECT periods FROM cluster_schedule_periods WHERE name = job.name),
+  json_array(json_array(0, mark))))`;
 const LEASES = '(SELECT token FROM cluster_leases)';
 const ABANDONED = `outcome = 'running' AND lease NOT IN ${LEASES}`;
 const LAST_MEMBER =
@@ -100,18 +112,22 @@ export class ScheduleTable {
       rows: string;
       abandonedId: number | null;
     }>(
-      `SELECT ${NOW} AS now,
-         (SELECT json_group_array(json_array(name, expression, mark, paused, (${LAST_MEMBER})))
+      `SELECT ${CHECKED_NOW} AS now,
+         (SELECT json_group_array(json_array(name, expression, mark, paused, (${LAST_MEMBER}), ${PERIODS}))
             FROM cluster_schedules AS job) AS rows,
          (SELECT id FROM cluster_schedule_runs WHERE ${ABANDONED}) AS abandonedId`,
+      [this.database.earliest],
     );
-    const rows: [string, string, number, number, string | null][] = JSON.parse(row?.rows ?? '[]');
+    const rows: [string, string, number, number, string | null, Period[]][] = JSON.parse(
+      row?.rows ?? '[]',
+    );
     return {
       now: Number(row?.now),
-      rows: rows.map(([name, expression, mark, paused, lastMember]) => ({
+      rows: rows.map(([name, expression, mark, paused, lastMember, periods]) => ({
         name,
         expression,
         mark,
+        periods,
         paused: paused === 1,
         lastMember,
       })),
@@ -122,20 +138,33 @@ export class ScheduleTable {
   /** A new or changed schedule counts from now. An unchanged one writes nothing. */
   async register(name: string, expression: string): Promise<void> {
     await this.database.execute(
-      `INSERT INTO cluster_schedules (name, expression, mark) VALUES (?, ?, ${NOW})
+      `INSERT OR REPLACE INTO cluster_schedule_periods (name, periods)
+         SELECT ?1, '[]' WHERE NOT EXISTS (SELECT 1 FROM cluster_schedules WHERE name = ?1)`,
+      [name],
+    );
+    await this.database.execute(
+      `INSERT INTO cluster_schedules (name, expression, mark) VALUES (?2, ?3, ${CHECKED_NOW})
          ON CONFLICT (name) DO UPDATE SET expression = excluded.expression, mark = max(mark, excluded.mark)
            WHERE expression <> excluded.expression`,
-      [name, expression],
+      [this.database.earliest, name, expression],
     );
   }
 
   /** @returns false if another member was faster, the job is paused, or a new leader's clock has not reached `to` */
   async advance(name: string, from: number, to: number): Promise<boolean> {
     const { affected } = await this.database.execute(
-      `UPDATE cluster_schedules SET mark = ? WHERE name = ? AND mark = ? AND NOT paused AND ? <= ${NOW}`,
-      [to, name, from, to],
+      `UPDATE cluster_schedules SET mark = ?2 WHERE name = ?3 AND mark = ?4 AND NOT paused AND ?2 <= ${CHECKED_NOW}`,
+      [this.database.earliest, to, name, from],
     );
     return affected === 1;
+  }
+
+  /** Call this in the transaction that moves the mark. */
+  async storePeriods(name: string, periods: readonly Period[]): Promise<void> {
+    await this.database.execute(
+      'INSERT OR REPLACE INTO cluster_schedule_periods (name, periods) VALUES (?, ?)',
+      [name, JSON.stringify(periods)],
+    );
   }
 
   async isRunning(name: string): Promise<boolean> {
@@ -220,16 +249,16 @@ export class ScheduleTable {
   /** The times during the pause are neither run nor missed. */
   async resume(name: string): Promise<void> {
     await this.database.execute(
-      `UPDATE cluster_schedules SET paused = 0, mark = max(mark, ${NOW}) WHERE name = ? AND paused`,
-      [name],
+      `UPDATE cluster_schedules SET paused = 0, mark = max(mark, ${CHECKED_NOW}) WHERE name = ?2 AND paused`,
+      [this.database.earliest, name],
     );
   }
 
-  /** The only statement that moves a mark back. */
-  async resetMark(name: string): Promise<boolean> {
+  /** The only statement that moves a mark back. @returns false if the mark is no longer `from` */
+  async rewind(name: string, from: number, to: number): Promise<boolean> {
     const { affected } = await this.database.execute(
-      `UPDATE cluster_schedules SET mark = ${NOW} WHERE name = ? AND mark > ${NOW}`,
-      [name],
+      'UPDATE cluster_schedules SET mark = ? WHERE name = ? AND mark = ?',
+      [to, name, from],
     );
     return affected === 1;
   }
@@ -238,7 +267,8 @@ export class ScheduleTable {
   async remove(name: string): Promise<void> {
     let deleted = BATCH_ROWS;
     while (deleted === BATCH_ROWS) deleted = await this.deleteOldest('name = ?', [name]);
-    await this.database.execute('DELETE FROM cluster_schedules WHERE name = ?', [name]);
+    for (const table of ['cluster_schedule_periods', 'cluster_schedules'])
+      await this.database.execute(`DELETE FROM ${table} WHERE name = ?`, [name]);
   }
 
   private async deleteOldest(condition: string, parameters: readonly Parameter[]): Promise<number> {

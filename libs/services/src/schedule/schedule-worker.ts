@@ -1,4 +1,4 @@
-/** Waits for the next planned time on every member. All times are the leader's, so a member's own clock is irrelevant. */
+/** Waits for the next planned time on every member. It reads the time from the database, not from its own clock. */
 import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable, Logger } from '@nestjs/common';
@@ -14,6 +14,7 @@ import { decideTick } from './decide-tick.js';
 import { ScheduleRunner } from './schedule-runner.js';
 import { ScheduleTable, type ScheduleRow } from './schedule-table.js';
 import { ScheduledJobs, type ScheduledJob } from './scheduled-jobs.js';
+import { rewoundMark, withoutPeriods } from './started-periods.js';
 
 /** Sent when an operator has changed a job. */
 export const SCHEDULE_CHANGED = 'services.schedule-changed';
@@ -102,16 +103,30 @@ export class ScheduleWorker {
       return 0;
     }
     if (row.paused) return Infinity;
+    const rewound = rewoundMark(row.periods, row.mark, now);
+    if (rewound !== undefined) {
+      if (await this.table.rewind(name, row.mark, rewound))
+        this.logger.warn(
+          `The scheduled job "${name}" continues from an earlier time, because the clock has gone back`,
+        );
+      return 0;
+    }
     // Runs that must not overlap cannot catch up, because each would be skipped for the one before it.
     const catchUpFrom = Math.ceil(now - (job.overlap ? Math.min(CATCH_UP_MS, activeMs) : 0));
-    const decision = decideTick({ timetable, mark: row.mark, now, catchUpFrom, maxLateMs });
+    const decision = decideTick({
+      timetable: withoutPeriods(timetable, row.periods),
+      mark: row.mark,
+      now,
+      catchUpFrom,
+      maxLateMs,
+    });
     if (decision.kind === 'wait') return this.untilTurnMs(row, readAt, decision.until - now);
     const othersCouldCatchUp =
       job.overlap && (decision.missed?.first ?? -Infinity) >= now - CATCH_UP_MS;
     const yieldMs = othersCouldCatchUp ? this.remainingYieldMs(row, uptimeMs) : 0;
     if (yieldMs > 0) return yieldMs;
     const turnMs = this.untilTurnMs(row, readAt, 0);
-    if (turnMs === 0) await this.runner.claim(job, row.mark, decision);
+    if (turnMs === 0) await this.runner.claim(job, row, decision);
     return turnMs;
   }
 

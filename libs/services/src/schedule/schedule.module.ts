@@ -1,4 +1,4 @@
-import { MicroclusterModule } from '@microcluster/nest';
+import { expand, MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { parse } from '../common/validation.js';
 import { LeasesModule } from '../leases/leases.module.js';
@@ -10,7 +10,7 @@ import {
   type ClusterScheduleOptions,
 } from './schedule-options.js';
 import { ScheduleRunner } from './schedule-runner.js';
-import { createSchedules, ScheduleTable } from './schedule-table.js';
+import { createPeriods, createSchedules, ScheduleTable } from './schedule-table.js';
 import { ScheduleWorker } from './schedule-worker.js';
 import { ScheduleOperations } from './schedule.operations.js';
 import { ScheduledJobs } from './scheduled-jobs.js';
@@ -32,6 +32,13 @@ export class ClusterScheduleModule {
           restore: 'keep',
           // Jobs that free memory must still run.
           exemptFromMemoryLimit: ['cluster_schedules', 'cluster_schedule_runs'],
+        }),
+        // A feature of its own, because members of release 28e2d7c2 would block a second migration of `schedule`.
+        MicroclusterModule.forFeature({
+          name: 'schedule-periods',
+          migrations: [expand(createPeriods)],
+          restore: 'keep',
+          exemptFromMemoryLimit: ['cluster_schedule_periods'],
         }),
       ],
       providers: [

@@ -14,7 +14,7 @@ import type { RunInfo } from './schedule-table.js';
 import { ScheduledJobs } from './scheduled-jobs.js';
 import type { Timetable } from './timetable.js';
 
-/** Clocks of successive leaders may differ by this much without a finding. */
+/** A job may wait this long without a finding, because the clocks of successive leaders differ. */
 const TOLERATED_SKEW_MS = 60_000;
 
 @Injectable()
@@ -151,9 +151,9 @@ function diagnoseJob(
   if (aheadMs > TOLERATED_SKEW_MS) {
     return {
       severity: 'warning',
-      problem: `${job} waits for ${Math.round(aheadMs / 60_000)} min, because a leader's clock was ahead of the current leader's`,
-      summary: `${job} is delayed, because a leader's clock was ahead of the current leader's`,
-      repair: `Correct the clocks of all members, then run: microctl jobs reset ${word}`,
+      problem: `${job} waits for ${Math.round(aheadMs / 60_000)} min, because the clock has gone back over times that have already run`,
+      summary: `${job} is delayed, because the clock has gone back`,
+      repair: `Check the clocks of all members. To repeat those times instead of waiting, run: microctl jobs reset ${word}`,
     };
   }
   if (last === null || !['failed', 'interrupted', 'missed'].includes(last.outcome))

@@ -264,7 +264,8 @@ describe('@OncePerCluster', () => {
     const { get, sql, history } = await start([Cron(YEARLY, { disabled: true }), OncePerCluster()]);
     await sql(`INSERT INTO cluster_schedules VALUES ('Jobs.tick', ?, 0, 0)`, [YEARLY]);
     const job = get(ScheduledJobs).byName.get('Jobs.tick');
-    const claim = () => get(ScheduleRunner).claim(job, 0, { time: 1, shouldRun: true });
+    const claim = () =>
+      get(ScheduleRunner).claim(job, { mark: 0, periods: [] }, { time: 1, shouldRun: true });
     await Promise.all([claim(), claim()]);
     expect(await history()).toHaveLength(1);
   });
@@ -339,8 +340,13 @@ describe('@OncePerCluster', () => {
   });
 
   it('reports and repairs a mark that a wrong clock has left in the future', async () => {
-    const { sql, findings, command, runs } = await start([Interval(30), OncePerCluster()]);
-    await expect.poll(() => sql('UPDATE cluster_schedules SET mark = mark + 3600000')).toBe(1);
+    const { db, sql, findings, command, runs } = await start([Interval(30), OncePerCluster()]);
+    await expect.poll(() => runs.length).toBeGreaterThan(0);
+    await db.transaction(async () => {
+      await sql('UPDATE cluster_schedules SET mark = mark + 3600000');
+      // An earlier release records no periods, so any time up to the mark may have started.
+      await sql('DELETE FROM cluster_schedule_periods');
+    });
     expect(await findings()).toMatchObject([
       { repair: expect.stringContaining('microctl jobs reset Jobs.tick') },
     ]);
