@@ -121,6 +121,7 @@ export const GROUPS = {
     tools: ['age', 'seaweedfs'],
   },
   services: { files: ['libs/services/', 'libs/testing/', 'test/example/'] },
+  years: { files: ['test/clocks/', 'test/soak/'] },
   console: { files: ['libs/console/', 'test/console/'], tools: ['chromium'] },
   guides: { files: ['test/docs/'] },
   packaging: {

@@ -9,11 +9,13 @@ import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
 import {
+  BOOT_WITH_WRONG_CLOCKS,
   DELAY_REPLICATION,
   FAULTS,
   PARTITION_ALL,
   rollingUpgrade,
   SKEW_CLOCKS,
+  STEP_CLOCKS,
 } from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
@@ -37,6 +39,9 @@ const OPENING_STEPS = [
   { faults: [PARTITION_ALL.name], durationMs: 12_000, pauseMs: 1_000 },
   // Few other faults make local reads alternate between the copy and the leader.
   { faults: [DELAY_REPLICATION.name], durationMs: 12_000, pauseMs: 1_000 },
+  // A run of five minutes is too short for every fault. These last long enough for jobs to run at the wrong date.
+  { faults: [STEP_CLOCKS.name], durationMs: 12_000, pauseMs: 1_000 },
+  { faults: [BOOT_WITH_WRONG_CLOCKS.name], durationMs: 20_000, pauseMs: 1_000 },
 ];
 
 export interface RunOptions extends FaultClusterOptions {
@@ -114,6 +119,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     });
     await cluster.clocks.synchronize();
     await cluster.settled();
+    await cluster.ready();
     await finalReads(cluster, workloads);
     const restorable = workloads.filter((workload) => workload.beforeBackup !== undefined);
     if (restorable.length > 0 && options.signal?.aborted !== true)

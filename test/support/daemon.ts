@@ -116,7 +116,8 @@ export class Daemon {
     }
   }
 
-  private async ready(): Promise<void> {
+  /** Waits until a process that was started with {@link spawn} is ready. */
+  async ready(): Promise<void> {
     await eventually(`${this.name} to be ready`, READY_TIMEOUT_MS, async () => {
       const { status, error } = await this.request('GET', '/core/1.0/ready');
       if (status !== 200) throw new Error(error);

@@ -1,6 +1,6 @@
 /**
- * Checks that harmless faults cause no elections. A blocked application causes at most the one of its leadership
- * transfer. CPU load, high latency and wrong clocks cause none.
+ * Checks that harmless faults cause no elections. A leader with a blocked application or a wrong clock causes at most
+ * the one of its leadership transfer. CPU load, high latency and skewed clocks cause none.
  */
 import { verdict, type Verdict } from './violation.js';
 
@@ -19,7 +19,8 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'busy-processors': 0,
   distance: 0,
   'skew-clocks': 0,
-  'jump-leader-clock': 0,
+  // Together with the skew, the jump can make the leader's clock count as wrong.
+  'jump-leader-clock': 1,
 };
 
 /** Checks only faults that were injected alone. */

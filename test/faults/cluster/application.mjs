@@ -29,6 +29,7 @@ const { values: flags } = parseArgs({
   options: { 'state-dir': { type: 'string' }, heartbeat: { type: 'string' } },
 });
 const release = Number(process.env['FAULT_RELEASE'] ?? '1');
+const readyTimeout = process.env['FAULT_READY_TIMEOUT_MS'];
 const logger = new ConsoleLogger({ json: true, colors: false });
 
 class CreateWorkloads {
@@ -296,6 +297,7 @@ Module({
       version: `${release}.0.0`,
       logger,
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
+      ...(readyTimeout !== undefined && { timeouts: { ready: Number(readyTimeout) } }),
       extensionsSchema: [CreateWorkloads, NameOwners].slice(0, release),
       typeorm: { sharedCommit: true },
       hooks: {

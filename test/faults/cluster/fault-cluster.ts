@@ -175,7 +175,7 @@ export class FaultCluster implements AsyncDisposable {
 
   /** Waits until every member's database responds and lists all members, with up to three voters. */
   async settled(): Promise<void> {
-    const voters = Math.min(3, this.members.length);
+    const voters = this.members.length < 3 ? 1 : 3;
     await eventually('the cluster to settle', TIMEOUT_MS, async () => {
       const views = await Promise.all(this.members.map((member) => member.nodes()));
       for (const { nodes } of views) {
@@ -183,6 +183,16 @@ export class FaultCluster implements AsyncDisposable {
         if (nodes.length !== this.members.length || voting < voters) {
           throw new Error(nodes.map(({ address, role }) => `${address} ${role}`).join(', '));
         }
+      }
+    });
+  }
+
+  /** Waits until every member passes its readiness probe. */
+  async ready(): Promise<void> {
+    await eventually('every member to be ready', TIMEOUT_MS, async () => {
+      for (const { name, daemon } of this.members) {
+        const { status } = await daemon.request('GET', '/core/1.0/readyz');
+        if (status !== 200) throw new Error(`${name} responds with ${status}`);
       }
     });
   }

@@ -13,6 +13,8 @@ const readings = z.object({ daemon: z.number(), database: z.number() });
 
 export class WallClocks {
   private readonly offsets = new Map<number, number>();
+  /** Added to the offsets. A fault that has set one also removes it. */
+  private readonly steps = new Map<number, number>();
   private highestOffset = 0;
 
   private constructor(
@@ -48,17 +50,22 @@ export class WallClocks {
     return { LD_AUDIT: this.library, FAULT_CLOCK_FILE: this.fileOf(host) };
   }
 
-  /** How many seconds the host's clock is ahead of the machine's. */
+  /** How many seconds the host's clock is ahead of the machine's, without its step. */
   offsetOf(host: number): number {
     return this.offsets.get(host) ?? 0;
   }
 
   /** Takes effect at once, and also applies to processes that start later. */
   async setOffset(host: number, seconds: number): Promise<void> {
-    // Truncating the file would crash the processes that have mapped it.
-    await writeFile(this.fileOf(host), Int32Array.of(seconds), { flag: 'r+' });
     this.offsets.set(host, seconds);
     this.highestOffset = Math.max(this.highestOffset, seconds);
+    await this.write(host);
+  }
+
+  /** Moves the host's clock by `seconds` from its offset, until it is called with 0. The limit is 68 years. */
+  async step(host: number, seconds: number): Promise<void> {
+    this.steps.set(host, seconds);
+    await this.write(host);
   }
 
   /** Moves all changed clocks forward to the highest offset so far, so that no delayed job waits for a slow clock. */
@@ -81,6 +88,12 @@ export class WallClocks {
     } finally {
       await this.setOffset(leader.host, 0);
     }
+  }
+
+  private async write(host: number): Promise<void> {
+    const seconds = this.offsetOf(host) + (this.steps.get(host) ?? 0);
+    // Truncating the file would crash the processes that have mapped it.
+    await writeFile(this.fileOf(host), Int32Array.of(seconds), { flag: 'r+' });
   }
 
   private fileOf(host: number): string {

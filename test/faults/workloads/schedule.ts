@@ -8,12 +8,16 @@ import { RecordedWorkload, type Clock, type ReadExecutions } from './workload.js
 
 /** These match `cluster/services.mjs`. */
 const JOBS = ['overlapping', 'exclusive'];
+/** More than the clocks are ahead after the faults. */
+const MAX_OFFSET_MS = 300_000;
 
 const resultSchema = z.array(z.number());
 
 export class ScheduleWorkload extends RecordedWorkload<ScheduleCall, ScheduleResult> {
   readonly name = 'schedule';
   override readonly extraPauseMs = 500;
+  /** The machine's time when the faults had ended. */
+  private healedAt: number | undefined;
 
   constructor(
     clock: Clock,
@@ -31,6 +35,7 @@ export class ScheduleWorkload extends RecordedWorkload<ScheduleCall, ScheduleRes
   }
 
   async finish(session: Session): Promise<void> {
+    this.requireRecentRuns();
     await setPaused(session, true);
     for (const name of JOBS) {
       const operation = await this.send(session, { name });
@@ -40,6 +45,18 @@ export class ScheduleWorkload extends RecordedWorkload<ScheduleCall, ScheduleRes
 
   check(): Verdict {
     return checkSchedule(this.history, this.executions(), JOBS);
+  }
+
+  /** @throws unless each job has run for a right time since the faults have ended */
+  private requireRecentRuns(): void {
+    const healedAt = (this.healedAt ??= Date.now());
+    const recent = this.executions()
+      .filter((it) => it.kind === 'run-started')
+      .filter(
+        ({ scheduledFor }) => scheduledFor > healedAt && scheduledFor < Date.now() + MAX_OFFSET_MS,
+      );
+    const idle = JOBS.filter((name) => !recent.some((run) => run.name === name));
+    if (idle.length > 0) throw new Error(`${idle.join(' and ')} did not resume`);
   }
 
   private send(session: Session, call: ScheduleCall) {

@@ -1,6 +1,6 @@
 /** All faults. */
 import type { Fault } from '../fault.js';
-import { JUMP_LEADER_CLOCK, SKEW_CLOCKS } from './clocks.js';
+import { BOOT_WITH_WRONG_CLOCKS, JUMP_LEADER_CLOCK, SKEW_CLOCKS, STEP_CLOCKS } from './clocks.js';
 import { FULL_DISK } from './disk.js';
 import { LINK_FAULTS } from './links.js';
 import { BUSY_PROCESSORS } from './machine.js';
@@ -8,7 +8,7 @@ import { JOIN_AND_LEAVE, TOKEN_USED_TWICE } from './membership.js';
 import { PROCESS_FAULTS } from './processes.js';
 import { ROLLING_RESTART } from './rolling.js';
 
-export { SKEW_CLOCKS } from './clocks.js';
+export { BOOT_WITH_WRONG_CLOCKS, SKEW_CLOCKS, STEP_CLOCKS } from './clocks.js';
 export { DELAY_REPLICATION, PARTITION_ALL } from './links.js';
 export { ROLLING_UPGRADE, rollingUpgrade } from './rolling.js';
 
@@ -17,6 +17,8 @@ export const FAULTS: readonly Fault[] = [
   ...LINK_FAULTS,
   SKEW_CLOCKS,
   JUMP_LEADER_CLOCK,
+  STEP_CLOCKS,
+  BOOT_WITH_WRONG_CLOCKS,
   FULL_DISK,
   BUSY_PROCESSORS,
   JOIN_AND_LEAVE,
