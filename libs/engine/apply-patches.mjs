@@ -1,4 +1,4 @@
-/** Applies patches to an unpacked release of libdqlite, and writes them as unified diffs. */
+/** Applies patches to an unpacked release of libdqlite or SQLite, and writes them as unified diffs. */
 import { copyFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run, tail } from '../../scripts/setup/run.mjs';
@@ -27,8 +27,8 @@ async function applyEdit(tree, name, { file, find, replace, before, after, inser
   const parts = (await readFile(join(tree, file), 'utf8')).split(find ?? before ?? after);
   if (parts.length !== 2) {
     throw new Error(
-      `The patch ${name} does not apply to ${file} of this release of libdqlite. ` +
-        'Set MICROCLUSTER_ENGINE_SOURCE to the tarball of the pinned release.',
+      `The patch ${name} does not apply to ${file} of this release. Set MICROCLUSTER_ENGINE_SOURCE ` +
+        'and MICROCLUSTER_SQLITE_SOURCE to the tarballs of the pinned releases.',
     );
   }
   const patched = parts.join(replace ?? `${after ?? ''}${insert}${before ?? ''}`);

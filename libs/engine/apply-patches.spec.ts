@@ -5,8 +5,9 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../scripts/folder.fixture.js';
 import { root } from '../../scripts/setup.mjs';
 import { applyPatches } from './apply-patches.mjs';
-import { SERIES } from './series.mjs';
+import { SERIES, SQLITE_SERIES } from './series.mjs';
 
+const PATCHES = [...SERIES, ...SQLITE_SERIES];
 const MAX_INSERTED_LINES = 7;
 const filesOf = async (folder) => (await readdir(join(import.meta.dirname, folder))).sort();
 
@@ -25,17 +26,17 @@ it.each([
 });
 
 it('has every patch in the series, and every C file in one patch', async () => {
-  expect(SERIES.map(({ name }) => `${name}.mjs`).sort()).toEqual(await filesOf('patches'));
-  expect(SERIES.flatMap(({ files = [] }) => files).sort()).toEqual(await filesOf('c'));
+  expect(PATCHES.map(({ name }) => `${name}.mjs`).sort()).toEqual(await filesOf('patches'));
+  expect(PATCHES.flatMap(({ files = [] }) => files).sort()).toEqual(await filesOf('c'));
 });
 
 it('names only tests that exist', () => {
-  const tests = SERIES.flatMap(({ test }) => test ?? []);
+  const tests = PATCHES.flatMap(({ test }) => test ?? []);
   expect(tests.filter((test) => !existsSync(join(root, test)))).toEqual([]);
 });
 
 it('keeps longer code in C files', () => {
-  const texts = SERIES.flatMap(({ edits = [] }) => edits.map((it) => it.insert ?? it.replace));
+  const texts = PATCHES.flatMap(({ edits = [] }) => edits.map((it) => it.insert ?? it.replace));
   expect(texts.filter((text) => text.trim().split('\n').length > MAX_INSERTED_LINES)).toEqual([]);
 });
 

@@ -1,4 +1,4 @@
-/** Our changes to libdqlite. Each is a file in patches/. */
+/** Our changes to libdqlite and SQLite. Each is a file in patches/. */
 
 /**
  * The anchor (`find`, `before` or `after`) must occur exactly once in its file, so that a release that has changed there
@@ -46,6 +46,8 @@ const NAMES = [
   'read-only-statements',
   'waiting-index',
   'local-reads',
+  'snapshot-policy',
+  'disk-space',
   'backtrace',
   'no-crash-trace',
   'faster-checksum',
@@ -53,7 +55,13 @@ const NAMES = [
   'loop-thread',
 ];
 
-/** @type {readonly (Patch & {name: string})[]} */
-export const SERIES = await Promise.all(
-  NAMES.map(async (name) => ({ name, ...(await import(`./patches/${name}.mjs`)).default })),
-);
+/** @type {(names: string[]) => Promise<readonly (Patch & {name: string})[]>} */
+const load = (names) =>
+  Promise.all(
+    names.map(async (name) => ({ name, ...(await import(`./patches/${name}.mjs`)).default })),
+  );
+
+export const SERIES = await load(NAMES);
+
+/** Applied to SQLite's amalgamation. */
+export const SQLITE_SERIES = await load(['skip-free-pages', 'keep-rowids']);

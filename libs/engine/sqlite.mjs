@@ -1,9 +1,11 @@
-/** Builds the engine's SQLite. It has its own cache entry, so that a change to a patch does not compile it again. */
+/** Builds the engine's SQLite. It has its own cache entry, so that a patch to libdqlite does not compile it again. */
 import { createHash } from 'node:crypto';
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cacheEntry, cacheFolder } from '../../scripts/setup/cache.mjs';
 import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { applyPatches } from './apply-patches.mjs';
+import { SQLITE_SERIES } from './series.mjs';
 import { obtainSource, SQLITE, unpack } from './source.mjs';
 
 /** Under SQLite's usual name, the loader would reuse the system's library in a process that has already loaded it. */
@@ -53,7 +55,12 @@ const COMPILE = [
  * @returns {Promise<{folder: string, version: string}>}
  */
 export async function cachedSqlite({ rebuild = false, log = console.log } = {}) {
+  const files = SQLITE_SERIES.flatMap(({ files = [] }) => files);
+  const code = await Promise.all(
+    files.map((file) => readFile(join(import.meta.dirname, 'c', file), 'utf8')),
+  );
   const key = createHash('sha256')
+    .update(JSON.stringify([SQLITE_SERIES.map(({ edits }) => edits), code]))
     .update([SQLITE.sha256, process.arch, CONFIGURE_CONNECTION, ...COMPILE].join(' '))
     .update(await readFile('/etc/os-release').catch(() => ''))
     .digest('hex');
@@ -72,6 +79,7 @@ async function build({ scratch, target, log }) {
   // The parser of the published amalgamation does not accept LIMIT in UPDATE and DELETE, so this generates another one.
   await runOrThrow('sh', ['./configure', '--disable-tcl', '--enable-update-limit'], { cwd });
   await runOrThrow('make', ['--silent', 'sqlite3.c'], { cwd });
+  await applyPatches(cwd, SQLITE_SERIES);
   await writeFile(join(cwd, 'connection.c'), CONFIGURE_CONNECTION);
   await runOrThrow('cc', [...COMPILE, '-o', join(target, SQLITE_SONAME)], { cwd });
   await symlink(SQLITE_SONAME, join(target, 'libsqlite3.so'));

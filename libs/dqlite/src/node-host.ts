@@ -61,10 +61,15 @@ export interface NodeStartOptions {
    */
   readonly networkLatencyMs?: number;
   /**
-   * The number of entries between snapshots, and the number kept after one. Default: derived from the data size at
-   * startup.
+   * The number of entries between snapshots, and the number kept after one. Default: derived from the size of the
+   * data.
    */
   readonly snapshot?: { readonly threshold: number; readonly trailing: number };
+  /**
+   * The free disk space, in bytes, that the pinned engine leaves unless it is the only voter. It rejects a write, and
+   * postpones a snapshot, that would leave less. Default 0.
+   */
+  readonly reservedBytes?: number;
 }
 
 /** The settings that libdqlite accepts only when a node starts. */

@@ -2,6 +2,7 @@
 #include <stdint.h>
 
 #include "staging.h"
+#include "storage.h"
 
 #define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
 

@@ -74,9 +74,14 @@ export interface DqliteAppOptions {
   readonly networkLatencyMs?: number;
   /**
    * How many log entries trigger a snapshot, and how many are kept after it. The default depends on the size of the
-   * data at startup.
+   * data.
    */
   readonly snapshot?: { readonly threshold: number; readonly trailing: number };
+  /**
+   * The free disk space, in bytes, that the pinned engine leaves unless it is the only voter. It rejects a write, and
+   * postpones a snapshot, that would leave less. Default 0.
+   */
+  readonly reservedBytes?: number;
   /** Called after each round once the node is ready. The next round waits for it. */
   readonly onRound?: (round: AppRound) => void | Promise<void>;
   /** Called for each event. It must not throw. */
@@ -99,14 +104,18 @@ export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
     weight: 0n,
     adjustIntervalMs: 30_000,
     networkLatencyMs: 200,
+    reservedBytes: 0,
     ...options,
   };
-  const { voters, standBys, adjustIntervalMs, failureDomain, weight } = resolved;
+  const { voters, standBys, adjustIntervalMs, failureDomain, weight, reservedBytes } = resolved;
   if (!Number.isInteger(voters) || voters < 3 || voters % 2 === 0) {
     throw misuse('voters', 'an odd number, 3 or more');
   }
   if (!Number.isInteger(standBys) || standBys < 0) throw misuse('standBys', 'a number, 0 or more');
   if (!(adjustIntervalMs >= 1)) throw misuse('adjustIntervalMs', 'milliseconds, 1 or more');
+  if (!Number.isSafeInteger(reservedBytes) || reservedBytes < 0) {
+    throw misuse('reservedBytes', 'an integer, 0 or more');
+  }
   if (!isUnsigned(failureDomain)) throw misuse('failureDomain', 'an unsigned 64-bit integer');
   if (!isUnsigned(weight) || weight === LEAVING_WEIGHT) {
     throw misuse('weight', `an unsigned integer below ${LEAVING_WEIGHT}`);

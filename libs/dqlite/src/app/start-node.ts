@@ -19,6 +19,7 @@ export async function startNode(
         transport,
         failureDomain,
         networkLatencyMs,
+        reservedBytes: options.reservedBytes,
         ...(snapshot === undefined ? {} : { snapshot }),
       },
       signal,

@@ -115,6 +115,13 @@ export const DQLITE_ERRORS = {
   /** A statement violated a constraint, such as `UNIQUE`. */
   CONSTRAINT: entry('{reason}', 'none', 'rejected'),
   SQL: entry('The database at {address} reported: {reason}', 'none', 'rejected'),
+  /** See [Full disks](../troubleshooting.md#full-disks). */
+  DISK_FULL: entry(
+    'The write does not fit on the disk of the leader at {address}',
+    'none',
+    'not-executed',
+    'free space there, or change fewer rows in one transaction',
+  ),
   TRANSACTION_ENDED: entry(
     'The transaction on {address} had ended before this statement could run',
     'transaction',

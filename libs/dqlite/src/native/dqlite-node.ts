@@ -10,7 +10,7 @@ import { undoInterruptedTruncation } from './interrupted-truncation.js';
 import { koffi } from './koffi.js';
 import { findLibrary, type LoadedLibrary, type NodePointer } from './library.js';
 import { tuneListener } from './node-sockets.js';
-import { snapshotsFor, type SnapshotInterval } from './snapshot-interval.js';
+import { intervalScale, snapshotsFor, type SnapshotInterval } from './snapshot-interval.js';
 
 /** `created` --start--> `starting` --> `running` --stop--> `stopping` --> `closed`; a failure leads to `closed`. */
 export type DqliteNodeState = 'created' | 'starting' | 'running' | 'stopping' | 'closed';
@@ -35,6 +35,8 @@ export interface DqliteNodeOptions {
   readonly networkLatencyMs?: number | undefined;
   /** Default: derived from the size of the data in the directory. */
   readonly snapshot?: SnapshotInterval | undefined;
+  /** See `NodeStartOptions.reservedBytes`. */
+  readonly reservedBytes?: number | undefined;
 }
 
 export const DEFAULT_LATENCY_MS = 200;
@@ -212,6 +214,8 @@ export class DqliteNode {
       library.setSnapshotParameters(node, threshold, trailing),
       `a snapshot every ${threshold} entries with ${trailing} trailing entries`,
     );
+    if (snapshot === undefined) library.scaleSnapshots?.(node, intervalScale(this.options.id));
+    library.reserveDiskSpace?.(node, this.options.reservedBytes ?? 0);
     if (failureDomain !== undefined) {
       this.#check(library.setFailureDomain(node, failureDomain), 'setting the failure domain');
     }

@@ -12,6 +12,11 @@ export interface LibraryProfile {
   /** `true` if the patches were applied to a later release than the pinned one. `isPinned` is then `true` too. */
   readonly isUntested?: boolean;
   /**
+   * `true` if it rejects a write that does not fit on the disk, and releases memory and disk space after a compaction.
+   * The pinned engine of release 0.2 does not.
+   */
+  readonly managesSpace?: boolean;
+  /**
    * Whether we know its Raft messages and log files. The workarounds that synthesize a message or repair a file are
    * disabled otherwise.
    */
@@ -23,7 +28,7 @@ export interface LibraryProfile {
 /** What the loaded libdqlite reports about itself. */
 export interface LibraryIdentity extends Pick<
   LibraryProfile,
-  'name' | 'file' | 'isPinned' | 'isUntested'
+  'name' | 'file' | 'isPinned' | 'isUntested' | 'managesSpace'
 > {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;
@@ -50,6 +55,7 @@ export function profileOf({
   file,
   isPinned,
   isUntested = false,
+  managesSpace = false,
   versionNumber,
 }: LibraryIdentity): LibraryProfile {
   const hasKnownFormats = versionNumber >= VERSION_1_11 && versionNumber < FIRST_UNKNOWN[name];
@@ -67,6 +73,7 @@ export function profileOf({
     file,
     isPinned,
     ...(isUntested && { isUntested }),
+    ...(managesSpace && { managesSpace }),
     hasKnownFormats,
     dataLossRisks,
   };

@@ -49,6 +49,10 @@ export interface LoadedLibrary {
   readonly waitingIndex?: (node: NodePointer) => number | bigint;
   /** Makes this process write a backtrace to stderr when it gets a fatal signal. Only the pinned engine has it. */
   readonly reportCrashes?: () => void;
+  /** Makes the snapshot interval follow the size of the data, multiplied by `scale`. Only the pinned engine has it. */
+  readonly scaleSnapshots?: (node: NodePointer, scale: number) => void;
+  /** Sets the free disk space, in bytes, that entries and snapshots must leave. Only the pinned engine has it. */
+  readonly reserveDiskSpace?: (node: NodePointer, bytes: number) => void;
 }
 
 const SYSTEM_LIBRARIES = ['libdqlite.so.0', 'libcowsql.so.0'];
@@ -56,9 +60,11 @@ const SYSTEM_LIBRARIES = ['libdqlite.so.0', 'libcowsql.so.0'];
 const PINNED_SYMBOL = 'microcluster_engine_revision';
 /** Exported only if the patches were applied to a later release than the pinned one. */
 const UNTESTED_SYMBOL = 'microcluster_engine_is_untested';
-/** Older builds of the pinned engine lack these two. */
+/** Older builds of the pinned engine lack these. */
 const WAITING_INDEX_SYMBOL = 'microcluster_waiting_index';
 const REPORT_CRASHES_SYMBOL = 'microcluster_report_crashes';
+const SCALE_SNAPSHOTS_SYMBOL = 'microcluster_scale_snapshots';
+const RESERVE_DISK_SPACE_SYMBOL = 'microcluster_reserve_disk_space';
 
 const found = new Map<string, LoadedLibrary>();
 
@@ -102,8 +108,8 @@ function hasSymbol(handle: LibraryHandle, symbol: string): boolean {
 
 function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'): LoadedLibrary {
   const ffi = koffi();
-  const bindFunction = (name: string, result: string, parameters: (string | TypeObject)[]) => {
-    const symbol = `${prefix}_${name}`;
+  const bindFunction = (suffix: string, result: string, parameters: (string | TypeObject)[]) => {
+    const symbol = `${prefix}_${suffix}`;
     try {
       return handle.func(symbol, result, parameters);
     } catch (cause) {
@@ -114,10 +120,12 @@ function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'):
   const versionNumber: number = bindFunction('version_number', 'int', [])();
   const isPinned = hasSymbol(handle, PINNED_SYMBOL);
   const isUntested = hasSymbol(handle, UNTESTED_SYMBOL);
+  const managesSpace = hasSymbol(handle, RESERVE_DISK_SPACE_SYMBOL);
+  const name = `lib${prefix}` as const;
   return {
     file,
     versionNumber,
-    profile: profileOf({ name: `lib${prefix}`, file, isPinned, isUntested, versionNumber }),
+    profile: profileOf({ name, file, isPinned, isUntested, managesSpace, versionNumber }),
     connectCallback: callback,
     create: bindFunction('node_create', 'int', ['uint64_t', 'str', 'str', 'void *']),
     destroy: bindFunction('node_destroy', 'void', ['void *']),
@@ -144,6 +152,10 @@ function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'):
     }),
     ...(hasSymbol(handle, REPORT_CRASHES_SYMBOL) && {
       reportCrashes: handle.func(REPORT_CRASHES_SYMBOL, 'void', []),
+    }),
+    ...(managesSpace && {
+      scaleSnapshots: handle.func(SCALE_SNAPSHOTS_SYMBOL, 'void', ['void *', 'double']),
+      reserveDiskSpace: handle.func(RESERVE_DISK_SPACE_SYMBOL, 'void', ['void *', 'uint64_t']),
     }),
   };
 }

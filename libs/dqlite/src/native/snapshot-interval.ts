@@ -1,4 +1,7 @@
-/** Derives a node's snapshot interval, and the length of the log that it keeps, from the size of its data. */
+/**
+ * Derives a node's snapshot interval, and the length of the log that it keeps, from the size of its data at startup.
+ * The pinned engine applies the same limits itself while it runs (`snapshot-policy.c`).
+ */
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { segmentsOf, snapshotsOf } from './raft-files.js';
@@ -34,13 +37,13 @@ const SPREAD = 1 / 2;
 function decideSnapshots(database: number, entry: number, id: bigint): SnapshotInterval {
   const log = Math.min(Math.max(database * LOG_TO_DATABASE_RATIO, MIN_LOG_BYTES), MAX_LOG_BYTES);
   const entries = Math.min(Math.max(log / entry, MIN_ENTRIES), MAX_ENTRIES);
-  const threshold = Math.round(entries * (1 + SPREAD * jitterOf(id)));
+  const threshold = Math.round(entries * intervalScale(id));
   return { threshold, trailing: threshold };
 }
 
-/** Maps a node id to a number from 0 to 1. Different ids usually give well separated numbers. */
-function jitterOf(id: bigint): number {
-  return Number(BigInt.asUintN(32, id ^ (id >> 32n))) / 2 ** 32;
+/** The factor by which a node lengthens its interval. Different ids usually give well separated factors. */
+export function intervalScale(id: bigint): number {
+  return 1 + (SPREAD * Number(BigInt.asUintN(32, id ^ (id >> 32n)))) / 2 ** 32;
 }
 
 /** Computes the interval for the data in the directory of a stopped node. @param id the node's id */

@@ -359,7 +359,7 @@ export class DqliteProcess implements NodeHost {
     run.stallWatch = undefined;
     if (this.status !== 'running') return;
     this.#streams.closeAll();
-    this.#report.set('restarting', reason);
+    this.#report.set('restarting', this.#crashOf(reason));
     run.launching = this.#restart(run);
   }
 
@@ -379,9 +379,14 @@ export class DqliteProcess implements NodeHost {
       } catch (error) {
         if (signal.aborted) return;
         ranMs = 0;
-        this.#report.set('restarting', toError(error));
+        this.#report.set('restarting', this.#crashOf(error));
       }
     }
+  }
+
+  /** The reason for a restart, or `undefined` if {@link suspend} has ended the process. */
+  #crashOf(error: unknown): Error | undefined {
+    return this.#suspension.isActive ? undefined : toError(error);
   }
 
   async #stop(run: Run, signal: AbortSignal | undefined): Promise<void> {

@@ -149,6 +149,9 @@ function parseStartOptions(value: unknown): NodeStartOptions {
       ? {}
       : { networkLatencyMs: numberIn(fields, 'networkLatencyMs') }),
     ...(snapshot === undefined ? {} : { snapshot: parseSnapshot(snapshot) }),
+    ...(fields['reservedBytes'] !== undefined && {
+      reservedBytes: numberIn(fields, 'reservedBytes'),
+    }),
   };
 }
 
@@ -175,6 +178,7 @@ function parseLibrary(value: unknown): LibraryIdentity {
     file: stringIn(fields, 'file'),
     isPinned: booleanIn(fields, 'isPinned'),
     isUntested: fields['isUntested'] === true,
+    managesSpace: fields['managesSpace'] === true,
     versionNumber: numberIn(fields, 'versionNumber'),
   };
 }

@@ -15,9 +15,11 @@ import { dialTcp } from '../../src/transport/dial.js';
 
 export const { isPinned } = findLibrary().profile;
 
-const DATABASE = 'test';
+export const DATABASE = 'test';
 
-type NodeOptions = Partial<Pick<NodeStartOptions, 'id' | 'networkLatencyMs' | 'snapshot'>>;
+type NodeOptions = Partial<
+  Pick<NodeStartOptions, 'id' | 'directory' | 'networkLatencyMs' | 'reservedBytes' | 'snapshot'>
+>;
 
 export interface TestNode {
   readonly id: bigint;

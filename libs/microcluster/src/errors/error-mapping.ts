@@ -187,6 +187,8 @@ function dqliteStatus(error: Error, code: string): number {
     case 'TIMEOUT':
     case 'ABORTED':
       return 503;
+    case 'DISK_FULL':
+      return 507;
     case 'CONSTRAINT':
       return isUniqueViolation(error) ? 409 : 400;
     case 'UNEXPECTED_ROW_COUNT':

@@ -13,7 +13,7 @@ const openThen =
   (rest: (type: number) => Buffer | undefined) =>
   (type: number, count: number): Buffer | undefined => {
     if (type === OPEN) return response.database();
-    if (count === 2) return response.rows(['z'], [[wireValue.null()]]);
+    if (count === 2 || count === 4) return response.rows(['z'], [[wireValue.null()]]);
     if (count === 3) return response.result(0n, 0);
     return rest(type);
   };
@@ -38,7 +38,7 @@ describe('a connection', () => {
     const connection = await server.connect();
     await connection.open('test');
 
-    expect(types).toEqual([OPEN, QUERY_SQL, EXEC_SQL]);
+    expect(types).toEqual([OPEN, QUERY_SQL, EXEC_SQL, QUERY_SQL]);
     connection.close();
   });
 
@@ -103,7 +103,7 @@ describe('a connection', () => {
 
   it('reports an unknown outcome only if it is lost after a write was sent (rule 8)', async () => {
     await using server = await scriptedServer((type, count, socket) => {
-      if (count > 3) socket.destroy();
+      if (count > 4) socket.destroy();
       return openThen(() => undefined)(type, count);
     });
     const writer = await server.connect();

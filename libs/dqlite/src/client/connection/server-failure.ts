@@ -20,12 +20,15 @@ const NO_MEMORY = 7;
 const INTERRUPTED = 9;
 const INPUT_OUTPUT = 10;
 const NOT_FOUND = 12;
+const FULL = 13;
 const CONSTRAINT = 19;
 const BUSY_SNAPSHOT = 517;
 const SPILL_FAILED = 522;
 const NO_DISK_SPACE = 778;
 /** From the pinned engine's additions.h. */
 const LOCAL_READ_ABORTED = 51_210;
+/** From the pinned engine's storage.h. */
+const LOG_FULL = 'the Raft log does not fit on the disk';
 const NOT_LEADER = new Set([10250, 8202]);
 const LEADERSHIP_LOST = new Set([10506, 8458]);
 
@@ -79,6 +82,10 @@ export function failureError(
   if (code === LOCAL_READ_ABORTED) {
     return { error: new DqliteError('LOCAL_READ_ABORTED', {}, details), broken: true };
   }
+  if (code === FULL && message === LOG_FULL) {
+    // The leader closes the database of every connection whose commit was shared.
+    return { error: new DqliteError('DISK_FULL', { address }, details), broken: true };
+  }
   if (code === BUSY_SNAPSHOT) {
     return { error: new DqliteError('BUSY_SNAPSHOT', { address }, details), broken: false };
   }
@@ -126,10 +133,11 @@ function leadershipLost(
 ): DqliteError {
   const details = { sqliteCode: code, serverMessage: message };
   if (effect === 'durable') {
+    const advice = (code & 0xff) === INPUT_OUTPUT ? '; check whether its disk is full' : '';
     // SQLite's message for these codes is "disk I/O error", which would mislead the operator.
     const reason = LEADERSHIP_LOST.has(code)
       ? `the node lost its leadership, code ${code}`
-      : `the node responded with '${message}', code ${code}`;
+      : `the node responded with '${message}', code ${code}${advice}`;
     return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, details);
   }
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';

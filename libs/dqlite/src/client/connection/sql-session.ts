@@ -135,6 +135,8 @@ export class SqlSession {
     await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
     // Large transactions fail when pages spill into the log.
     await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
+    // Otherwise a delete overwrites each page that it frees, and the Raft log must hold all of those pages.
+    await this.query(classify('PRAGMA secure_delete=FAST'), [], deadline);
     this.#runner.clearTaint();
   }
 

@@ -5,7 +5,8 @@
 import { pragmaOf } from './pragma.js';
 import { isWord, type Token } from './sql-tokens.js';
 
-const BREAKS_SNAPSHOTS = 'it would leave the data directory unable to start again';
+const BREAKS_SNAPSHOTS =
+  'on some engines, it would leave the data directory unable to start again; run "microctl database compact" instead';
 const CRASHES_SERVER = 'it would stop the database server';
 const NO_EFFECT = 'it has no effect on a replicated database';
 

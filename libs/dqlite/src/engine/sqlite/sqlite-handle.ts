@@ -54,6 +54,8 @@ export class SqliteHandle {
       db.configure('busyTimeout', BUSY_TIMEOUT_MS);
       await handle.rows(new BoundStatement('PRAGMA journal_mode = WAL'), {});
       await handle.rows(new BoundStatement('PRAGMA foreign_keys = ON'), {});
+      // Some builds would otherwise write every page that a delete frees to the WAL.
+      await handle.rows(new BoundStatement('PRAGMA secure_delete = FAST'), {});
     } catch (error) {
       await handle.close();
       throw error;

@@ -42,6 +42,17 @@ describe.runIf(findLibrary().profile.isPinned)('the log of the pinned engine', (
     ]);
   });
 
+  it('does not report a suspension as a crash', async () => {
+    const { host, warnings } = await start();
+
+    host.suspend();
+    await expect.poll(() => host.status).toBe('restarting');
+    host.resume();
+
+    await expect.poll(() => host.status).toBe('running');
+    expect(warnings).toEqual([]);
+  });
+
   it('warns at startup about a build from a later release', async () => {
     const directory = temporaryDirectory();
     onTestFinished(() => {

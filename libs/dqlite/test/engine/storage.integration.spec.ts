@@ -1,0 +1,286 @@
+/** Tests how much memory and disk space the engine uses: snapshot intervals, deletes, compactions and full disks. */
+import { linkSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { compactDatabase } from '../../src/client/compact-database.js';
+import { LeaderConnector, type DqliteClient } from '../../src/client/index.js';
+import { temporaryDirectory } from '../../src/native/node.fixture.js';
+import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
+import { segmentsOf, snapshotsOf } from '../../src/native/raft-files.js';
+import { canMount, SmallDisk } from '../../src/native/small-disk.fixture.js';
+import { dialTcp } from '../../src/transport/dial.js';
+import {
+  addVoter,
+  clientOf,
+  DATABASE,
+  isPinned,
+  numbers,
+  startNode,
+  type TestNode,
+} from './nodes.fixture.js';
+
+const MIB = 2 ** 20;
+const WAIT = { timeout: 60_000 };
+const CREATE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, body)';
+
+const valueOf = async (client: DqliteClient, sql: string) => (await client.query(sql)).rows[0]?.[0];
+
+/** Inserts about one MiB of incompressible rows per transaction. */
+async function fill(client: DqliteClient, mebibytes: number, rowBytes = 1_000): Promise<void> {
+  const rows = numbers(Math.floor(MIB / rowBytes));
+  for (let i = 0; i < mebibytes; i += 1) {
+    await client.exec(`${rows} INSERT INTO t (body) SELECT randomblob(${rowBytes}) FROM n`);
+  }
+}
+
+function compact(nodes: readonly TestNode[]): Promise<number> {
+  const servers = () => nodes.map(({ address }) => ({ address, role: 'voter' as const }));
+  return compactDatabase(new LeaderConnector({ dial: dialTcp, servers }), DATABASE, {
+    deadlineMs: WAIT.timeout,
+  });
+}
+
+const untilReleased = ({ directory }: TestNode, index: number) =>
+  expect.poll(() => oldestStoredIndex(directory), WAIT).toBeGreaterThan(index);
+
+const snapshotIndexes = ({ directory }: TestNode): number[] =>
+  snapshotsOf(readdirSync(directory)).map(({ index }) => Number(index));
+
+/** The size of the snapshots and the closed segments. Open segments have a fixed size. */
+function storedBytes({ directory }: TestNode): number {
+  const names = readdirSync(directory);
+  const files = [
+    ...snapshotsOf(names),
+    ...segmentsOf(names).filter(({ kind }) => kind === 'closed'),
+  ];
+  return files.reduce((sum, { name }) => sum + statSync(join(directory, name)).size, 0);
+}
+
+function smallDisk(mebibytes: number): SmallDisk {
+  const directory = temporaryDirectory();
+  const disk = new SmallDisk(directory.path, mebibytes);
+  onTestFinished(() => {
+    disk[Symbol.dispose]();
+    directory.remove();
+  });
+  return disk;
+}
+
+describe.runIf(isPinned)('the snapshot interval', () => {
+  /** Overwrites 128 KiB per entry, and returns how many entries lie between two snapshots. */
+  async function measureInterval(node: TestNode, client: DqliteClient): Promise<number> {
+    const before = new Set(snapshotIndexes(node));
+    const taken = new Set<number>();
+    while (taken.size < 2) {
+      await client.exec('UPDATE t SET body = randomblob(131072) WHERE id = 1');
+      for (const index of snapshotIndexes(node)) if (!before.has(index)) taken.add(index);
+    }
+    return Math.max(...taken) - Math.min(...taken);
+  }
+
+  it('follows the size of the database up and down while the node runs', async () => {
+    const node = await startNode();
+    const client = clientOf([node]);
+    await client.exec(`${CREATE}; INSERT INTO t VALUES (1, NULL)`);
+    const small = await measureInterval(node, client);
+
+    for (let i = 0; i < 16; i += 1)
+      await client.exec(`INSERT INTO t (body) VALUES (zeroblob(${12 * MIB}))`);
+    const large = await measureInterval(node, client);
+    await client.exec('DELETE FROM t WHERE id > 1');
+    await untilReleased(node, await compact([node]));
+    const compacted = await measureInterval(node, client);
+
+    // A quarter of 192 MiB, instead of the minimum of 16 MiB.
+    expect(large / small).toBeCloseTo(3, 0);
+    expect(compacted / small).toBeCloseTo(1, 1);
+  });
+});
+
+describe.runIf(isPinned)('a compaction', () => {
+  it('keeps every rowid, counter and header field', async () => {
+    const node = await startNode();
+    const client = clientOf([node]);
+    const tables = {
+      plain: '(body)',
+      indexed: '(body UNIQUE)',
+      partial: '(body)',
+      computed: "(body CHECK (body <> ''), size AS (length(body)) STORED, upper AS (upper(body)))",
+      counted: '(id INTEGER PRIMARY KEY AUTOINCREMENT, body)',
+    };
+    for (const [name, columns] of Object.entries(tables)) {
+      await client.exec(`CREATE TABLE ${name} ${columns};
+        ${numbers(300)} INSERT INTO ${name} (body) SELECT 'word' || i FROM n;
+        DELETE FROM ${name} WHERE rowid % 7 <> 0`);
+    }
+    await client.exec(`
+      CREATE INDEX some ON partial (lower(body)) WHERE body > 'word2';
+      CREATE VIRTUAL TABLE five USING fts5 (body, content = plain);
+      CREATE VIRTUAL TABLE four USING fts4 (body, content=plain);
+      INSERT INTO five (five) VALUES ('rebuild');
+      INSERT INTO four (four) VALUES ('rebuild');
+      CREATE VIRTUAL TABLE boxes USING rtree (id, low, high);
+      INSERT INTO boxes SELECT rowid, rowid, rowid + 1 FROM plain;
+      ANALYZE;
+      PRAGMA user_version = 7;
+      PRAGMA application_id = 9`);
+    const queries = [
+      ...Object.keys(tables).map((name) => `SELECT rowid, * FROM ${name}`),
+      "SELECT body FROM five WHERE five MATCH 'word70'",
+      "SELECT body FROM four WHERE four MATCH 'word70'",
+      'SELECT body FROM boxes JOIN plain ON plain.rowid = id WHERE low = 70',
+      'SELECT * FROM sqlite_sequence',
+      'SELECT * FROM sqlite_stat1',
+      'SELECT * FROM pragma_user_version, pragma_application_id, pragma_integrity_check',
+    ];
+    const read = () => Promise.all(queries.map(async (sql) => (await client.query(sql)).rows));
+    const before = await read();
+
+    await compact([node]);
+
+    expect(await read()).toEqual(before);
+    expect(before).toContainEqual([['word70']]);
+  });
+
+  it('leaves no file with deleted data, also on a node that was offline', async () => {
+    const leader = await startNode({ networkLatencyMs: 100 });
+    const follower = await addVoter(leader, { id: 2n, networkLatencyMs: 100 });
+    const offline = await addVoter(leader, { id: 3n, networkLatencyMs: 100 });
+    const nodes = [leader, follower, offline];
+    const client = clientOf(nodes);
+    const secret = 'c4ca4238a0b923820dcc509a6f75849b';
+    await client.exec(`${CREATE}; INSERT INTO t VALUES (1, 'kept'), (2, '${secret}')`);
+    await fill(client, 100);
+    await expect.poll(() => snapshotIndexes(offline), WAIT).not.toEqual([]);
+    await offline.host.stop();
+    await client.exec('DELETE FROM t WHERE id > 1');
+    const hasSecret = ({ directory }: TestNode): boolean =>
+      readdirSync(directory).some((name) => readFileSync(join(directory, name)).includes(secret));
+    expect(hasSecret(offline)).toBe(true);
+
+    const index = await compact(nodes);
+    await untilReleased(leader, index);
+    await offline.start();
+
+    for (const node of nodes) await untilReleased(node, index);
+    expect(nodes.map(hasSecret)).toEqual([false, false, false]);
+    for (const node of nodes) expect(storedBytes(node)).toBeLessThan(MIB);
+    for (const node of nodes) await node.host.stop();
+    for (const node of [follower, offline]) await node.start();
+    expect((await client.query('SELECT * FROM t')).rows).toEqual([[1, 'kept']]);
+    expect(nodes.flatMap(({ crashes }) => crashes)).toEqual([]);
+  });
+
+  it('deletes the old files that a crash has left next to the new snapshot', async () => {
+    const node = await startNode();
+    const client = clientOf([node]);
+    await client.exec(CREATE);
+    await fill(client, 2);
+    await client.exec('DELETE FROM t');
+    await node.host.stop();
+    await node.start();
+    await client.exec('INSERT INTO t VALUES (1, 1)');
+    const saved = temporaryDirectory();
+    onTestFinished(() => saved.remove());
+    const segments = segmentsOf(readdirSync(node.directory));
+    for (const { name } of segments) linkSync(join(node.directory, name), join(saved.path, name));
+    const index = await compact([node]);
+    await untilReleased(node, index);
+    await node.host.stop();
+    // The first open segment has received the compaction, and was closed before the snapshot.
+    let next = 1n;
+    for (const segment of segments) {
+      const range = [next, index].map((it) => String(it).padStart(16, '0')).join('-');
+      const name = segment.kind === 'closed' ? segment.name : range;
+      linkSync(join(saved.path, segment.name), join(node.directory, name));
+      if (segment.kind === 'open') break;
+      next = segment.last + 1n;
+    }
+
+    await node.start();
+    await client.exec('INSERT INTO t VALUES (2, 2)');
+
+    await untilReleased(node, index);
+    expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(2);
+  });
+});
+
+describe.runIf(isPinned && canMount)('on a tight disk', () => {
+  it.each([
+    ['DELETE FROM t', 10_000],
+    ['DELETE FROM t WHERE id > 10', 10_000],
+    ['DELETE FROM t WHERE id > 10', 100],
+    ['DROP TABLE t', 100],
+  ])('%s succeeds with rows of %i bytes, and survives a restart', async (sql, rowBytes) => {
+    const disk = smallDisk(128);
+    const node = await startNode({ directory: disk.path });
+    const client = clientOf([node]);
+    await client.exec(CREATE);
+    await fill(client, 30, rowBytes);
+    disk.leave(2);
+
+    await client.exec(sql);
+
+    const free = await valueOf(client, 'PRAGMA freelist_count');
+    expect(Number(free) * 4096).toBeGreaterThan(29 * MIB);
+    disk.clear();
+    await node.host.stop();
+    await node.start();
+    expect(await valueOf(client, 'PRAGMA freelist_count')).toBe(free);
+    await client.exec('CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, body)');
+    await fill(client, 30, rowBytes);
+    expect(await valueOf(client, 'PRAGMA integrity_check')).toBe('ok');
+  });
+
+  it.each([
+    ['a statement', (client: DqliteClient, sql: string) => client.exec(sql)],
+    [
+      'a shared commit',
+      (client: DqliteClient, sql: string) =>
+        client.transaction((lease) => lease.exec(sql), { sharedCommit: true }),
+    ],
+  ])('%s that would use the reserve is rejected, and the leader stays', async (_, run) => {
+    const disk = smallDisk(128);
+    const leader = await startNode({ directory: disk.path, reservedBytes: 16 * MIB });
+    await addVoter(leader, { id: 2n });
+    const client = clientOf([leader]);
+    await client.exec(CREATE);
+    disk.leave(24);
+    const insert = `INSERT INTO t (body) VALUES (randomblob(${12 * MIB}))`;
+    const rejectedBytes = async () =>
+      Number(await valueOf(client, 'PRAGMA microcluster_rejected_bytes'));
+
+    await expect(run(client, insert)).rejects.toMatchObject({
+      code: 'DISK_FULL',
+      outcome: 'not-executed',
+      message: expect.stringContaining(
+        `does not fit on the disk of the leader at ${leader.address}`,
+      ),
+    });
+
+    expect(await rejectedBytes()).toBeGreaterThan(12 * MIB);
+    await client.exec("INSERT INTO t (body) VALUES ('small')");
+    expect((await client.query('SELECT body FROM t')).rows).toEqual([['small']]);
+    disk.clear();
+    expect(await rejectedBytes()).toBe(0);
+    await run(client, insert);
+  });
+
+  it('a snapshot that would use the reserve waits until there is room', async () => {
+    const disk = smallDisk(128);
+    const leader = await startNode();
+    const snapshot = { threshold: 40, trailing: 40 };
+    const options = { id: 2n, directory: disk.path, reservedBytes: 16 * MIB, snapshot };
+    const follower = await addVoter(leader, options);
+    const client = clientOf([leader]);
+    await client.exec(CREATE);
+    await fill(client, 20);
+    disk.leave(30);
+
+    for (let i = 0; i < 200; i += 1) await client.exec('INSERT INTO t (body) VALUES (1)');
+    expect(snapshotIndexes(follower)).toEqual([]);
+    disk.clear();
+
+    await expect.poll(() => snapshotIndexes(follower), WAIT).toHaveLength(1);
+  });
+});

@@ -1,0 +1,146 @@
+/*
+ * Decides when a node takes a snapshot, and how much of its history it keeps (docs/internals/engine.md). All decisions
+ * derive from the log and the databases, so they resume after a crash. Runs on the loop thread, unless it is exported.
+ */
+#include <malloc.h>
+
+#include "../src/command.h"
+#include "../src/raft/log.h"
+#include "../src/raft/uv.h"
+#include "../src/server.h"
+
+/* snapshot-interval.ts has the same limits for other builds, and their reasons. */
+#define DATABASE_TO_LOG_RATIO 4
+#define MIN_LOG_BYTES (16 << 20)
+#define MAX_LOG_BYTES (512 << 20)
+#define MIN_ENTRIES 64
+#define MAX_ENTRIES (64 << 10)
+
+/* The pause after a snapshot that has failed. libdqlite would try again after every entry. */
+#define RETRY_MS 30000
+
+/* Defined by the patch keep-rowids. The source package can also be linked to an unpatched SQLite. */
+extern const int microcluster_vacuum_keeps_rowids __attribute__((weak));
+
+void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, struct sqlite3_vfs *vfs)
+{
+	struct uv *uv = r->io->impl;
+	s->vfs = vfs;
+	s->directory = uv->dir;
+	r->storage = uv->storage = s;
+}
+
+/* Makes the snapshot interval follow the size of the databases. Call it before the node starts. */
+MICROCLUSTER_EXPORT void microcluster_scale_snapshots(dqlite_node *node, double scale)
+{
+	node->raft.storage->interval_scale = scale;
+}
+
+bool microcluster_can_compact(void)
+{
+	return &microcluster_vacuum_keeps_rowids != NULL;
+}
+
+bool microcluster_is_vacuum(sqlite3_stmt *stmt)
+{
+	return sqlite3_strnicmp(sqlite3_sql(stmt), "VACUUM", 6) == 0;
+}
+
+/* Reads the flag that the leader has set in the entry of a VACUUM, without decoding the pages. */
+static bool is_compaction(const struct raft_entry *entry)
+{
+	struct cursor cursor = { entry->buf.base, entry->buf.len };
+	uint8_t format, type, is_commit, flag;
+	uint16_t padding;
+	uint32_t unused;
+	uint64_t transaction;
+	text_t name;
+	return entry->type == RAFT_COMMAND && uint8__decode(&cursor, &format) == 0 &&
+	       uint8__decode(&cursor, &type) == 0 && type == COMMAND_FRAMES && uint16__decode(&cursor, &padding) == 0 &&
+	       uint32__decode(&cursor, &unused) == 0 && text__decode(&cursor, &name) == 0 &&
+	       uint64__decode(&cursor, &transaction) == 0 && uint32__decode(&cursor, &unused) == 0 &&
+	       uint8__decode(&cursor, &is_commit) == 0 && uint8__decode(&cursor, &flag) == 0 && flag == 1;
+}
+
+/* Updates `storage->log`. No snapshot may be in progress. */
+static void scan_log(struct raft *r)
+{
+	struct microcluster_storage *s = r->storage;
+	raft_index snapshot_index = logSnapshotIndex(r->log);
+	if (s->log.snapshot_index != snapshot_index) {
+		/* Start at the oldest entry, because a crash can leave a compaction behind a snapshot. */
+		memset(&s->log, 0, sizeof s->log);
+		s->log.snapshot_index = snapshot_index;
+		s->log.scanned_index = r->log->offset;
+		/* After a compaction, and after a snapshot from the leader, the log has no older entry. */
+		s->has_unused_memory |= r->log->offset == snapshot_index;
+	}
+	/* A leader whose own write has failed can have dropped entries that it has applied. */
+	while (s->log.scanned_index < r->last_applied && s->log.scanned_index < logLastIndex(r->log)) {
+		const struct raft_entry *entry = logGet(r->log, ++s->log.scanned_index);
+		if (s->log.scanned_index > snapshot_index) {
+			s->log.bytes += entry->buf.len;
+		}
+		if (is_compaction(entry)) {
+			/* Only whole segments can be deleted, so the snapshot must cover all entries of this one. */
+			microcluster_end_segment(r->io);
+			s->log.compaction_end = logLastIndex(r->log);
+		}
+	}
+}
+
+static bool has_interval_passed(struct raft *r)
+{
+	struct microcluster_storage *s = r->storage;
+	raft_index entries = r->last_applied - s->log.snapshot_index;
+	if (s->interval_scale == 0) {
+		return entries >= r->snapshot.threshold;
+	}
+	uint64_t bytes = microcluster_database_bytes(s->vfs) / DATABASE_TO_LOG_RATIO;
+	bytes = bytes < MIN_LOG_BYTES ? MIN_LOG_BYTES : bytes > MAX_LOG_BYTES ? MAX_LOG_BYTES : bytes;
+	return entries >= MAX_ENTRIES * s->interval_scale ||
+	       (entries >= MIN_ENTRIES * s->interval_scale && s->log.bytes >= bytes * s->interval_scale);
+}
+
+/* Returns whether the caller must take a snapshot now. None may be in progress. */
+bool microcluster_start_snapshot(struct raft *r)
+{
+	struct microcluster_storage *s = r->storage;
+	scan_log(r);
+	raft_time now = r->io->time(r->io);
+	bool is_compacted = s->log.compaction_end != 0 && r->last_applied >= s->log.compaction_end;
+	bool is_possible = r->last_applied > s->log.snapshot_index && r->last_applied <= logLastIndex(r->log);
+	if (!is_possible || now < s->log.retry_at || !(is_compacted || has_interval_passed(r))) {
+		return false;
+	}
+	/* A snapshot that succeeds resets this. */
+	s->log.retry_at = now + RETRY_MS;
+	s->snapshot.discards_history = is_compacted;
+	return true;
+}
+
+/* How many entries remain before the snapshot in progress. Those since the previous one keep that one usable. */
+unsigned microcluster_trailing_entries(struct raft *r)
+{
+	struct microcluster_storage *s = r->storage;
+	if (s == NULL || s->interval_scale == 0) {
+		return r->snapshot.trailing;
+	}
+	return (unsigned)(r->snapshot.pending.index - s->log.snapshot_index);
+}
+
+/* Pages are small allocations, which the allocator would keep for the life of the process. */
+void microcluster_release_memory(struct raft *r)
+{
+	struct microcluster_storage *s = r->storage;
+	if (s == NULL || r->state == RAFT_UNAVAILABLE || r->snapshot.pending.term != 0 || r->snapshot.put.data != NULL) {
+		return;
+	}
+	scan_log(r);
+	if (s->has_unused_memory && microcluster_truncate_databases(s->vfs)) {
+		s->has_unused_memory = false;
+#ifdef __GLIBC__
+		malloc_trim(0);
+#endif
+	}
+}

@@ -1,0 +1,63 @@
+/* The state behind a node's decisions about snapshots and disk space (docs/internals/engine.md). */
+
+struct raft;
+struct raft_io;
+struct raft_snapshot;
+struct sqlite3_stmt;
+struct sqlite3_vfs;
+
+/* `struct raft` and `struct uv` point to it. They have NULL in upstream's tests, which use them without a node. */
+struct microcluster_storage {
+	/* Constant while the node runs. */
+	struct sqlite3_vfs *vfs;
+	const char *directory;
+	/* Multiplies the snapshot interval. If it is 0, libdqlite's fixed number of entries applies. */
+	double interval_scale;
+	uint64_t reserved_bytes;
+
+	/* What the applied entries up to `scanned_index` mean for the snapshot after the one at `snapshot_index`. */
+	struct {
+		uint64_t snapshot_index, scanned_index, bytes;
+		/* If the log has a compaction, the last entry that shares a segment with it or precedes it; otherwise 0. */
+		uint64_t compaction_end;
+		/* In Raft's time. */
+		uint64_t retry_at;
+	} log;
+	bool has_unused_memory;
+
+	/* Constant while a worker thread writes a snapshot. */
+	struct {
+		bool discards_history;
+		uint64_t reserved_bytes;
+	} snapshot;
+
+	/* The last entry that did not fit on the disk. Any thread may read it. */
+	struct {
+		_Atomic uint64_t bytes, needed_free_bytes, at_ns;
+	} rejected;
+};
+
+/* snapshot-policy.c */
+void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, struct sqlite3_vfs *vfs);
+bool microcluster_is_vacuum(struct sqlite3_stmt *stmt);
+bool microcluster_start_snapshot(struct raft *r);
+unsigned microcluster_trailing_entries(struct raft *r);
+void microcluster_release_memory(struct raft *r);
+bool microcluster_can_compact(void);
+
+/* stored-databases.inc.h */
+uint64_t microcluster_database_bytes(struct sqlite3_vfs *vfs);
+bool microcluster_truncate_databases(struct sqlite3_vfs *vfs);
+
+/* In uv_append.c and replication.c. */
+void microcluster_end_segment(struct raft_io *io);
+void microcluster_snapshot_if_due(struct raft *r);
+
+/* disk-space.c and log-space.inc.h. The client recognizes the message. */
+#define MICROCLUSTER_LOG_FULL 0xff02
+#define MICROCLUSTER_LOG_FULL_MESSAGE "the Raft log does not fit on the disk"
+uint64_t microcluster_reserved_bytes(struct raft *r);
+bool microcluster_admit_entry(struct raft *r, uint64_t bytes);
+uint64_t microcluster_rejected_bytes(const struct microcluster_storage *s);
+bool microcluster_snapshot_fits(const struct microcluster_storage *s, const struct raft_snapshot *snapshot);
+uint64_t microcluster_space_to_append(struct raft_io *io, uint64_t bytes, uint64_t reserved);
