@@ -73,7 +73,7 @@ export const GROUPS = {
   quick: { files: [UNIT_TEST, 'test/tour/'] },
   engine: { files: ['libs/engine/', 'libs/dqlite/test/engine/'] },
   database: {
-    files: ['libs/dqlite/', 'test/cluster/', 'test/faults/', 'test/kill/'],
+    files: ['libs/dqlite/', 'test/cluster/', 'test/disk/', 'test/faults/', 'test/kill/'],
   },
   ported: {
     files: ['test/ported/'],

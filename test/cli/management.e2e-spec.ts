@@ -68,6 +68,13 @@ describe('microctl --url', () => {
     expect(await lostWrites(cluster.member(2), ['kept', 'dropped'])).toEqual(['dropped']);
   });
 
+  it('compacts the database, and records that in the audit log', async () => {
+    expect(await admin('database', 'compact')).toMatch(/^Compacted the database from [^\n]*\n$/);
+    const local = new Microcluster(cluster.member(2).stateDir);
+    expect(await local.compactDatabase()).toMatchObject({ pending: [] });
+    expect(await admin('audit', '--actor', 'admin', '-f', 'csv')).toContain('database.compact');
+  });
+
   it('plans a removal, and lets the doctor repair a problem', async () => {
     expect(await admin('cluster', 'remove', 'c3', '--dry-run')).toContain('Voters: 3 before');
     const key = join(cluster.member(1).stateDir, 'server.key');

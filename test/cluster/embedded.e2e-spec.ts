@@ -59,6 +59,11 @@ describe('a member with the sqlite engine', () => {
     expect([status, error]).toEqual([400, expect.stringContaining('embedded sqlite engine')]);
   });
 
+  it('explains that it cannot compact the database', async () => {
+    const { status, error } = await member.request('POST', '/core/1.0/database/compact');
+    expect([status, error]).toEqual([409, expect.stringContaining('embedded engine')]);
+  });
+
   it('rejects an unknown engine', async () => {
     const rejected = await runProgram('microd', ['--state-dir', `${member.stateDir}-other`], {
       ...process.env,

@@ -114,6 +114,7 @@ export const catalog: readonly Row[] = [
     body: '{"member":1}',
     reached: { open: { status: 400 } },
   }),
+  row('POST',   '/core/1.0/database/compact',             internal, false, false),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
     sent: '/core/1.0/cluster/certificates/cluster',
     body: '{"cert":"x","key":"x","ca":""}',
@@ -289,6 +290,7 @@ export const catalog: readonly Row[] = [
     reached: { closed: ok, open: ok },
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/storage',                 internal, false, false, { reached: { open: ok } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/removal-evidence',        internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/split-evidence',          internal, true,  true,  { reached: { closed: ok, open: ok } }),

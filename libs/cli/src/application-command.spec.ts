@@ -82,7 +82,7 @@ describe('an application that provides the CLI', () => {
     expect(out).toMatch(/^Usage: notesctl greet .*only say whom.*\nPolitely\.\n$/s);
   });
 
-  it.each(['describe', 'import'])('keeps its own command named %s', async (name) => {
+  it.each(['database', 'describe', 'import'])('keeps its own command named %s', async (name) => {
     const terminal = recordingTerminal();
     const own: ApplicationCommand = {
       usage: `${name} <note>`,

@@ -19,7 +19,7 @@ import {
   defineStatus,
   defineSupport,
 } from './definitions/daemon.js';
-import { defineBackups, defineData, defineImport } from './definitions/data.js';
+import { defineBackups, defineData, defineDatabase, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands, peek } from './definitions/libraries.js';
@@ -71,7 +71,9 @@ export async function run(
   try {
     await defineLibraryCommands(program, definitions, { argv, targets, terminal, signal });
     // No library has claimed the name, so the built-in command rejects the extra argument.
-    if (!program.commands.some((it) => it.name() === 'status')) defineStatus(program, definitions);
+    const names = program.commands.map((it) => it.name());
+    if (!names.includes('status')) defineStatus(program, definitions);
+    if (!names.includes('database')) defineDatabase(program, definitions);
     await program.parseAsync([...argv], { from: 'user' });
     return command.code;
   } catch (error) {
@@ -167,6 +169,8 @@ function defineCommands(
   if (!isAdded('sessions')) defineSessions(program, definitions);
   if (!isAdded('audit')) defineAudit(program, definitions);
   defineData(program, definitions);
+  const isOtherGroup = typed === 'database' && (subcommand ?? 'compact') !== 'compact';
+  if (!isAdded('database') && !isOtherGroup) defineDatabase(program, definitions);
   if (!isAdded('backups')) defineBackups(program, definitions);
   if (!isAdded('import')) defineImport(program, definitions);
   defineMaintenance(program, definitions);

@@ -26,6 +26,7 @@ import { durationFromMilliseconds } from './protocol/duration.js';
 import type { Overview, OverviewReleases } from './protocol/overview.js';
 import type {
   ClusterMember,
+  CompactionReply,
   Server,
   SkippedStep,
   SqlBatch,
@@ -142,6 +143,15 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   transferLeadership(name?: string, options?: CallOptions): Promise<string> {
     return this.withClient((client) => client.transferLeadership(name, options));
+  }
+
+  /**
+   * Releases the memory and disk space of deleted data on all members. Writes wait while the remaining data is copied.
+   *
+   * @throws MicroclusterClientError 409 if a member's engine cannot do that, and 507 if a member lacks the room
+   */
+  compactDatabase(options?: CallOptions): Promise<CompactionReply> {
+    return this.withClient((client) => client.compactDatabase(options));
   }
 
   /**

@@ -50,12 +50,15 @@ it("runs a library's command in the daemon, and prints its rows", async () => {
   expect(JSON.parse(json.out)).toEqual(rows.metadata.rows);
 });
 
-it('runs a group that is named like the built-in command "status"', async () => {
-  const groups = { metadata: [{ ...GROUPS.metadata[0], name: 'status' }] };
-  const replies = [groups, { metadata: { message: 'Cleared' } }];
-  expect((await microctl(['status', 'clear', '--yes'], replies)).out).toBe('Cleared\n');
-  expect((await microctl(['status', 'clear'], [GROUPS])).err).toContain('Usage: microctl status');
-});
+it.each(['status', 'database'])(
+  'runs a group that is named like the built-in "%s"',
+  async (name) => {
+    const groups = { metadata: [{ ...GROUPS.metadata[0], name }] };
+    const replies = [groups, { metadata: { message: 'Cleared' } }];
+    expect((await microctl([name, 'clear', '--yes'], replies)).out).toBe('Cleared\n');
+    expect((await microctl([name, 'clear'], [GROUPS])).err).toContain(`Usage: microctl ${name}`);
+  },
+);
 
 it('asks for confirmation on a terminal', async () => {
   const replies = [GROUPS, { metadata: { message: 'Cleared' } }];

@@ -44,6 +44,18 @@ export function defineData(program: Command, { perform }: Definitions): void {
     );
 }
 
+export function defineDatabase(program: Command, { perform }: Definitions): void {
+  const database = groupOf(program.command('database').description('Maintain the database'));
+  leaf(database, 'compact', 'Release the memory and disk space of deleted data on all members', '0')
+    .addHelpText('after', '\nWrites wait while the remaining data is copied. Reads continue.')
+    .action((_options: unknown, command: Command) =>
+      perform(command, async (settings) => {
+        const { compact } = await import('../commands/compact.js');
+        return compact(settings);
+      }),
+    );
+}
+
 export function defineBackups(program: Command, { perform }: Definitions): void {
   const backups = groupOf(program.command('backups').description('List and verify stored backups'));
   withS3Options(

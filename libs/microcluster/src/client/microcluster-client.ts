@@ -216,6 +216,13 @@ export class MicroclusterClient {
     return (await this.#parse((schemas) => schemas.leaderReplySchema, reply, path)).leader;
   }
 
+  /** `POST /core/1.0/database/compact`: releases the space of deleted data. It has no timeout unless you pass one. */
+  async compactDatabase(options?: RequestOptions): Promise<types.CompactionReply> {
+    const path = '/core/1.0/database/compact';
+    const reply = await this.request('POST', path, { timeoutMs: 0, ...options });
+    return this.#parse((schemas) => schemas.compactionReplySchema, reply, path);
+  }
+
   /**
    * `PUT /core/1.0/cluster/certificates/{name}`
    *

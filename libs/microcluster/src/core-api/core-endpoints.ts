@@ -5,6 +5,7 @@ import { AuditEndpoints } from './audit.endpoints.js';
 import { BackupEndpoints } from './backup.endpoints.js';
 import { CertificatesEndpoints } from './certificates.endpoints.js';
 import { ClusterEndpoints } from './cluster.endpoints.js';
+import { CompactionEndpoints } from './compaction.endpoints.js';
 import { ControlEndpoints } from './control.endpoints.js';
 import { CredentialPeersEndpoints } from './credential-peers.endpoints.js';
 import { DaemonEndpoints } from './daemon.endpoints.js';
@@ -46,6 +47,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   DatabaseEndpoints,
   HooksEndpoints,
   SqlEndpoints,
+  CompactionEndpoints,
   DaemonEndpoints,
   ReportEndpoints,
   RemovalEvidenceEndpoints,

@@ -38,6 +38,7 @@ export type {
 export type {
   ClusterMember,
   ClusterMemberLocal,
+  CompactionReply,
   Control,
   DaemonConfig,
   DaemonConfigPatch,

@@ -241,6 +241,13 @@ export const MICROCLUSTER_ERRORS = {
     'The database has {database} MiB, for which a member needs {needed} MiB of memory, but this member has only {reachable} MiB, so inserts are rejected',
     'delete what is not needed, or give the members more memory',
   ),
+  /** See [Release the space of deleted data](../how-to/deploy.md#release-the-space-of-deleted-data). */
+  CANNOT_COMPACT: entry(409, 'Cannot compact the database: {reason}'),
+  NO_ROOM_TO_COMPACT: entry(
+    507,
+    'A compaction needs {needed} MiB of {resource} on {member}, but only {free} MiB are free',
+    'free some there, or delete more data first',
+  ),
   // Leadership transfer
   MEMBER_UNKNOWN: entry(404, 'There is no member {name}; the members are {names}'),
   NO_SUCCESSOR: entry(409, 'Cannot transfer leadership: {reason}'),

@@ -81,7 +81,8 @@ export const WARNING_EVENTS = {
     'A background diagnosis failed, so the start times of problems may be late. Run `microctl doctor`.',
   'disk-space-exhausted':
     'The disk is almost full, so the member stops replicating. Free some space.',
-  'disk-space-low': 'Free space is below the minimum, so writes are rejected. Free some space.',
+  'disk-space-low':
+    'Free space is below the minimum, so the member is not ready, and rejects writes except deletes. Free some space.',
   'entity-mismatch':
     'An entity does not match its table. [Add the missing migration](../how-to/add-a-migration.md).',
   'exposed-key-not-remembered':
@@ -182,6 +183,8 @@ export const WARNING_EVENTS = {
     'An [environment variable](environment.md) is unknown, or a group of settings is incomplete.',
   'shutdown-hook-abandoned':
     'A shutdown hook did not finish while background work awaited a closed database. The queue delivers the job again.',
+  'spare-refresh-failed':
+    'This spare could not check or replace its copy of the database after a compaction. The next round retries.',
   'start-delayed':
     'This member found no quorum within `timeouts.ready`, and keeps waiting. Run `microctl doctor` here and on another member.',
   'start-hooks-slow':

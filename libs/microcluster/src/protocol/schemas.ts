@@ -63,6 +63,15 @@ export const removalReplySchema = goObject({
 });
 export type RemovalReply = z.output<typeof removalReplySchema>;
 
+/** Reply to `POST /core/1.0/database/compact`. Sizes are in bytes. */
+export const compactionReplySchema = z.object({
+  size_before: z.number(),
+  size_after: z.number(),
+  /** The members that have not released the space yet, usually because they are offline. They do so by themselves. */
+  pending: z.array(z.string()),
+});
+export type CompactionReply = z.output<typeof compactionReplySchema>;
+
 /** Body of `POST /core/1.0/leader`. It is strict, because a misspelled field would transfer to any voter. */
 export const leaderRequestSchema = z.strictObject({ member: z.string().nullish() });
 

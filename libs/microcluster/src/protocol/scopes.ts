@@ -33,7 +33,7 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
     preset: 'operator',
   },
   'data:read': { description: "Browse the application's tables" },
-  sql: { description: 'Run any SQL statement, and import data' },
+  sql: { description: 'Run any SQL statement, import data, and compact the database' },
   backup: { description: 'Download backups' },
   restore: { description: "Replace the cluster's data with a backup" },
   members: { description: 'Issue and read join tokens, remove members, and repair trust' },

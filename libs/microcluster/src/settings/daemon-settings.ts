@@ -330,9 +330,9 @@ export interface DynamicSettings {
   /** Opens the [management server](#management). Default: none, unless the environment or a library names an address. */
   readonly management?: ManagementArgs;
   /**
-   * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes are rejected. 0
-   * disables the check. With a low value, a full disk can prevent the member from starting. Default 67,108,864 (64
-   * MiB). At most a tenth of the file system is reserved.
+   * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes other than
+   * deletes are rejected. 0 disables the check. With a low value, a full disk can prevent the member from starting.
+   * Default 67,108,864 (64 MiB). At most a tenth of the file system is reserved.
    */
   readonly minimumFreeBytes?: number;
   /**

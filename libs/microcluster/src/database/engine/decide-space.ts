@@ -10,7 +10,7 @@ export interface DiskSpace {
 
 /**
  * - `enough`: normal operation.
- * - `low`: this member rejects new writes.
+ * - `low`: this member rejects new writes, except deletes.
  * - `exhausted`: entries that the leader replicates might not fit, so this node must stop following.
  */
 export type SpaceState = 'enough' | 'low' | 'exhausted';
@@ -27,6 +27,11 @@ export function reserveOf({ size }: DiskSpace, minimumFreeBytes: number): number
   return Math.min(minimumFreeBytes, Math.floor(size * MAX_RESERVE_SHARE));
 }
 
+/** The free space below which the state is `exhausted`. */
+export function exhaustedBelow(space: DiskSpace, minimumFreeBytes: number): number {
+  return Math.ceil(reserveOf(space, minimumFreeBytes) * (1 - REPLICATION_SHARE));
+}
+
 /** The state that follows `before` when the file system has `space`. */
 export function decideSpace(
   before: SpaceState,
@@ -34,7 +39,7 @@ export function decideSpace(
   minimumFreeBytes: number,
 ): SpaceState {
   const reserve = reserveOf(space, minimumFreeBytes);
-  if (space.free < reserve * (1 - REPLICATION_SHARE)) return 'exhausted';
+  if (space.free < exhaustedBelow(space, minimumFreeBytes)) return 'exhausted';
   if (before === 'enough') return space.free < reserve ? 'low' : 'enough';
   // Keep the previous state until the free space has passed the hysteresis.
   return space.free < reserve * HYSTERESIS ? before : 'enough';

@@ -8,14 +8,24 @@ import {
   type Dial,
   type TunnelTrust,
 } from '@microcluster/dqlite';
-import { dialPinned, routeTo, watchLostPeer } from '@microcluster/dqlite/internal';
+import {
+  compactDatabase,
+  dialPinned,
+  LeaderConnector,
+  routeTo,
+  watchLostPeer,
+} from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from '../sql/bulk-transaction.js';
+import { CompactionTable } from '../tables/compaction-table.js';
+import { exhaustedBelow } from './decide-space.js';
 import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
-import type { SpaceGuard } from './space-guard.js';
+import { readSpace, type SpaceGuard } from './space-guard.js';
+import { SpareRefresh } from './spare-refresh.js';
 import { handleFullDisk } from './full-disk.js';
 
 /** The name of the only database in dqlite (protocol.md, "Tables"). */
@@ -54,6 +64,7 @@ export async function openDqlite(
     return watchLostPeer(stream);
   };
   const timeout = timeLimit(args.timeouts.ready);
+  let spare: SpareRefresh | undefined;
   const app = await DqliteApp.open(
     {
       directory: options.directory,
@@ -66,11 +77,14 @@ export async function openDqlite(
       networkLatencyMs: args.networkLatencyMs,
       failureDomain: args.failureDomain,
       adjustIntervalMs: args.heartbeatIntervalMs,
+      reservedBytes: exhaustedBelow(await readSpace(options.directory), args.minimumFreeBytes),
       onEvent: ({ type, ...fields }) => {
         args.logger.log({ event: `database-${type}`, ...fields });
       },
-      onRound: ({ isLeader, leader, members }) =>
-        onRound({ isLeader, leader: leader.address, members }),
+      onRound: ({ isLeader, leader, members }) => {
+        spare?.onRound(members);
+        return onRound({ isLeader, leader: leader.address, members });
+      },
     },
     { signal: anySignal(options.signal, timeout) },
   ).catch(explainTimeout(timeout, args));
@@ -87,6 +101,7 @@ export async function openDqlite(
     sql,
     logger,
   });
+  spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
   return {
     name: 'dqlite',
@@ -102,7 +117,19 @@ export async function openDqlite(
     get stalls() {
       return host.stalls;
     },
-    sql: guardedEngine(sql, guard, memory),
+    sql: guardedEngine(sql, {
+      space: guard,
+      growth: memory,
+      survivesFullDisk: () => host.library?.managesSpace === true,
+    }),
+    space: guard,
+    async compact(signal) {
+      const connector = new LeaderConnector({ dial, servers: () => app.knownMembers });
+      const wait = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
+      const index = await compactDatabase(connector, DATABASE_NAME, wait);
+      await new CompactionTable(sql, { signal }).write(index);
+      return index;
+    },
     async ready(signal) {
       await app.ready(anySignal(signal, timeout)).catch(async (error: unknown) => {
         const { plan } = options;
@@ -145,6 +172,7 @@ export async function openDqlite(
     async close() {
       await guard.close();
       await memory.close();
+      await spare.close();
       await sql.close();
       await app.close();
     },

@@ -10,6 +10,7 @@ import type {
   TunnelTrust,
 } from '@microcluster/dqlite';
 import type { EngineName } from '../../settings/daemon-settings.js';
+import type { WriteGate } from './guarded-engine.js';
 
 /** How the engine starts. */
 export type OpenPlan =
@@ -72,6 +73,14 @@ export interface OpenEngine {
   readonly stalls?: StallReport | undefined;
   /** The SQL engine for the data sources. */
   readonly sql: SqlEngine;
+  /** Whether this member's disk has room for writes. */
+  readonly space: WriteGate;
+  /**
+   * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
+   *
+   * @returns the Raft index of the compaction
+   */
+  readonly compact?: (signal: AbortSignal) => Promise<number>;
   /**
    * Resolves when the node has joined the cluster and assumed its role. Its peers must be able to reach it meanwhile.
    */

@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { canMount, SmallDisk } from '../../../../dqlite/src/native/small-disk.fixture.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { decideSpace, reserveOf } from './decide-space.js';
 import { guardedEngine } from './guarded-engine.js';
@@ -39,6 +39,7 @@ describe('an engine on a disk that fills up', () => {
   let guard: SpaceGuard;
   let free: number;
   let timesLow = 0;
+  let survivesFullDisk: boolean;
 
   beforeEach(async () => {
     directory = await mkdtemp(path.join(tmpdir(), 'space-'));
@@ -54,7 +55,11 @@ describe('an engine on a disk that fills up', () => {
     guard.onLow(() => {
       timesLow += 1;
     });
-    engine = guardedEngine(new SqliteEngine({ file: path.join(directory, 'db') }), guard);
+    survivesFullDisk = true;
+    engine = guardedEngine(new SqliteEngine({ file: path.join(directory, 'db') }), {
+      space: guard,
+      survivesFullDisk: () => survivesFullDisk,
+    });
     await engine.open();
     await engine.run('CREATE TABLE t (v INTEGER)');
   });
@@ -70,7 +75,32 @@ describe('an engine on a disk that fills up', () => {
     await expect.poll(() => timesLow).toBe(1);
   };
 
-  it('rejects every kind of write with the directory and a remedy, and still serves reads', async () => {
+  it('accepts deletes, also in a transaction and in a batch', async () => {
+    await engine.run('INSERT INTO t VALUES (1), (2), (3)');
+    await filled();
+
+    await engine.run('DELETE FROM t WHERE v = 1');
+    await engine.run('SELECT 1', [], {
+      batch: [{ sql: 'DELETE FROM t WHERE v = 2', parameters: [] }],
+    });
+    const connection = await engine.acquire({ write: true });
+    await connection.begin('immediate');
+    expect((await connection.run('SELECT v FROM t')).rows).toEqual([[3]]);
+    await connection.run('DROP TABLE t');
+    await connection.commit();
+    await connection.release();
+
+    expect((await engine.run('SELECT name FROM sqlite_master')).rows).toEqual([]);
+  });
+
+  it('rejects deletes too if the engine could fill the disk with one', async () => {
+    survivesFullDisk = false;
+    await filled();
+
+    await expect(engine.run('DELETE FROM t')).rejects.toMatchObject({ code: 'DISK_FULL' });
+  });
+
+  it('rejects every other write with the directory and a remedy, and still serves reads', async () => {
     await insert();
     const connection = await engine.acquire();
     await filled();
@@ -80,12 +110,18 @@ describe('an engine on a disk that fills up', () => {
       message: `The file system of ${directory} has only 5 MiB left, of which 64 MiB are kept free, so writes are rejected; delete what is not needed, or enlarge it`,
     };
     await expect(insert()).rejects.toMatchObject(rejection);
-    const batch = ['SELECT 1', 'DELETE FROM t'].map((sql) => ({ sql, parameters: [] }));
+    const batch = ['SELECT 1', 'DELETE FROM t', 'UPDATE t SET v = 2'].map((sql) => ({
+      sql,
+      parameters: [],
+    }));
     await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject(rejection);
     await engine.run('SELECT 1', [], { batch: batch.slice(0, 1) });
-    await expect(connection.run('DELETE FROM t')).rejects.toMatchObject(rejection);
-    await expect(connection.begin('immediate')).rejects.toMatchObject(rejection);
-    await expect(engine.acquire({ write: true })).rejects.toMatchObject(rejection);
+    await expect(connection.run('CREATE TABLE u (v)')).rejects.toMatchObject(rejection);
+    for (const mode of ['immediate', 'deferred'] as const) {
+      await connection.begin(mode);
+      await expect(connection.run('UPDATE t SET v = 2')).rejects.toMatchObject(rejection);
+      await connection.rollback();
+    }
     expect((await engine.run('SELECT count(*) FROM t')).rows).toEqual([[1]]);
     expect((await connection.run('PRAGMA integrity_check')).rows).toEqual([['ok']]);
     await connection.release();
@@ -110,10 +146,10 @@ describe('an engine on a disk that fills up', () => {
   });
 });
 
-describe.skipIf(process.getuid?.() !== 0)('a real file system of 32 MiB', () => {
+describe.runIf(canMount)('a real file system of 32 MiB', () => {
   it('is detected as full, and then as having space again', async () => {
     const directory = await mkdtemp(path.join(tmpdir(), 'space-'));
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', directory]);
+    const disk = new SmallDisk(directory, 32);
     const guard = new SpaceGuard({
       directory,
       minimumFreeBytes: 64 * MIB,
@@ -129,15 +165,35 @@ describe.skipIf(process.getuid?.() !== 0)('a real file system of 32 MiB', () => 
       }
     };
     try {
-      const file = path.join(directory, 'filler');
-      await writeFile(file, Buffer.alloc(30 * MIB));
+      disk.leave(2);
       await expect.poll(spaceStatus).toContain('has only 2 MiB left, of which 4 MiB are kept free');
-      await rm(file);
+      disk.clear();
       await expect.poll(spaceStatus).toBe('space');
     } finally {
       await guard.close();
-      execFileSync('umount', [directory]);
+      disk[Symbol.dispose]();
       await rm(directory, { recursive: true });
     }
+  });
+});
+
+describe.runIf(canMount)('the embedded engine on a tight disk', () => {
+  it('empties a table that is larger than the free space', async () => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'space-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    using disk = new SmallDisk(directory, 32);
+    const file = path.join(directory, 'db');
+    let engine = new SqliteEngine({ file });
+    await engine.open();
+    await engine.run('CREATE TABLE t AS SELECT randomblob(8000000)');
+    // Closing deletes the WAL, whose space the delete would reuse.
+    await engine.close();
+    engine = new SqliteEngine({ file });
+    await engine.open();
+    disk.leave(1);
+
+    expect(await engine.run('DELETE FROM t').finally(() => engine.close())).toMatchObject({
+      rowsAffected: 1,
+    });
   });
 });

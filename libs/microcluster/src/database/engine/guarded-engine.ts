@@ -1,6 +1,6 @@
 /**
  * An SQL engine that rejects new writes while the disk is nearly full, and new rows while memory is low. A transaction
- * that began before the disk filled up may finish.
+ * that began before the disk filled up may finish. Deletes pass, because they are the way out of both conditions.
  */
 import type {
   SqlAcquireOptions,
@@ -18,6 +18,7 @@ import { foldName } from '../sql/sql-literals.js';
 
 /** Checked before each write. */
 export interface WriteGate {
+  readonly hasSpace: boolean;
   /** @throws if writes are currently not allowed */
   requireSpace(): void;
 }
@@ -31,22 +32,23 @@ export interface GrowthGate {
   requireMemory(): void;
 }
 
-const UNLIMITED_GROWTH: GrowthGate = { isMemoryLow: false, requireMemory: () => undefined };
+export interface Gates {
+  readonly space: WriteGate;
+  /** Default: no limit. */
+  readonly growth?: GrowthGate;
+  /** Whether the engine itself rejects a write that does not fit on the disk. If not, deletes need `space` too. */
+  readonly survivesFullDisk: () => boolean;
+}
 
-/** Wraps `engine`, so that writes must pass `gate`, and inserts must also pass `growth`. */
-export function guardedEngine(
-  engine: SqlEngine,
-  gate: WriteGate,
-  growth: GrowthGate = UNLIMITED_GROWTH,
-): SqlEngine {
-  return new GuardedEngine(engine, gate, growth);
+/** Wraps `engine`, so that writes must pass the gates. */
+export function guardedEngine(engine: SqlEngine, gates: Gates): SqlEngine {
+  return new GuardedEngine(engine, gates);
 }
 
 class GuardedEngine extends ForwardingEngine {
   constructor(
     inner: SqlEngine,
-    private readonly gate: WriteGate,
-    private readonly growth: GrowthGate,
+    private readonly gates: Gates,
   ) {
     super(inner);
   }
@@ -56,21 +58,22 @@ class GuardedEngine extends ForwardingEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, options, false, this.gate, this.growth);
+    requireRoomFor(sql, options, false, this.gates);
     return super.run(sql, parameters, options);
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    if (options?.write === true) this.gate.requireSpace();
-    return new GuardedConnection(await super.acquire(options), this.gate, this.growth);
+    return new GuardedConnection(await super.acquire(options), this.gates);
   }
 }
 
+/** A transaction can always begin, because it may only delete. Its statements are checked instead. */
 class GuardedConnection extends ForwardingConnection {
+  private hasBegunWithSpace = false;
+
   constructor(
     inner: SqlConnection,
-    private readonly gate: WriteGate,
-    private readonly growth: GrowthGate,
+    private readonly gates: Gates,
   ) {
     super(inner);
   }
@@ -80,34 +83,44 @@ class GuardedConnection extends ForwardingConnection {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, options, this.inTransaction, this.gate, this.growth);
+    // The statement may be a BEGIN.
+    if (!this.inTransaction) this.hasBegunWithSpace = this.gates.space.hasSpace;
+    requireRoomFor(sql, options, this.hasBegunWithSpace, this.gates);
     return super.run(sql, parameters, options);
   }
 
-  override async begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    if (mode === 'immediate') this.gate.requireSpace();
+  override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
+    this.hasBegunWithSpace = this.gates.space.hasSpace;
     return super.begin(mode, options);
   }
 }
 
-/** @throws if a gate rejects the statement. Statements in an open transaction skip the disk check. */
+/** @throws if a gate rejects the statement */
 function requireRoomFor(
   sql: string,
   options: SqlRunOptions | undefined,
-  inTransaction: boolean,
-  gate: WriteGate,
-  growth: GrowthGate,
+  mayUseReserve: boolean,
+  { space, growth, survivesFullDisk }: Gates,
 ): void {
+  const lacksSpace = !mayUseReserve && !space.hasSpace;
+  if (!lacksSpace && growth?.isMemoryLow !== true) return;
   const statements = options?.batch ?? [{ sql }, ...(options?.followedBy ?? [])];
-  if (!inTransaction && statements.some((next) => isWrite(next.sql))) gate.requireSpace();
-  if (!growth.isMemoryLow) return;
+  const needsSpace = (next: string): boolean =>
+    isWrite(next) && !(isDelete(next) && survivesFullDisk());
+  if (lacksSpace && statements.some((next) => needsSpace(next.sql))) space.requireSpace();
+  if (growth?.isMemoryLow !== true) return;
   if (statements.some((next) => addsRows(next.sql, growth.exemptTables))) growth.requireMemory();
 }
 
 /** Whether the statement appends to the Raft log. A PRAGMA, for example, does not. */
 function isWrite(sql: string): boolean {
-  const { kind, writes } = classify(sql);
-  return kind === 'write' || kind === 'ddl' || (kind === 'begin' && writes);
+  const { kind } = classify(sql);
+  return kind === 'write' || kind === 'ddl';
+}
+
+function isDelete(sql: string): boolean {
+  const { verb } = classify(sql);
+  return verb === 'DELETE' || verb === 'DROP';
 }
 
 /**

@@ -53,7 +53,11 @@ describe('a database that outgrows the available memory', () => {
       exemptTables: ['Leases'],
       read: () => Promise.resolve({ used: 4 * MIB, available }),
     });
-    engine = guardedEngine(sql, { requireSpace: () => undefined }, guard);
+    engine = guardedEngine(sql, {
+      space: { hasSpace: true, requireSpace: () => undefined },
+      growth: guard,
+      survivesFullDisk: () => true,
+    });
     await engine.open();
     await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY, body BLOB)');
     await engine.run('CREATE TABLE core_token_records (name TEXT)');

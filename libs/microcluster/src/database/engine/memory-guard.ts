@@ -3,6 +3,7 @@ import type { SqlExecutor } from '@microcluster/dqlite';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { readDatabaseSize } from './database-size.js';
 import { lacksMemory, MEMORY_FACTOR, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
 
@@ -14,8 +15,6 @@ const STATEMENT_TIMEOUT_MS = 5000;
 const MEBIBYTE = 1024 * 1024;
 /** More than a growing database can use up in one interval. */
 const SPARE_BYTES_PER_INTERVAL = 512 * MEBIBYTE;
-const SIZES = `SELECT page_count * page_size, freelist_count * page_size
-  FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
 export interface MemoryGuardDeps {
   /** The id of the database process, if one is running. */
@@ -97,9 +96,8 @@ export class MemoryGuard {
     this.spareBytes = reachable - used * MEMORY_FACTOR;
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
     const { signal } = this.closing;
-    const { rows } = await sql.run(SIZES, [], { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
-    const [database, reusable] = (rows[0] ?? []).map(Number);
-    return { reachable, database: database ?? 0, reusable: reusable ?? 0 };
+    const size = await readDatabaseSize(sql, { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
+    return { reachable, database: size.total, reusable: size.free };
   }
 
   private logChange(isMemoryLow: boolean, use: MemoryUse | undefined): void {

@@ -34,6 +34,11 @@ export class SpaceGuard {
     this.running = deps.minimumFreeBytes > 0 ? this.poll() : Promise.resolve();
   }
 
+  /** Whether the member accepts writes. */
+  get hasSpace(): boolean {
+    return this.state === 'enough';
+  }
+
   /** Calls `listener` each time the space becomes low. */
   onLow(listener: () => void): void {
     this.lowListeners.add(listener);
@@ -54,7 +59,7 @@ export class SpaceGuard {
    * @throws MicroclusterError `DISK_FULL` while the space is low
    */
   requireSpace(cause?: unknown): void {
-    if (this.state === 'enough') return;
+    if (this.hasSpace) return;
     const { directory, minimumFreeBytes } = this.deps;
     const free = Math.floor(this.space.free / MEBIBYTE);
     const minimum = Math.ceil(reserveOf(this.space, minimumFreeBytes) / MEBIBYTE);

@@ -2,6 +2,7 @@
 import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import type { SqlEngine } from '@microcluster/dqlite';
+import { readDatabaseSize } from '../engine/database-size.js';
 
 /**
  * A node stores the contents in both its Raft log and a snapshot, and then does the same with the migrations' writes.
@@ -36,12 +37,10 @@ export async function measureResources(
   sql: SqlEngine,
   reserved: number,
 ): Promise<Resources> {
-  const { rows } = await sql.run(
-    'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size',
-  );
+  const { total, free } = await readDatabaseSize(sql);
   const { bavail, bsize } = await statfs(directory);
   return {
-    database: Number(rows[0]?.[0]),
+    database: total - free,
     disk: Math.max(0, bavail * bsize - reserved),
     memory: freemem(),
   };

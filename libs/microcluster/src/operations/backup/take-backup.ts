@@ -6,6 +6,7 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { readDatabaseSize } from '../../database/engine/database-size.js';
 import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
@@ -156,10 +157,8 @@ async function* withoutExcludedRows(
 }
 
 async function requireDiskSpace({ sql, stateDir, minimumFreeBytes }: BackupSource): Promise<void> {
-  const { rows } = await sql.run(
-    'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size',
-  );
-  const database = Number(rows[0]?.[0]);
+  const size = await readDatabaseSize(sql);
+  const database = size.total - size.free;
   const { bavail, blocks, bsize } = await statfs(stateDir);
   const disk = { free: bavail * bsize, size: blocks * bsize };
   const usable = disk.free - reserveOf(disk, minimumFreeBytes);

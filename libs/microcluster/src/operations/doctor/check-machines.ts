@@ -1,4 +1,5 @@
 /** Checks the members' disk space. */
+import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { reportersOf, type Reporter } from './fact-queries.js';
@@ -9,23 +10,29 @@ const FREE_WARNING = { fraction: 0.1, bytes: 1024 * MIB };
 const FREE_CRITICAL = { fraction: 0.02, bytes: 128 * MIB };
 
 export function checkMachines(facts: Facts): Finding[] {
-  return reportersOf(facts).flatMap((reporter) => disk(reporter));
+  return reportersOf(facts).flatMap(disk);
 }
 
-function disk({ name, report }: Reporter): Finding[] {
-  const { disk_free: free, disk_total: total } = report;
+function disk({ name, address, report }: Reporter): Finding[] {
+  const { disk_free: free, disk_total: total, database_size: database = 0 } = report;
   if (total === 0) return [];
   const below = (limit: { fraction: number; bytes: number }) =>
     free < Math.min(limit.fraction * total, limit.bytes);
-  if (!below(FREE_WARNING)) return [];
+  const isFull = report.disk_full === true;
+  const rejected = sameAddress(report.leader, address) ? (report.rejected_write_size ?? 0) : 0;
+  const consequence =
+    (isFull && 'it rejects writes') ||
+    (rejected > 0 && `a write of ${Math.ceil(rejected / MIB)} MiB did not fit`) ||
+    (below(FREE_WARNING) && 'its database stops if the disk fills up') ||
+    (free < database &&
+      `a snapshot or a large write can need the database's size of ${Math.ceil(database / MIB)} MiB`);
+  if (consequence === false) return [];
   return [
     {
-      severity: below(FREE_CRITICAL) ? 'critical' : 'warning',
+      severity: isFull || below(FREE_CRITICAL) ? 'critical' : 'warning',
       check: 'disk',
       member: name,
-      problem:
-        `The disk of ${name} has ${Math.floor(free / MIB)} MiB free of ${Math.floor(total / MIB)} MiB; its ` +
-        'database stops if the disk fills up',
+      problem: `The disk of ${name} has ${Math.floor(free / MIB)} MiB free of ${Math.floor(total / MIB)} MiB; ${consequence}`,
       repair: `On ${name}, free space on the file system of the state directory`,
     },
   ];

@@ -676,6 +676,38 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    when: 'disks have some space, but not enough for their members',
+    facts: healthy(
+      members(
+        machine(1, reported(report(1, { disk_free: 2 ** 31, rejected_write_size: 2 ** 32 }))),
+        machine(2, reported(report(2, { disk_free: 2 ** 31, disk_full: true }))),
+        machine(3, reported(report(3, { disk_free: 2 ** 31, database_size: 2 ** 32 }))),
+      ),
+    ),
+    found: [
+      { severity: 'critical', member: 'c2', problem: expect.stringContaining('it rejects writes') },
+      {
+        severity: 'warning',
+        member: 'c1',
+        problem: expect.stringContaining('4096 MiB did not fit'),
+      },
+      { severity: 'warning', member: 'c3', problem: expect.stringContaining('size of 4096 MiB') },
+    ],
+  },
+  ...[
+    { size: 244, free: 243, isSuggested: true },
+    { size: 244, free: 100, isSuggested: false },
+    { size: 2, free: 1.9, isSuggested: false },
+  ].map(({ size, free, isSuggested }) => {
+    const sizes = { database_size: size * 2 ** 20, database_free: free * 2 ** 20 };
+    const repair = expect.stringMatching(/run: microctl .* database compact$/);
+    return {
+      when: `${free} MiB of a database of ${size} MiB are free`,
+      facts: healthy(members(...[1, 2, 3].map((at) => machine(at, reported(report(at, sizes)))))),
+      found: isSuggested ? [{ severity: 'info' as const, member: '', repair }] : [],
+    };
+  }),
+  {
     when: 'members reject the request or have no report endpoint',
     facts: healthy(
       members(

@@ -8,6 +8,7 @@ import { checkEntities } from './check-entities.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
+import { checkFreePages } from './check-free-pages.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkOnlineUpgrade } from './check-online-upgrade.js';
@@ -49,6 +50,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkVirtualAddress,
   checkVersions,
   checkBackups,
+  checkFreePages,
   checkMembership,
   checkExposedKeys,
   checkLibraries,

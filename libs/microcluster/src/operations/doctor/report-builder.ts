@@ -1,5 +1,4 @@
 /** Builds this member's report for the doctor. Fields that cannot be read are left empty. */
-import { statfs } from 'node:fs/promises';
 import { totalmem } from 'node:os';
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
@@ -11,9 +10,11 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import type { ClusterRecords, Tables } from '../../cluster/records/cluster-records.js';
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { readDatabaseSize, readRejectedBytes } from '../../database/engine/database-size.js';
 import type { EngineView } from '../../database/engine/engine-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
 import { memberMemory } from '../../database/engine/process-memory.js';
+import { readSpace } from '../../database/engine/space-guard.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
@@ -37,13 +38,12 @@ import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 export const DATABASE_TIMEOUT_MS = 3_000;
 /** A query that times out closes its connection, and a busy leader would get new ones from all members. */
 const DATABASE_TIMEOUT_MS_PER_MEMBER = 400;
-const DATABASE_SIZE = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size';
+
+type Sizes = Pick<MemberReport, 'database_size' | 'database_free' | 'rejected_write_size'>;
 
 /** The parts of a report that depend on the leader. */
-interface ClusterPart extends Pick<
-  MemberReport,
-  'leader' | 'nodes' | 'database_size' | 'entity_mismatches' | 'upgrade'
-> {
+interface ClusterPart
+  extends Pick<MemberReport, 'leader' | 'nodes' | 'entity_mismatches' | 'upgrade'>, Sizes {
   readonly exposures: readonly Exposure[];
   readonly findings: ReportedFinding[];
 }
@@ -184,7 +184,7 @@ export class ReportBuilder {
       nodes: (view?.members ?? []).map(({ id, address, role }) => ({ id, address, role })),
       exposures: exposures ?? [],
       findings: findings ?? [],
-      ...(size !== undefined && { database_size: size }),
+      ...size,
       ...(mismatches.length > 0 && { entity_mismatches: mismatches }),
       ...(upgrade !== undefined && { upgrade }),
     };
@@ -208,10 +208,16 @@ export class ReportBuilder {
     return this.deps.records.read(read, { signal: this.queryLimit() });
   }
 
-  private async readSize(): Promise<number> {
+  private async readSize(): Promise<Sizes> {
+    const { sql, library } = this.deps.runtime.opened;
     const options = { signal: this.queryLimit(), internal: true };
-    const { rows } = await this.deps.runtime.opened.sql.run(DATABASE_SIZE, [], options);
-    return Number(rows[0]?.[0]);
+    const { total, free } = await readDatabaseSize(sql, options);
+    const rejected = await readRejectedBytes(sql, options);
+    return {
+      database_size: total,
+      ...(library?.managesSpace === true && { database_free: free }),
+      ...(rejected > 0 && { rejected_write_size: rejected }),
+    };
   }
 
   private queryLimit(): AbortSignal {
@@ -276,12 +282,13 @@ export class ReportBuilder {
     }
   }
 
-  private async disk(): Promise<Pick<MemberReport, 'disk_free' | 'disk_total'>> {
-    try {
-      const { bavail, blocks, bsize } = await statfs(this.deps.state.path);
-      return { disk_free: bavail * bsize, disk_total: blocks * bsize };
-    } catch {
-      return { disk_free: 0, disk_total: 0 };
-    }
+  /** The database directory can be a mount point, and does not exist before initialization. */
+  private async disk(): Promise<Pick<MemberReport, 'disk_free' | 'disk_total' | 'disk_full'>> {
+    const { state, runtime } = this.deps;
+    const read = await Promise.allSettled([state.path, state.databasePath].map(readSpace));
+    const spaces = read.flatMap((space) => (space.status === 'fulfilled' ? [space.value] : []));
+    const [{ free, size } = { free: 0, size: 0 }] = spaces.toSorted((a, b) => a.free - b.free);
+    const isFull = runtime.isOpen && !runtime.opened.space.hasSpace;
+    return { disk_free: free, disk_total: size, ...(isFull && { disk_full: true }) };
   }
 }

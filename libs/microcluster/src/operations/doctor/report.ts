@@ -124,9 +124,11 @@ export const memberReportSchema = goObject({
   certificates: z.array(certificateSchema),
   /** Keys in use that may be compromised. Earlier releases omit this field. */
   exposed_keys: z.array(exposedKeySchema).default([]),
-  /** The free and total bytes of the state directory's file system. */
+  /** The free and total bytes of the state directory's file system, or of the database's if that has less free. */
   disk_free: countSchema,
   disk_total: countSchema,
+  /** Present while the member rejects writes because its disk is full. Earlier releases omit it. */
+  disk_full: z.boolean().optional(),
   /** In bytes. Absent if it cannot be read, and in the reports of earlier releases. */
   memory: z
     .object({
@@ -142,6 +144,10 @@ export const memberReportSchema = goObject({
     .optional(),
   /** The last known size of the database in bytes. Absent while it is closed, and in the reports of earlier releases. */
   database_size: countSchema.optional(),
+  /** The part of `database_size` that a compaction would release. Absent if the member's engine cannot compact. */
+  database_free: countSchema.optional(),
+  /** The size of a recent write that still does not fit on the leader's disk. Absent if there is none. */
+  rejected_write_size: countSchema.optional(),
   /** The names of the release's features. This field and the next two are absent if they would be empty. */
   features: z.array(textSchema).optional(),
   /** The members whose upgrade this member is waiting for. */

@@ -35,6 +35,7 @@ describe('readiness', () => {
         { name: 'database', status: 'ok', reason: 'Database is online' },
         { name: 'leader', status: 'ok', reason: 'the leader is 10.0.0.1:8443' },
         { name: 'query', status: 'ok', reason: 'the leader responded to a query in 2 ms' },
+        { name: 'disk', status: 'ok', reason: 'no full disk blocks writes' },
         {
           name: 'listener',
           status: 'ok',
@@ -51,6 +52,7 @@ describe('readiness', () => {
 
   it.each<[string, Partial<ReadyFacts>, string]>([
     ['is shutting down', { isShuttingDown: true }, 'daemon: the daemon is shutting down'],
+    ['has a full disk', { fullDisk: 'it is full' }, 'disk: it is full'],
     ['is starting', { hasStarted: false }, 'daemon: the daemon is still starting'],
     [
       'has no database',

@@ -30,6 +30,8 @@ export interface ReadyFacts {
   readonly leader: Outcome<string>;
   /** The duration of a test query, in milliseconds. */
   readonly query: Outcome<number>;
+  /** Why a disk keeps this member from writing, if one does. */
+  readonly fullDisk?: string | undefined;
   /** Whether the listener at the member's address accepts connections. */
   readonly isListening: boolean;
   /** Why this machine no longer has the member's address, if it has lost it. */
@@ -67,6 +69,9 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('database', facts.database.text),
     leaderCheck(facts.leader),
     queryCheck(facts.query),
+    facts.fullDisk === undefined
+      ? ok('disk', 'no full disk blocks writes')
+      : failed('disk', facts.fullDisk),
     listenerCheck(facts),
     certificatesCheck(facts),
   ];

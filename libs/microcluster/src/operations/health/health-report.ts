@@ -4,8 +4,8 @@ import { z } from 'zod';
 /** The outcome of one check. */
 export interface HealthCheck {
   /**
-   * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `listener`, `certificates`,
-   * `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `releases`, or the name of a library's
+   * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `disk`, `listener`,
+   * `certificates`, `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `releases`, or the name of a library's
    * `@ReadinessCheck()`.
    */
   readonly name: string;

@@ -4,12 +4,15 @@ import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { readRejectedBytes } from '../../database/engine/database-size.js';
 import { errorMessage } from '../../errors/causes.js';
 import { decideLive, decideReady, decideWaiting, type Outcome } from './decide-health.js';
 import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 
 /** How long a report is reused. The endpoints are unauthenticated, so their cost must be bounded. */
 const CACHE_TTL_MS = 500;
+/** A few rows with their indexes. A larger write that does not fit says nothing about the others. */
+const SMALL_WRITE_BYTES = 64 * 1024;
 
 export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
@@ -17,7 +20,7 @@ export interface HealthDeps {
     readonly isOpen: boolean;
     readonly opened: Pick<
       MemberRuntime['opened'],
-      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql'
+      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql' | 'space'
     >;
   };
   readonly formation?: Pick<FormationStatus, 'waiting'>;
@@ -84,9 +87,10 @@ export class Health {
 
   private async checkReadiness(): Promise<HealthReport> {
     const { daemon, isListening, certificates, extraChecks } = this.deps;
-    const [leader, query, presented, lostAddress, extra = []] = await Promise.all([
+    const [leader, query, fullDisk, presented, lostAddress, extra = []] = await Promise.all([
       this.leader(),
       this.query(),
+      this.fullDisk(),
       outcomeOf(certificates()),
       this.deps.lostAddress?.(),
       daemon.databaseStatus().open ? extraChecks?.() : [],
@@ -99,6 +103,7 @@ export class Health {
         database: daemon.databaseStatus(),
         leader,
         query,
+        fullDisk,
         isListening: isListening(),
         lostAddress,
         certificates: presented,
@@ -118,6 +123,23 @@ export class Health {
       await sql.run('SELECT 1', [], { signal, internal: true });
       return performance.now() - startedAt;
     });
+  }
+
+  /** A leader that is the only voter cannot transfer leadership, so its disk can block the writes of all members. */
+  private async fullDisk(): Promise<string | undefined> {
+    const { runtime } = this.deps;
+    try {
+      if (runtime.isOpen) runtime.opened.space.requireSpace();
+    } catch (error) {
+      return errorMessage(error);
+    }
+    const rejected = await this.probe(({ sql }, signal) =>
+      readRejectedBytes(sql, { signal, internal: true }),
+    );
+    const bytes = rejected.kind === 'succeeded' ? rejected.value : 0;
+    return bytes > 0 && bytes <= SMALL_WRITE_BYTES
+      ? "even small writes do not fit on the leader's disk; free space there"
+      : undefined;
   }
 
   /** Runs `call` if the application may use the database. */

@@ -1,0 +1,70 @@
+/**
+ * Replaces a spare's copy of the database after a compaction. A former voter or stand-by keeps its copy, but receives no
+ * entries, so it would never release that space.
+ */
+import type { DqliteApp, DqliteProcess, NodeInfo, SqlExecutor } from '@microcluster/dqlite';
+import { oldestStoredIndex, SMALLEST_REPLICATED_CLUSTER } from '@microcluster/dqlite/internal';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import type { EventLogger } from '../../errors/log-events.js';
+import { CompactionTable } from '../tables/compaction-table.js';
+
+const STEP_TIMEOUT_MS = 30_000;
+
+export interface SpareRefreshDeps {
+  readonly app: Pick<DqliteApp, 'id' | 'assign'>;
+  readonly host: Pick<DqliteProcess, 'status'>;
+  readonly sql: Pick<SqlExecutor, 'run'>;
+  readonly directory: string;
+  readonly logger: Pick<EventLogger, 'log' | 'warn'>;
+}
+
+/**
+ * The spare becomes a stand-by until the leader has sent it a snapshot. It must not delete its files instead, because the
+ * leader may promote it at any moment, and relies on the entries that it has acknowledged.
+ */
+export class SpareRefresh {
+  private isPromoted = false;
+  private running: Promise<void> | undefined;
+  private readonly closing = new AbortController();
+
+  constructor(private readonly deps: SpareRefreshDeps) {}
+
+  /** Takes the next step in the background, because a role change waits for the round that calls this. */
+  onRound(members: readonly NodeInfo[]): void {
+    this.running ??= this.step(members)
+      .catch((error: unknown) => {
+        if (!this.closing.signal.aborted)
+          this.deps.logger.warn({ event: 'spare-refresh-failed', error });
+      })
+      .finally(() => {
+        this.running = undefined;
+      });
+  }
+
+  async close(): Promise<void> {
+    this.closing.abort();
+    await this.running;
+  }
+
+  private async step(members: readonly NodeInfo[]): Promise<void> {
+    const { app, host, sql, directory, logger } = this.deps;
+    const role = members.find(({ id }) => id === app.id)?.role;
+    this.isPromoted &&= role === 'stand-by';
+    if (host.status !== 'running' || (role !== 'spare' && !this.isPromoted)) return;
+    const oldest = await oldestStoredIndex(directory);
+    if (oldest === undefined) return;
+    const signal = anySignal(this.closing.signal, timeLimit(STEP_TIMEOUT_MS));
+    const isOutdated =
+      oldest <= (await new CompactionTable(sql, { signal, internal: true }).read());
+    if (role === 'spare' && isOutdated) {
+      logger.log({ event: 'spare-refreshing' });
+      await app.assign(app.id, 'stand-by', signal);
+      this.isPromoted = true;
+    } else if (role === 'stand-by' && !isOutdated) {
+      // In a larger cluster, the leader demotes a surplus stand-by itself.
+      if (members.length < SMALLEST_REPLICATED_CLUSTER) await app.assign(app.id, 'spare', signal);
+      this.isPromoted = false;
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import type { MemberStorage } from '../../protocol/member-storage.js';
+import { requireCompactable, type CompactionMember } from './decide-compaction.js';
+
+const MIB = 2 ** 20;
+const DATA = 100 * MIB;
+const ROOMY: MemberStorage = {
+  engine: 'libdqlite 1.18.7 (pinned)',
+  can_compact: true,
+  disk_free: 1000 * MIB,
+  disk_minimum: 32 * MIB,
+  memory_available: 1000 * MIB,
+  oldest_index: 1,
+};
+const NO_COPY = { ...ROOMY, disk_free: 0, memory_available: 0, oldest_index: undefined };
+
+const withSecond = (role: CompactionMember['role'], storage: CompactionMember['storage']) => () =>
+  requireCompactable(DATA, [
+    { name: 'c1', role: 'voter', storage: ROOMY },
+    { name: 'c2', role, storage },
+  ]);
+
+describe('requireCompactable', () => {
+  it.each([
+    ['voter', 'unsupported', 'c2 runs an earlier release or Go Microcluster; upgrade it first'],
+    ['voter', 'unknown', 'c2 does not report its engine'],
+    [
+      'spare',
+      { ...NO_COPY, engine: 'libdqlite 1.11', can_compact: false },
+      'c2 runs libdqlite 1.11',
+    ],
+    ['voter', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2, but only 239 MiB'],
+    ['spare', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2'],
+    ['stand-by', { ...ROOMY, memory_available: 499 * MIB }, '500 MiB of memory on c2'],
+  ] as const)('rejects a %s with %j', (role, storage, message) => {
+    expect(withSecond(role, storage)).toThrow(message);
+  });
+
+  it.each([
+    ['voter', 'offline'],
+    ['voter', { ...ROOMY, disk_free: 240 * MIB, memory_available: 500 * MIB }],
+    ['spare', NO_COPY],
+  ] as const)('accepts a %s with %j', (role, storage) => {
+    expect(withSecond(role, storage)).not.toThrow();
+  });
+
+  it('lets the only voter use its whole disk', () => {
+    const storage = { ...ROOMY, disk_free: 2 * DATA };
+    expect(() => requireCompactable(DATA, [{ name: 'c1', role: 'voter', storage }])).not.toThrow();
+  });
+
+  it('rejects more data than one entry can hold', () => {
+    expect(() => requireCompactable(2001 * MIB, [])).toThrow('at most 2000 MiB');
+  });
+});

@@ -1,0 +1,73 @@
+/** Decides whether the members can take part in a compaction. Pure. */
+import type { NodeRole } from '@microcluster/dqlite';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { MemberStorage } from '../../protocol/member-storage.js';
+
+const MIB = 2 ** 20;
+/** A member stores the remaining data as an entry and as a snapshot, before it deletes its old files. */
+const DISK_FACTOR = 2;
+/** A leader holds the data in a temporary database, the page cache, the WAL and an entry. It was measured at up to 4.4. */
+const MEMORY_FACTOR = 5;
+/** Leaves room above a member's minimum for a new log segment, and for other writes. */
+const MINIMUM_FACTOR = 1.25;
+/** The data is one entry, and Linux writes less than 2 GiB at once. */
+const MAX_DATA_BYTES = 2000 * MIB;
+
+export interface CompactionMember {
+  readonly name: string;
+  readonly role: NodeRole;
+  /** `unsupported` if the member does not know the route, and `unknown` if only its database node responds. */
+  readonly storage: MemberStorage | 'offline' | 'unsupported' | 'unknown';
+}
+
+/**
+ * An offline member is no obstacle, because it later receives a snapshot, which every engine can install.
+ *
+ * @param data the bytes that will remain
+ * @throws MicroclusterError `CANNOT_COMPACT` or `NO_ROOM_TO_COMPACT`
+ */
+export function requireCompactable(data: number, members: readonly CompactionMember[]): void {
+  if (data > MAX_DATA_BYTES) {
+    throw cannotCompact(
+      `it has ${Math.ceil(data / MIB)} MiB of data, and at most ${MAX_DATA_BYTES / MIB} MiB can be rewritten; delete ` +
+        'more, or restore a backup into a new cluster',
+    );
+  }
+  for (const member of members) requireEngine(member);
+  const voters = members.filter(({ role }) => role === 'voter').length;
+  for (const { name, role, storage } of members) {
+    if (typeof storage === 'string') continue;
+    if (role === 'spare' && storage.oldest_index === undefined) continue;
+    const kept = role === 'voter' && voters === 1 ? 0 : storage.disk_minimum * MINIMUM_FACTOR;
+    requireRoom(name, 'disk space', storage.disk_free, data * DISK_FACTOR + kept);
+    requireRoom(name, 'memory', storage.memory_available, data * MEMORY_FACTOR);
+  }
+}
+
+function requireEngine({ name, storage }: CompactionMember): void {
+  if (storage === 'offline') return;
+  if (storage === 'unknown') {
+    throw cannotCompact(`${name} does not report its engine; try again, or run "microctl doctor"`);
+  }
+  if (storage === 'unsupported') {
+    throw cannotCompact(`${name} runs an earlier release or Go Microcluster; upgrade it first`);
+  }
+  if (storage.can_compact) return;
+  throw cannotCompact(
+    `${name} runs ${storage.engine}, which cannot release space; install the pinned engine of this release there`,
+  );
+}
+
+function requireRoom(member: string, resource: string, free: number, needed: number): void {
+  if (free >= needed) return;
+  throw new MicroclusterError('NO_ROOM_TO_COMPACT', {
+    member,
+    resource,
+    needed: Math.ceil(needed / MIB),
+    free: Math.floor(free / MIB),
+  });
+}
+
+export function cannotCompact(reason: string): MicroclusterError {
+  return new MicroclusterError('CANNOT_COMPACT', { reason });
+}

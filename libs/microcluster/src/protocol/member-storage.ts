@@ -1,0 +1,19 @@
+/** What a member tells the member that runs a compaction (protocol.md, "Compaction"). */
+import { z } from 'zod';
+
+export const STORAGE_PATH = '/core/internal/storage';
+
+/** What a member reports at {@link STORAGE_PATH}. Sizes are in bytes. */
+export const memberStorageSchema = z.object({
+  /** For example `libdqlite 1.18.7 (pinned)`. */
+  engine: z.string(),
+  can_compact: z.boolean(),
+  /** On the file system of the database. */
+  disk_free: z.number(),
+  /** With less free space, a member that is not the only voter stops its database process. */
+  disk_minimum: z.number(),
+  memory_available: z.number(),
+  /** The member's files hold nothing from before this Raft index. Absent if it has no copy of the database. */
+  oldest_index: z.number().optional(),
+});
+export type MemberStorage = z.output<typeof memberStorageSchema>;

@@ -1,0 +1,116 @@
+/** Real daemons on small file systems. */
+import { readFile } from 'node:fs/promises';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { canMount, SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
+import { TestCluster } from '../support/cluster.js';
+import type { Daemon } from '../support/daemon.js';
+import { addBallast, MIB, sql, WAIT } from './ballast.js';
+
+/** A member keeps 30 MiB of it free, and stops following below 15 MiB. */
+const DISK_MIB = 300;
+
+async function formOnSmallDisks(count: number): Promise<[TestCluster, SmallDisk[]]> {
+  const cluster = await TestCluster.prepare(count);
+  const disks = cluster.members.map(({ stateDir }) => new SmallDisk(stateDir, DISK_MIB));
+  onTestFinished(async () => {
+    for (const disk of disks) disk[Symbol.dispose]();
+    await cluster.close();
+  });
+  await Promise.all(cluster.members.map((member) => member.start()));
+  await cluster.member(1).bootstrap();
+  for (const joiner of cluster.members.slice(1)) await cluster.join(joiner);
+  return [cluster, disks];
+}
+
+const readiness = (member: Daemon) => member.request('GET', '/core/1.0/readyz');
+const untilReady = (member: Daemon) =>
+  expect.poll(() => readiness(member), WAIT).toMatchObject({ status: 200 });
+const untilDiskFails = (member: Daemon) =>
+  expect
+    .poll(() => readiness(member), WAIT)
+    .toMatchObject({ status: 503, error: expect.stringContaining('disk: ') });
+const insert = (member: Daemon, bytes = 1) =>
+  sql(member, `INSERT INTO ballast (body) VALUES (randomblob(${bytes}))`);
+
+describe.runIf(canMount)('a full disk', () => {
+  it.each([
+    { members: 1, freeMib: 3 },
+    { members: 3, freeMib: 26 },
+  ])(
+    'on all of $members members is resolved by a delete and a compaction',
+    async ({ members, freeMib }) => {
+      const [cluster, disks] = await formOnSmallDisks(members);
+      const c1 = cluster.member(1);
+      await addBallast(c1, 40);
+      await cluster.settled();
+      for (const disk of disks) disk.leave(freeMib);
+      for (const member of cluster.members) await untilDiskFails(member);
+      expect(await insert(c1)).toMatchObject({ status: 507 });
+      expect(await c1.request('GET', '/core/1.0/livez')).toMatchObject({ status: 200 });
+      expect((await c1.tryControl('doctor', '--format', 'csv')).out).toContain('it rejects writes');
+      expect((await c1.tryControl('database', 'compact')).err).toMatch(
+        /needs \d+ MiB of disk space on c\d/,
+      );
+
+      await c1.control('sql', '--transaction', 'DELETE FROM ballast WHERE id > 100');
+      await c1.control('database', 'compact');
+
+      for (const member of cluster.members) await untilReady(member);
+      expect(await insert(c1)).toMatchObject({ status: 200 });
+    },
+  );
+
+  it('does not keep a member from starting, so that the operator can delete', async () => {
+    const [cluster, [disk]] = await formOnSmallDisks(1);
+    const c1 = cluster.member(1);
+    await addBallast(c1, 40);
+    disk.leave(3);
+    await untilDiskFails(c1);
+    await c1.stop();
+
+    await c1.start();
+
+    await c1.control('sql', 'DROP TABLE ballast');
+    expect(await c1.control('database', 'compact')).toMatch(/ to 0\.\d MiB/);
+    await untilReady(c1);
+  });
+
+  it('on a follower fails its readiness until there is space, and is not logged as a crash', async () => {
+    const [cluster, [, disk]] = await formOnSmallDisks(2);
+    const c2 = cluster.member(2);
+    const log = () => readFile(c2.logFile, 'utf8');
+
+    disk.leave(1);
+    await expect.poll(log, WAIT).toContain('database-suspended-on-full-disk');
+    await untilDiskFails(c2);
+    await untilReady(cluster.member(1));
+    disk.clear();
+
+    await untilReady(c2);
+    expect(await log()).not.toContain('database-process-restarting');
+  });
+
+  it('on the only voter is named by the error, the doctor and the readiness of the others', async () => {
+    const [cluster, [disk]] = await formOnSmallDisks(2);
+    const c2 = cluster.member(2);
+    await addBallast(c2, 1);
+    const rejection = {
+      status: 507,
+      error: expect.stringContaining('does not fit on the disk of the leader'),
+    };
+    disk.leave(40);
+
+    expect(await insert(c2, 50 * MIB)).toMatchObject(rejection);
+    expect((await c2.tryControl('doctor', '--format', 'csv')).out).toMatch(
+      /c1 .*a write of 5\d MiB did not fit/,
+    );
+    await untilReady(c2);
+
+    disk.leave(0);
+    for (const bytes of [MIB, 20_000]) while ((await insert(c2, bytes)).status === 200);
+    expect(await insert(c2, 20_000)).toMatchObject(rejection);
+    await untilDiskFails(c2);
+    disk.clear();
+    await untilReady(c2);
+  });
+});
