@@ -255,7 +255,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
         await write('ours', member, `row 2 of ${member.name}`);
       }
       // The Go daemons then run with certificates that are valid from 1970 to 9999.
-      expect(await control('ours', first, ['doctor'])).toContain('only ten years: c1, c2 and c3');
+      expect(await control('ours', first, ['doctor'])).toContain('certificates renew --cluster');
       for (const member of members) await control('ours', member, ['certificates', 'renew']);
       await control('ours', first, ['certificates', 'renew', '--cluster']);
       expect(await control('ours', first, ['doctor'])).toBe('Nothing is wrong with 3 members.\n');
