@@ -47,9 +47,10 @@ export const show = (value: unknown): string =>
 
 /** Runs the servers during the enclosing `describe`, and returns a function that creates the tables for a column. */
 export function comparisonsWith(
-  type: ServerType,
+  type: DatabaseServer['type'],
   zone: string,
 ): (column: Options, isKey: boolean) => Promise<Comparison> {
+  const portedFrom = type === 'mariadb' ? 'mysql' : type;
   let server: DatabaseServer | undefined;
   let url = '';
   beforeAll(async () => {
@@ -64,7 +65,7 @@ export function comparisonsWith(
   const engines = ENGINES.map(databasesOn);
   return async (column, isKey) => {
     const ours = await Promise.all(
-      engines.map((it) => it.open({ entities: entitiesWith(column, isKey), portedFrom: type })),
+      engines.map((it) => it.open({ entities: entitiesWith(column, isKey), portedFrom })),
     );
     const real = new DataSource({
       type,
@@ -75,7 +76,7 @@ export function comparisonsWith(
     });
     const sources = [await real.initialize(), ...ours];
     await Promise.all(sources.map((it) => new Tables(it).addSample()));
-    return new Comparison(type, column, sources);
+    return new Comparison(portedFrom, column, sources);
   };
 }
 

@@ -27,14 +27,13 @@ const DIFFERENCES = {
     computes(it) &&
     rejects(
       it,
-      /not translated|computed value cannot be stored|JSON cannot hold BLOB|other punctuation|DATE\(\) computes/,
+      /not translated|computed value cannot be stored|JSON cannot hold BLOB|DATE\(\) computes/,
     ),
   'unsupported operations': (it) =>
     (it.aspect === 'limits' &&
       rejects(it, /whole number/) &&
       it.operands.some((n) => !isRowCount(n))) ||
     (it.name === 'jsonContains' && rejects(it, /JsonContains/)) ||
-    (hasType(it, /^set$/) && rejects(it, /Like\(\) on/)) ||
     (hasType(it, /^simple-/) && it.name === 'equalDocument' && rejects(it, /convert it first/)) ||
     (rejects(it, /by order/) &&
       (it.column.array === true ||

@@ -169,7 +169,7 @@ const COMMON: Example[] = [
   ['timestamp', MIDNIGHTS, where, ['i.v <= (SELECT s.day FROM sample s)']],
   ['timestamp', INSTANTS, where, ["DATE(i.v) = '2026-03-01'"]],
   [{ type: 'timestamp', precision: 0 }, [null], assign, ['(SELECT s.moment FROM sample s)']],
-  [String, [null], assign, ['(SELECT s.price FROM sample s)'], 'unchecked expressions'],
+  [String, [null], assign, ['(SELECT s.price FROM sample s)']],
   ['int', [], idAfterClear],
   ['int', [], idAfterConflict, [], 'generated ids'],
 ];

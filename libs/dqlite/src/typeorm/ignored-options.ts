@@ -1,5 +1,6 @@
 /** Warns about the options of TypeORM's drivers, which have no effect here. */
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
+import { warnOnce } from './warn-once.js';
 
 /** For each option of `better-sqlite3`, why it has no effect or what to use instead. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -63,9 +64,6 @@ const EFFECTIVE: Readonly<Record<TypeormOption | OwnOption, true>> = {
   synchronize: true,
 };
 
-/** Warn only once per option, because a daemon creates several data sources from the same options. */
-const warned = new Set<string>();
-
 /** With `portedFrom`, every unknown option may be one of the original driver. */
 export function warnAboutIgnoredOptions(options: { readonly portedFrom?: string }): void {
   for (const [name, value] of Object.entries(options)) {
@@ -79,9 +77,5 @@ export function warnAboutIgnoredOptions(options: { readonly portedFrom?: string 
 
 /** An ignored option is not rejected, because applications that pass it must still start after an upgrade. */
 export function warnAboutIgnored(option: string, advice: string): void {
-  if (warned.has(option)) return;
-  warned.add(option);
-  process.emitWarning(`${option} has no effect: ${advice}. Remove it.`, {
-    code: 'DQLITE_IGNORED_OPTION',
-  });
+  warnOnce('DQLITE_IGNORED_OPTION', `${option} has no effect: ${advice}. Remove it.`);
 }

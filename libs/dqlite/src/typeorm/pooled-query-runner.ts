@@ -16,6 +16,7 @@ import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
+import { correctFunctions } from './ported/functions.js';
 import { portedFrom } from './ported/ported-from.js';
 import { outlivedTransaction } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
@@ -100,10 +101,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   private bindBatched({ queries }: BatchedQuery, index: number): BoundStatement[] {
     try {
-      const parts = queries.map(([sql, values]) => {
-        if (portedFrom(this.dataSource)) rejectCasts(sql);
-        return toEngineStatement(sql, values);
-      });
+      const parts = queries.map(([sql, values]) => this.toEngineStatement(sql, values));
       return parts.length === 0 ? [NO_EFFECT] : parts;
     } catch (error) {
       throw atStatement(error, index);
@@ -123,8 +121,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const consistency = consistencyOf(currentOptions());
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
-      if (portedFrom(this.dataSource)) rejectCasts(sql);
-      const sent = toEngineStatement(sql, parameters);
+      const sent = this.toEngineStatement(sql, parameters);
       const options = this.readOptions({ ...currentOptions(), ...consistency });
       const source = executor.stream(sent.sql, sent.parameters, options);
       // The statement starts with the first read, which may come from a nested transaction.
@@ -167,8 +164,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     values: readonly unknown[],
     following?: readonly BuiltQuery[],
   ): Promise<QueryResult> {
-    if (portedFrom(this.dataSource)) rejectCasts(given);
-    const bound = toEngineStatement(given, values);
+    const bound = this.toEngineStatement(given, values);
     const { sql, parsed: statement } = bound;
     if (this.isSingleUse && !this.isTransactionActive && changesConnectionState(statement)) {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -202,7 +198,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     following: readonly BuiltQuery[],
   ): Promise<FollowedResult> {
     for (const query of following) this.dataSource.logger.logQuery(...query, this);
-    const followedBy = following.map((query) => toEngineStatement(...query));
+    const followedBy = following.map((query) => this.toEngineStatement(...query));
     const result = await this.run(write, { followedBy });
     const others = result.following?.flatMap((next, at) => {
       const statement = followedBy[at]?.parsed;
@@ -302,6 +298,15 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
   }
 
+  /** Converts a TypeORM query into the statement that the engine receives. */
+  private toEngineStatement(given: string, values: readonly unknown[]): BoundStatement {
+    const from = portedFrom(this.dataSource);
+    if (from) rejectCasts(given);
+    const query = parameterizedSql(given, values);
+    const sql = from ? correctFunctions(query.sql, from) : query.sql;
+    return rewrite(new BoundStatement(sql, toSqlParameters(query.values)), 'typeorm');
+  }
+
   private requireTransaction(statement: string): TransactionLevel {
     if (this.base) return this.base;
     const reason = 'no transaction is open on this query runner';
@@ -313,12 +318,6 @@ function rejectEngineWithoutBatches(): never {
   const reason =
     "the engine ignores the option 'batch' of run(); implement it, or use transaction()";
   throw new DqliteError('MISUSE', { what: 'batch()', reason });
-}
-
-/** Converts a TypeORM query into the statement that the engine receives. */
-function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatement {
-  const query = parameterizedSql(sql, values);
-  return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
 }
 
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';

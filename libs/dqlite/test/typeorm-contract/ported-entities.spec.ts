@@ -1,5 +1,5 @@
 /** Contract: with `portedFrom`, the options of entities and of query builders keep their meaning or are reported. */
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import {
   ArrayContains,
   type DataSource,
@@ -16,6 +16,7 @@ import {
 } from 'typeorm';
 import { DqliteDataSource, type PortedFrom, SqliteEngine } from '../../src/index.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
+import { recordWarnings } from './warnings.fixture.js';
 
 type Options = Partial<EntitySchemaOptions<ObjectLiteral>>;
 
@@ -104,12 +105,16 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     expect(await query.where('c.id IN ((SELECT 1), (SELECT 2) + 1)').getCount()).toBe(2);
   });
 
-  it('applies a pattern to a subquery, and rejects one on a table without an entity', async () => {
+  it('applies a pattern to a subquery, and warns about one on a table without an entity', async () => {
+    const warnings = recordWarnings();
     const from = (source: string) =>
       shared.postgres.createQueryBuilder().select('c.name').from(source, 'c');
     const where = { name: Like('ac%') };
     expect(await from('(SELECT name FROM company)').where(where).getRawMany()).toHaveLength(1);
-    expect(() => from('sqlite_master').where(where)).toThrow('declare an entity');
+    const tables = shared.postgres.createQueryBuilder().from('sqlite_master', engine.name);
+    tables.select('name').where({ name: Like('comp%') });
+    expect(await tables.getRawMany()).toEqual([{ name: 'company' }]);
+    expect(warnings).toEqual([expect.stringContaining('declare an entity')]);
   });
 
   it.each([
@@ -149,6 +154,7 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     const shift = { slot: () => 'slot + 1' };
     await expect(update(shift).execute()).rejects.toThrow('unique column slot');
     await expect(update({ name: 'a' }).limit(-1).execute()).rejects.toThrow('not negative');
+    expect(await update({ slot: () => 'slot - 1' }).execute()).toMatchObject({ affected: 3 });
     expect(await update(shift).limit(1).execute()).toMatchObject({ affected: 1 });
     expect(await update({ name: () => 'upper(name)' }).execute()).toMatchObject({ affected: 3 });
   });
@@ -157,9 +163,8 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     expect(await shared.mysql.transaction(level, (it) => it.count(Company))).toBe(3);
   });
 
-  it('does not report a duplicate that PostgreSQL might have accepted', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
+  it('says that PostgreSQL might have accepted a duplicate', async () => {
+    recordWarnings();
     const Card = entity('card', {
       columns: { position: { type: 'int' } },
       uniques: [{ columns: ['position'], deferrable: 'INITIALLY DEFERRED' }],
@@ -167,7 +172,11 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     const source = await databases.open({ entities: [Card], portedFrom: 'postgres' });
     const cards = source.getRepository(Card);
     await cards.insert([1, 2].map((id) => ({ id, position: id })));
-    const rejection = { code: 'MISUSE', message: expect.stringContaining('cannot defer') };
+    const rejection = {
+      code: '23505',
+      dqliteCode: 'MISUSE',
+      message: expect.stringContaining('cannot defer'),
+    };
     const move = () => cards.update(1, { position: 2 });
     await expect(source.transaction(move)).rejects.toMatchObject(rejection);
     await expect(cards.updateAll({ position: () => 'position + 1' })).rejects.toMatchObject(
@@ -175,7 +184,7 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     );
     const batched = cards.createQueryBuilder().update({ position: 2 }).where({ id: 1 });
     await expect(source.batch([batched])).rejects.toMatchObject(rejection);
-    await expect(move()).rejects.toMatchObject({ code: '23505' });
+    await expect(move()).rejects.toMatchObject({ code: '23505', dqliteCode: 'CONSTRAINT' });
   });
 });
 
@@ -209,24 +218,25 @@ describe('the entities of a ported application', () => {
     await expect(build(database, ...list)).resolves.toBeDefined();
   });
 
-  it('cannot have a materialized view', async () => {
+  it('cause a warning for a materialized view', async () => {
+    const warnings = recordWarnings();
     @ViewEntity({ expression: 'SELECT 1 id', materialized: true })
     class Totals {
       @ViewColumn() id!: number;
     }
     const engine = new SqliteEngine({ file: ':memory:' });
     const source = new DqliteDataSource({ engine, entities: [Totals], portedFrom: 'postgres' });
-    await expect(source.buildMetadatasEarly()).rejects.toThrow('The materialized view Totals');
+    await source.buildMetadatasEarly();
+    expect(warnings).toEqual([expect.stringContaining("'materialized' of the view Totals")]);
   });
 
   it('cause a warning for each constraint that is not enforced as declared', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
+    const warnings = recordWarnings();
     await build('postgres', {
       uniques: [{ columns: ['id'], deferrable: 'INITIALLY IMMEDIATE' }],
       exclusions: [{ expression: 'USING gist (id WITH =)' }],
     });
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect(warnings).toEqual([
       expect.stringContaining("'deferrable' of the unique constraint E0(id) has no effect"),
       expect.stringContaining('The exclusion constraint of E0 has no effect'),
     ]);

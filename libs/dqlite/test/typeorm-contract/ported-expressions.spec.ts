@@ -1,7 +1,8 @@
-/** Contract: with `portedFrom`, SQL on a column gives the original's result or is rejected, also outside UTC. */
+/** Contract: with `portedFrom`, SQL on a column gives the original's result, warns or is rejected, also outside UTC. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import {
+  ArrayContains,
   EntitySchema,
   type EntitySchemaColumnOptions,
   type ObjectLiteral,
@@ -9,6 +10,7 @@ import {
 } from 'typeorm';
 import type { PortedFrom } from '../../src/index.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
+import { recordWarnings } from './warnings.fixture.js';
 
 const UUID = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
 const NOT_TRANSLATED = /SQL is not translated.*docs\/reference\/typeorm\.md#sql-fragments/;
@@ -33,7 +35,8 @@ const ASSIGNMENTS: [string, string, unknown][] = [
   ['doc', `doc || '{"f": 1}'`, /operator \|\| on the column item.doc.*json_patch/],
   ['doc', "doc - 'a'", /Arithmetic on the column item.doc/],
   ['doc', `'{}' || '{}'`, /needs valid JSON/],
-  ['doc', "json_extract(doc, '$.bb[1].c')", /needs valid JSON/],
+  ['doc', "json_extract(doc, '$.a')", /needs valid JSON/],
+  ['doc', "doc ->> '$.bb[1].c' + 1", 2],
   [
     'doc',
     "json_set(doc, '$.b', json_object('zz', 1, 'y', 2))",
@@ -50,37 +53,41 @@ const ASSIGNMENTS: [string, string, unknown][] = [
   ['sizes', "json_insert(sizes, '$[#]', 70000)", /from -32768 to 32767/],
   ['ref', 'upper(ref)', UUID],
   ['ref', 'label', /needs a UUID/],
-  ['ip', 'label', /cannot be checked/],
+  ['ip', 'price', /it is a number/],
   ['ip', "coalesce((SELECT ip FROM item WHERE id = 9), '10.0.0.2/32')", '10.0.0.2'],
   ['level', 'lower(label)', 'high'],
   ['level', 'label', /one of: low, high/],
-  ['label', 'price', /Setting item.label from the column item.price.*printf/],
+  ['label', 'price', '10.50'],
+  ['label', 'at', '2024-01-02 00:30:00'],
+  ['label', 'tags', /Setting item.label from the column item.tags/],
   ['label', "printf('%.2f', price)", '10.50'],
-  ['day', 'at', /Setting item.day from the column item.at/],
+  ['day', 'at', '2024-01-02'],
   ['day', "date(at, 'localtime', '+1 day')", '2024-01-03'],
   ['day', "'2024-02-' || '31'", /a valid date/],
-  ['at', "date('now', 'localtime')", /would read it as UTC/],
   ['plain', 'doc', { a: 'é"', e: {}, bb: [0.1 + 0.2, { c: true, d: null }] }],
-  ['at', 'day', /would read it as UTC/],
+  ['at', 'day', new Date('2024-01-01T23:00Z')],
   ['at', "datetime(day, 'utc')", new Date('2024-01-01T23:00Z')],
 ];
 
 /** A condition, and the number of rows or the error. */
 const CONDITIONS: [string, number | RegExp][] = [
-  ["DATE(at) = '2024-01-02'", /DATE\(\) on the column item.at.*'localtime'/],
+  ["DATE(at) = '2024-01-02'", 1],
   ["date(at, 'localtime') = '2024-01-02'", 1],
-  ["date(coalesce(at, :time)) = '2024-01-02'", /DATE\(\) on/],
-  ["(SELECT date(s.t) FROM (SELECT max(at) t FROM item) s) = '2024-01-02'", /DATE\(\) on/],
-  ["substr(at, 1, 10) = '2024-01-02'", /SUBSTR\(\) on/],
-  ["at NOT LIKE '2024-01-02%'", /LIKE on/],
-  ['at >= day', /Comparing a date value with the column item.at/],
-  ["at >= date('now', 'localtime')", /Comparing a date value/],
+  ["date(coalesce(at, :time)) = '2024-01-02'", 1],
+  ["(SELECT date(s.t) FROM (SELECT max(at) t FROM item) s) = '2024-01-02'", 1],
+  ["CAST(at AS text) LIKE '2024-01-02 00:30:00' AND price * 2 || ' EUR' = '21.00 EUR'", 1],
+  ["COALESCE(NULLIF(at, at), 'infinity') > :time AND day > '-infinity'", 1],
+  ['at - day > 0', /Arithmetic on the column item.at/],
+  ['at > price', /Comparing a number value with the column item.at/],
+  [String.raw`label || '_' LIKE 'HIGH\_' AND 1 = like('h%', label)`, 1],
+  ['at >= day', 1],
+  ["at >= date('now', 'localtime')", 0],
   ["at >= datetime(day, 'utc') AND at < datetime('now', 'localtime', 'start of day', 'utc')", 1],
-  ["lower(CAST(doc AS text)) LIKE lower('%TRUE%') AND CAST(tags AS text) NOT LIKE '%b%'", 1],
-  [`CAST(doc AS text) LIKE '%"c": true%'`, /other punctuation/],
+  ["lower(CAST(doc AS text)) LIKE lower('%TRUE%')", 1],
+  [`CAST(doc AS text) LIKE '%"c": true%'`, 1],
   ["CAST(tags AS text) = '{a}'", /CAST\(\) on the column item.tags/],
   ['LOCALTIMESTAMP IS NULL', NOT_TRANSLATED],
-  ['day < CURRENT_DATE', /date\('now', 'localtime'\)/],
+  ['day < CURRENT_DATE', 1],
   ["at < CURRENT_TIMESTAMP AND at < date('now', '-1 day')", 1],
   ['day = DATE(:time)', 1],
   ["at = COALESCE(NULL, '2024-01-02 00:30:00')", 1],
@@ -92,6 +99,16 @@ const CONDITIONS: [string, number | RegExp][] = [
   ["doc ? 'a'", NOT_TRANSLATED],
   ['id = ANY(:ids)', NOT_TRANSLATED],
   ['id IN (SELECT id FROM item LIMIT :negative)', /not negative/],
+];
+
+/** A condition that holds, and what its warning says. */
+const WARNINGS: [string, RegExp][] = [
+  ["CAST(i.tags AS text) LIKE '%a%'", /^CAST\(\S+ AS text\) can give another result.*JSON text/],
+  ["substr(i.at, 1, 10) = '2024-01-01'", /^substr\(\S+, \?, \?\) can.*UTC text/],
+  ["i.at LIKE '2024-01-01%'", /^\S+ LIKE \? can.*UTC text/],
+  ['i.at != label', /the stored text of item.at/],
+  ["NULLIF(i.at, '0000-00-00') IS NOT NULL", /no value of item.at/],
+  ['CAST(i.doc AS integer) = 0', /than a number as 0/],
 ];
 
 // The engines read the zone when they start.
@@ -184,6 +201,45 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
     );
   });
 
+  it.each(WARNINGS)('runs %s with one warning', async (sql, message) => {
+    await reset();
+    const warnings = recordWarnings();
+    // The alias makes it a fragment about which this process has not warned yet.
+    const query = items.createQueryBuilder(engine.name).where(sql.replace('i.', `${engine.name}.`));
+    expect(await query.getCount()).toBe(1);
+    expect(await query.limit(5).getMany()).toHaveLength(1);
+    expect(warnings).toEqual([expect.stringMatching(message)]);
+  });
+
+  it.each(['example', 'https://example', '"url": "https', 'a, b', 'in", "tags'])(
+    'finds %s in a document, without a warning',
+    async (term) => {
+      const warnings = recordWarnings();
+      const rows = await open({ value: { type: 'jsonb', nullable: true } });
+      const value = { url: 'https://example.org/in', tags: 'a, b' };
+      await rows.insert([{ id: 1, value }, { id: 2 }]);
+      const search = rows.createQueryBuilder().where('CAST(value AS text) LIKE :term');
+      search.setParameters({ term: `%${term}%` }).orderBy('CAST(value AS text)');
+      expect(await search.getMany()).toEqual([{ id: 1, value }]);
+      expect(warnings).toEqual([]);
+    },
+  );
+
+  it.each([
+    ['bigint', 5, '5'],
+    ['boolean', true, true],
+    ['uuid', UUID.toUpperCase(), UUID],
+    ['text', 5, '5'],
+  ] as const)('appends a parameter to an array of %s', async (type, value, element) => {
+    const rows = await open({ list: { type, array: true, nullable: true } });
+    await rows.insert({ id: 1 });
+    const list = () => "json_insert(coalesce(list, '[]'), '$[#]', :value)";
+    await rows.createQueryBuilder().update({ list }).setParameters({ value }).execute();
+    expect(await rows.findBy({ list: ArrayContains([value]) })).toEqual([
+      { id: 1, list: [element] },
+    ]);
+  });
+
   it('checks the values of INSERT ... SELECT', async () => {
     const rows = await open({ ip: { type: 'inet' }, label: { type: 'text', nullable: true } });
     await rows.insert({ id: 1, ip: '10.0.0.1', label: 'a' });
@@ -192,29 +248,35 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
         .createQueryBuilder()
         .insert()
         .into('item', ['id', 'ip'])
-        .valuesFromSelect(rows.createQueryBuilder('i').select(list))
+        .valuesFromSelect(rows.createQueryBuilder(engine.name).select(list))
         .getQueryAndParameters();
-    expect(() => copy('id + 1, label')).toThrow('cannot be checked');
+    const warnings = recordWarnings();
     expect(() => copy("id + 1, '::1'")).not.toThrow();
     expect(() => copy('id + 1, ip')).not.toThrow();
+    expect(() => copy('id + 1, id')).toThrow('it is a number');
+    expect(warnings).toEqual([]);
+    copy(`id + 1, ${engine.name}.label`);
+    expect(warnings).toEqual([expect.stringMatching(/^item.ip = .*neither checks/)]);
   });
 
-  it("rejects a value whose type MySQL's JSON functions would keep", async () => {
+  it("keeps the type of a value in MySQL's JSON functions, or rejects it", async () => {
     const rows = await open({ doc: { type: 'json' } }, { portedFrom: 'mysql' });
     await rows.insert({ id: 1, doc: {} });
     const set = (value: string) =>
       rows
         .createQueryBuilder()
         .update({ doc: () => `JSON_SET(doc, '$.a', ${value})` })
-        .setParameters({ flag: true })
+        .setParameters({ flag: true, flags: [false, 1], time: new Date(2024, 0, 2) })
         .execute();
     await expect(set('TRUE')).rejects.toThrow("json('true')");
-    await expect(set(':flag')).rejects.toThrow('boolean as a number');
-    await expect(set("JSON_EXTRACT(doc, '$.b')")).rejects.toThrow('-> instead');
     await expect(set('id > 1')).rejects.toThrow('iif(');
     await expect(set('doc')).rejects.toThrow('json(column)');
     await set('json(doc)');
     expect(await rows.find()).toEqual([{ id: 1, doc: { a: {} } }]);
+    await set(':flag');
+    await set("JSON_ARRAY(JSON_EXTRACT(doc, '$.a'), :...flags, :time)");
+    const a = [true, false, 1, '2024-01-02 00:00:00.000'];
+    expect(await rows.find()).toEqual([{ id: 1, doc: { a } }]);
   });
 
   describe('defaults', () => {

@@ -215,8 +215,6 @@ describe.each(ENGINES)('queries of a ported application on $name', (engine) => {
   it('rejects fragments that SQLite would evaluate differently', async () => {
     const query = (await open('postgres', LEVEL)).createQueryBuilder('i');
     await expect(query.where('i.v > :v', { v: 'low' }).getMany()).rejects.toThrow('MoreThan()');
-    await expect(query.where('i.v LIKE :v', { v: 'a\\_' }).getMany()).rejects.toThrow('ESCAPE');
-    expect(await query.where("i.v LIKE :v ESCAPE '\\'").getMany()).toEqual([]);
   });
 
   describe.each([undefined, 'postgres', 'mysql'] as const)('with portedFrom %s', (database) => {

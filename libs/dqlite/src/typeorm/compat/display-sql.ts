@@ -93,8 +93,10 @@ function replaceNames(
   return sql.replaceAll(NAMED, (full, list: string | undefined, name: string) => {
     if (!Object.hasOwn(parameters, name)) return full;
     const value: unknown = parameters[name];
-    if (list && Array.isArray(value)) return value.map((it) => write(it, true)).join(', ');
-    return typeof value === 'function' ? String(value()) : write(value, false);
+    const isList = list !== undefined && Array.isArray(value);
+    const toSql = (it: unknown): string =>
+      typeof it === 'function' ? String(it()) : write(it, isList);
+    return isList ? value.map(toSql).join(', ') : toSql(value);
   });
 }
 

@@ -1,6 +1,7 @@
 /** Completes the entities of an UPDATE with the rows that it stored. */
 import {
   type ObjectLiteral,
+  QueryFailedError,
   type QueryResult,
   type QueryRunner,
   UpdateQueryBuilder,
@@ -20,6 +21,7 @@ import { isSetOnUpdate } from '../dialects/defaults.js';
 import { DqliteError } from '../../errors/index.js';
 import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
+import { warnAboutResult } from '../ported/untranslated.js';
 import { uniqueKeysOf } from '../ported/violations.js';
 import {
   type BuiltQuery,
@@ -33,7 +35,12 @@ export class DqliteUpdateQueryBuilder<
   Entity extends ObjectLiteral,
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await reportingCommit(this, super.execute()));
+    try {
+      return finishResult(this, await reportingCommit(this, super.execute()));
+    } catch (error) {
+      const what = isDuplicate(error) ? orderedKeyUpdate(this) : undefined;
+      throw what ? new DqliteError('MISUSE', { what, reason: UNORDERED }, { cause: error }) : error;
+    }
   }
 
   protected override obtainQueryRunner(): QueryRunner {
@@ -51,10 +58,9 @@ export class DqliteUpdateQueryBuilder<
   }
 
   protected override createOrderByExpression(): string {
-    const order = super.createOrderByExpression();
-    if (!isFromMysql(this)) return order;
-    if (order !== '' && this.expressionMap.limit !== 1) rejectComputedKeys(this.expressionMap);
-    return '';
+    const what = orderedKeyUpdate(this);
+    if (what !== undefined) warnAboutResult(what, UNORDERED);
+    return isFromMysql(this) ? '' : super.createOrderByExpression();
   }
 
   protected override createLimitExpression(): string {
@@ -118,8 +124,17 @@ function isFromMysql({ dataSource }: QueryBuilder<ObjectLiteral>): boolean {
   return portedFrom(dataSource) === 'mysql';
 }
 
-/** SQLite writes the rows in its own order. That matters only to a unique key, which is checked after each row. */
-function rejectComputedKeys({ mainAlias, valuesSet = {} }: QueryExpressionMap): void {
+const UNORDERED =
+  'SQLite cannot update rows in a given order, so it can report a temporary duplicate; update them one at a time, or move them to unused values first';
+
+function isDuplicate(error: unknown): boolean {
+  return error instanceof QueryFailedError && Reflect.get(error, 'code') === 'ER_DUP_ENTRY';
+}
+
+/** Describes an update whose order matters. That is the case only for a unique key, which is checked after each row. */
+function orderedKeyUpdate(builder: QueryBuilder<ObjectLiteral>): string | undefined {
+  const { mainAlias, valuesSet = {}, orderBys, limit } = builder.expressionMap;
+  if (!isFromMysql(builder) || Object.keys(orderBys).length === 0 || limit === 1) return undefined;
   const isComputed = (value: unknown): boolean => typeof value === 'function';
   // Without an entity, any column may be unique.
   const name = mainAlias?.hasMetadata
@@ -127,12 +142,7 @@ function rejectComputedKeys({ mainAlias, valuesSet = {} }: QueryExpressionMap): 
         .flat()
         .find((column) => isComputed(column.getEntityValue(valuesSet)))?.propertyPath
     : Object.entries(valuesSet).find(([, value]) => isComputed(value))?.[0];
-  if (name === undefined) return;
-  throw new DqliteError('MISUSE', {
-    what: `orderBy() in an update that computes the unique column ${name}`,
-    reason:
-      'SQLite cannot update rows in a given order; update them one at a time, or move them to unused values first',
-  });
+  return name && `orderBy() in an update that computes the unique column ${name}`;
 }
 
 /** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */

@@ -5,14 +5,15 @@ import { contentsOf, type Nodes } from '../../client/sql/sql-tree.js';
 import { NOW } from '../column-types.js';
 import { defaultInUtc, holdsTime, localLiteralOf } from '../dialects/defaults.js';
 import { resolve } from './expression-types.js';
+import { keepExtractedType } from './json-values.js';
 import { type Column, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { selectedItems } from './select-list.js';
 import { serializedType } from './serialized.js';
 import type { StatementEditor } from './statement-editor.js';
-import { familyOf, isUtc, requireSupported } from './stored-forms.js';
+import { familyOf, operandSql } from './stored-forms.js';
 import { branchesOf, clausesOf } from './syntax.js';
-import { timestampSql } from './times.js';
-import { untranslated } from './untranslated.js';
+import { isUtc, timestampSql } from './times.js';
+import { untranslated, warnAboutResult } from './untranslated.js';
 import { raiseInvalid } from './value-errors.js';
 import type { ComputedValue, Declaration, ValueType } from './value-type.js';
 
@@ -22,7 +23,7 @@ const CONVERTED =
 
 /**
  * @param previous SQL for the value that is replaced
- * @throws DqliteError `MISUSE` if the expression may give another value than in the original database
+ * @throws DqliteError `MISUSE` if the expression would give another value than in the original database
  */
 export function convertAssignment(
   column: Column | undefined,
@@ -41,8 +42,11 @@ export function convertAssignment(
   for (const branch of branchesOf(expression)) {
     if (convertConstant(type, branch, editor)) continue;
     const literals = branch.flatMap((node) => (node.kind === 'number' ? [node.text] : []));
+    if (scope.database === 'mysql' && type.declaration.type === 'json')
+      keepExtractedType(branch, editor);
     const computed = { value: editor.editedTextOf(branch), previous, literals };
-    editor.replace(branch, storedSql(type, resolve(branch, scope), computed));
+    const source = { ...resolve(branch, scope), sql: editor.textOf(branch) };
+    editor.replace(branch, storedSql(type, source, computed, editor));
   }
   if (column.missingKey)
     editor.replace(expression, keySql(column, editor.editedTextOf(expression)));
@@ -57,7 +61,7 @@ function convertConstant(type: ValueType, value: Nodes, editor: StatementEditor)
   const text = editor.textOf(value);
   if (CONVERTED.test(text) || editor.convert(value, type.encode)) return true;
   const isNow = text === NOW || text.toUpperCase() === 'CURRENT_TIMESTAMP';
-  if (isNow) editor.replace(value, currentTimeSql(type));
+  if (isNow) editor.replace(value, currentTimeSql(type, editor));
   else if (/^\d+$/.test(text)) editor.replace(value, bindConstant(type, text, editor));
   else return false;
   return true;
@@ -69,11 +73,12 @@ function bindConstant(type: ValueType, text: string, editor: StatementEditor): s
 }
 
 /** TypeORM assigns the current time to its date columns, whatever their type. */
-function currentTimeSql(type: ValueType): string {
+function currentTimeSql(type: ValueType, editor: StatementEditor): string {
   const family = familyOf(type);
   if (family === 'timestamp') return timestampSql("'now'", type.declaration.precision);
   const value = family === 'text' ? NOW : timestampSql("'now', 'localtime'", 0);
-  return storedSql(type, { ...UNKNOWN, isSqlite: true }, { value, previous: 'NULL', literals: [] });
+  const computed = { value, previous: 'NULL', literals: [] };
+  return storedSql(type, { ...UNKNOWN, isSqlite: true }, computed, editor);
 }
 
 /** Converts the constants that the query of INSERT ... SELECT selects. */
@@ -112,7 +117,7 @@ export function convertInsertedRows(
     const type = assignedType(column);
     const isConverted = type === undefined || CONVERTED.test(source.sql?.trim() ?? '');
     const computed = { value, previous: 'NULL', literals: [] };
-    return keySql(column, isConverted ? value : storedSql(type, source, computed));
+    return keySql(column, isConverted ? value : storedSql(type, source, computed, editor));
   });
   // Without WHERE, SQLite would read ON CONFLICT as a join condition.
   editor.wrap(
@@ -161,30 +166,43 @@ function keySql({ missingKey }: Column, value: string): string {
 }
 
 /** @param source describes the computed value */
-function storedSql(target: ValueType, source: Column, computed: ComputedValue): string {
-  const { value, previous, literals } = computed;
+function storedSql(
+  target: ValueType,
+  source: Column,
+  computed: ComputedValue,
+  editor: StatementEditor,
+): string {
   const isSameType = hasSameValues(assignedType(source)?.declaration, target.declaration);
-  if (isSameType && (source.origin || !target.encodeSql)) return value;
+  if (isSameType && (source.origin || !target.encodeSql)) return computed.value;
   const { name } = target.declaration;
-  const family = familyOf(target);
-  requireSupported(source, family, `Setting ${name} from`);
-  const isInstant = source.isSqlite || (source.type && familyOf(source.type) === 'timestamp');
-  if (family === 'timestamp' && !isInstant && !isUtc()) {
-    throw untranslated(
-      `The expression for the column ${name}`,
-      "SQLite would read it as UTC; write CURRENT_TIMESTAMP or datetime('now', '+1 day') for the clock, datetime(value, 'utc') for a local time, or pass a parameter",
-    );
-  }
-  const stored = target.encodeSql?.({ value: 'computed', previous: 'previous', literals });
+  const fragment = `${name} = ${source.sql ?? source.name}`;
+  const operation = { use: familyOf(target), label: `Setting ${name} from`, fragment };
+  const value = operandSql(source, `(${computed.value})`, operation, editor);
+  const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment);
+  const { literals, previous } = isLocal ? { ...computed, previous: 'NULL' } : computed;
+  const stored = target.encodeSql?.({ value: 'computed', previous: 'previous', literals, isLocal });
   if (stored === undefined) {
-    throw untranslated(
-      `The expression for the column ${name}`,
-      'its result cannot be checked; pass the value as a parameter, or copy a column of the same type',
-    );
+    const advice = 'pass the value as a parameter, or copy a column of the same type';
+    if (source.type && familyOf(source.type) === 'number')
+      throw untranslated(`The expression for the column ${name}`, `it is a number; ${advice}`);
+    warnAboutResult(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
+    return value;
   }
   if (stored === 'computed') return value;
   // The subquery evaluates the expression once. It refers to the row, so SQLite runs it again for each row.
   return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${value} AS computed, ${previous} AS previous))`;
+}
+
+/** Whether the value for a timestamp is in another zone than UTC. PostgreSQL assigns no text to it without a cast. */
+function isLocalTime(source: Column, target: ValueType, fragment: string): boolean {
+  const family = source.type ? familyOf(source.type) : source.isText && 'text';
+  if (isUtc() || source.isSqlite || family === 'timestamp') return false;
+  if (family === 'date' || (family && target.declaration.database === 'mysql')) return true;
+  warnAboutResult(
+    fragment,
+    "SQLite reads the value as UTC; use datetime(value, 'utc') for a local time",
+  );
+  return false;
 }
 
 function hasSameValues(first: Declaration | undefined, second: Declaration): boolean {

@@ -1,14 +1,16 @@
 /** Converts the values that a statement compares directly with a column, or rejects the comparison. */
-import { itemsOf, keyword, type Nodes } from '../../client/sql/sql-tree.js';
+import { itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from './expression-types.js';
-import { EXACT_DIGITS } from './numbers.js';
+import { exactDecimalSql } from './numbers.js';
 import { requireOrdered } from './ordering.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import { familyOf, isEncoded, isUtc, unsupported } from './stored-forms.js';
+import { familyOf, isEncoded, unsupported } from './stored-forms.js';
 import { branchesOf, COMPARISON, isSubquery, operandAt, partsOfCase } from './syntax.js';
-import { onlyWords, wordSearch } from './word-search.js';
+import { isUtc, timestampSql } from './times.js';
+import { warnAboutResult } from './untranslated.js';
 import type { ValueType } from './value-type.js';
 
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
@@ -20,15 +22,15 @@ export function convertComparisons(nodes: Nodes, scope: Scope, editor: Statement
   }
   nodes.forEach((node, at) => {
     const operator = keyword(node);
-    if (operator === 'NULLIF') convertOperands(itemsOf(nodes[at + 1]), '=', scope, editor);
+    if (operator === 'NULLIF') convertOperands(itemsOf(nodes[at + 1]), operator, scope, editor);
     if (!COMPARISON.test(operator)) return;
     const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
     let next = at + 1;
     while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
     const right = operandAt(nodes, next, 1);
     if (operator === 'LIKE') {
-      const search = wordSearch(left, right, scope);
-      editor.convert(search?.pattern ?? right, search ? onlyWords : withoutEscapes);
+      // Without a left operand, it is the function like().
+      if ((left.at(-1)?.kind ?? 'punctuation') !== 'punctuation') addEscape(right, scope, editor);
       return;
     }
     const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
@@ -56,18 +58,28 @@ function convertOperands(
       typeOf(values.find(typeOf) ?? branches.find((it) => resolve(it, scope).name));
     if (type === undefined) return;
     if (BY_ORDER.test(operator)) requireOrdered(type);
-    const conversion = operandConversion(type, editor.isWrite);
-    const constants = branches.filter(([node]) => node?.kind === 'parameter' || isEncoded(type));
-    for (const value of new Set([...values, ...constants]))
-      editor.convert(value, conversion, expands);
-    for (const value of branches.filter(isArithmetic)) roundDecimal(value, typeOf(value), editor);
+    const conversion = operandConversion(type, editor.kind === 'write');
+    for (const value of new Set([...values, ...branches])) {
+      const text = editor.textOf(value);
+      const isInner = !values.includes(value) && !text.startsWith(':');
+      if (isInner && !isEncoded(type)) continue;
+      // In these places, a literal such as '' or '0000-00-00' stands for NULL.
+      const isSubstitute = (isInner || operator === 'NULLIF') && text.startsWith("'");
+      if (isSubstitute && conversion(unquoteString(text)) instanceof InvalidValue) {
+        const difference = `the literal is no value of ${type.declaration.name}, so SQLite compares it as text`;
+        warnAboutResult(editor.textOf(values.flat()), difference);
+      } else {
+        editor.convert(value, conversion, expands);
+      }
+    }
+    for (const value of branches) roundArithmetic(value, scope, editor);
   });
 }
 
 /**
  * The type of an operand whose stored form can be compared only with that of its own family.
  *
- * @throws DqliteError `MISUSE` if another operand belongs to a different family
+ * @throws DqliteError `MISUSE` if the comparison with another family would be wrong for ordinary data
  */
 function encodedType(
   operands: readonly Nodes[],
@@ -80,20 +92,27 @@ function encodedType(
   for (const { nodes, type, isSqlite } of columns) {
     if (type === undefined || isSqlite || nodes[0]?.kind === 'number') continue;
     const [family, wanted] = [familyOf(type), familyOf(encoded)];
-    if (family === 'date' && wanted === 'timestamp' && isUtc()) {
-      editor.wrap(nodes, ' (', " || ' 00:00:00.000') ");
-    } else if (family !== wanted) {
+    if (family === wanted) continue;
+    if (family === 'date' && wanted === 'timestamp' && (isUtc() || editor.kind !== 'view')) {
+      const day = editor.editedTextOf(nodes);
+      editor.replace(
+        nodes,
+        isUtc() ? ` (${day} || ' 00:00:00.000') ` : ` ${timestampSql(`${day}, 'utc'`)} `,
+      );
+    } else if (wanted === 'json' || (wanted === 'timestamp' && family === 'text')) {
+      const difference = `SQLite compares the stored text of ${encoded.declaration.name}`;
+      warnAboutResult(editor.textOf(operands.flat()), difference);
+    } else {
       throw unsupported(`Comparing a ${family} value with`, encoded);
     }
   }
   return encoded;
 }
 
-/** As floats, `0.3 - 0.1` is less than 0.2. */
-function roundDecimal(value: Nodes, type: ValueType | undefined, editor: StatementEditor): void {
-  const scale = type?.declaration.scale;
-  if (scale && scale <= EXACT_DIGITS)
-    editor.wrap(value, ' round((', `) * 1e${scale}) / 1e${scale} `);
+/** Rounds arithmetic on decimals to the scale of its result. */
+export function roundArithmetic(value: Nodes, scope: Scope, editor: StatementEditor): void {
+  const scale = isArithmetic(value) ? resolve(value, scope).type?.declaration.scale : undefined;
+  if (scale) editor.replace(value, exactDecimalSql(editor.editedTextOf(value), scale));
 }
 
 /** A separate function, so that a cached plan does not keep the statement's nodes alive. */
@@ -111,11 +130,15 @@ function isList([first, second]: Nodes): boolean {
   );
 }
 
-/** A pattern that is followed by ESCAPE is not a single node, and is therefore not checked. */
-function withoutEscapes(pattern: unknown): unknown {
-  return typeof pattern === 'string' && pattern.includes('\\')
-    ? new InvalidValue(
-        "a backslash does not escape in SQLite's LIKE; use Like(), or add ESCAPE '\\'",
-      )
-    : pattern;
+/** In both databases, a backslash escapes the next character of a pattern, unless ESCAPE names another one. */
+function addEscape(pattern: Nodes, { database }: Scope, editor: StatementEditor): void {
+  // Anything else may include the next operator, or ESCAPE.
+  const isWhole = split(pattern, '||').every(
+    (part) => part.length === 1 || (part.length === 2 && part[1]?.kind === 'group'),
+  );
+  if (!isWhole) return;
+  // MySQL also reads escapes in a string literal.
+  for (const node of pattern.filter(({ kind }) => kind === 'string' && database === 'mysql'))
+    editor.replace([node], editor.textOf([node]).replaceAll('\\\\', '\\'));
+  editor.wrap(pattern, '', " ESCAPE '\\'");
 }

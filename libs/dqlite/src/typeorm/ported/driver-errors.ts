@@ -78,7 +78,8 @@ function toViolationError(
   if (from === 'postgres' && mayBeTemporary(violation, dataSource, write, isInTransaction)) {
     const advice =
       "SQLite cannot defer the constraint, so the duplicate may be temporary; move the row to an unused value first, and remove the option 'deferrable'";
-    return copy(error, 'MISUSE', `${message}. ${advice}`);
+    // The duplicate may also be real, so it keeps the driver's code.
+    return withDriverFields(copy(error, 'MISUSE', `${message}. ${advice}`), from, violation, write);
   }
   return withDriverFields(copy(error, code, message), from, violation, write);
 }

@@ -17,11 +17,10 @@ export function checkEntities(dataSource: DataSource): void {
   for (const entity of dataSource.entityMetadatas) {
     const { name, tableMetadataArgs, uniques } = entity;
     if (tableMetadataArgs.materialized) {
-      throw new DqliteError('MISUSE', {
-        what: `The materialized view ${name}`,
-        reason:
-          "SQLite computes a view for each query; remove the option 'materialized', or store the rows in a table",
-      });
+      warnAboutIgnored(
+        `The option 'materialized' of the view ${name}`,
+        'SQLite computes a view for each query; store the rows in a table if they must not change',
+      );
     }
     for (const { columns } of uniques.filter(({ deferrable }) => deferrable)) {
       warnAboutIgnored(

@@ -74,5 +74,5 @@ function viewColumns(
   const scope = new Scope(outer.database, outer);
   // The expression of a view that a migration creates may select from the view itself.
   scope.tables.set(tablePath.toLowerCase(), () => []);
-  return new StatementWalker(new StatementEditor(sql, false)).visit(parseNodes(sql), scope);
+  return new StatementWalker(new StatementEditor(sql, 'view')).visit(parseNodes(sql), scope);
 }

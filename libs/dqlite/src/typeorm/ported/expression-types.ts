@@ -1,5 +1,5 @@
 /** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
-import { keyword, nameOf, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { is, keyword, nameOf, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
 import type { PortedFrom } from './ported-from.js';
@@ -11,9 +11,13 @@ import { type ValueType, valueType } from './value-type.js';
 
 type MaybeType = ValueType | undefined;
 
-/** Neither PostgreSQL nor MySQL has these. The JSON functions that MySQL shares are checked separately. */
+/** Neither PostgreSQL nor MySQL has these. TIMEDIFF() and the JSON functions that MySQL shares are checked separately. */
 const SQLITE_FUNCTION =
-  /^(?:DATETIME|JULIANDAY|STRFTIME|UNIXEPOCH|PRINTF|QUOTE|TYPEOF|IIF|GLOB|JSONB?(?:_\w+)?)$/;
+  /^(?:DATETIME|JULIANDAY|STRFTIME|TIMEDIFF|UNIXEPOCH|PRINTF|QUOTE|TYPEOF|IIF|GLOB|JSONB?(?:_\w+)?)$/;
+
+/** These read their arguments as text. */
+export const TEXT_FUNCTION =
+  /^(?:CONCAT(?:_WS)?|FORMAT|GROUP_CONCAT|STRING_AGG|INSTR|(?:OCTET_)?LENGTH|LOWER|UPPER|[LR]?TRIM|REPLACE|SUBSTR(?:ING)?)$/;
 
 /** The name in error messages. */
 const name = 'that the query computes';
@@ -41,6 +45,9 @@ export function resolve(expression: Nodes, scope: Scope): Column {
       isSqlite: isCall
         ? isSqliteCall(keyword(first), second.nodes) && !isLocal(second.nodes)
         : selected?.isSqlite,
+      isText: isCall
+        ? is(first, 'CAST') || TEXT_FUNCTION.test(keyword(first))
+        : (selected?.isText ?? expression.some((node) => is(node, '||'))),
     };
   }
   if (branches.length === 1) return { ...resolve(branches.flat(), scope), isNullable: true };
@@ -111,15 +118,25 @@ function literalType(text: string, database: PortedFrom): MaybeType {
 function callType(call: string, list: Nodes, scope: Scope): MaybeType {
   const { database } = scope;
   if (/^(?:COUNT|ROW_NUMBER|(?:DENSE_)?RANK)$/.test(call)) return countType(database);
-  if (call === 'LENGTH' || call === 'ROUND') return anyNumber(database);
+  if (call === 'LENGTH') return anyNumber(database);
   if (call === 'DATE') return dateType({ database, name, type: 'date' });
   const [argument = [], ...others] = split(list);
   const { type } = resolve(argument, scope);
+  if (call === 'ROUND') return anyNumber(database, roundedScale(type, others[0]));
   if (call === 'SUM' || call === 'AVG')
     return (type && totalType(call, type.declaration)) ?? anyNumber(database);
   if (/^(?:NULLIF|LAG|LEAD|(?:FIRST|LAST|NTH)_VALUE)$/.test(call) && isEncoded(type)) return type;
   // TypeORM selects a jsonb column through json().
   return others.length === 0 && /^(?:MIN|MAX|ABS|LAG|LEAD|JSON)$/.test(call) ? type : undefined;
+}
+
+/** The places with which the original database prints a rounded number, if they are known. */
+function roundedScale(value: MaybeType, digits: Nodes | undefined): number | undefined {
+  const { database, type = '' } = value?.declaration ?? {};
+  const text = digits?.map(nameOf).join('') ?? '0';
+  if (!/^-?\d{1,2}$/.test(text)) return undefined;
+  const isWhole = text.startsWith('-') || (database === 'mysql' && type in INTEGER_BITS);
+  return isWhole ? 0 : Number(text);
 }
 
 /** The scale of a product is the sum of the factors' scales, and that of a sum is the largest. */
@@ -158,8 +175,8 @@ function numericType(
 }
 
 /** A number that is returned as SQLite computes it. SQLite would consider it less than any string, such as '10'. */
-function anyNumber(database: PortedFrom): ValueType {
-  return valueType({ database, name, type: 'number' }, { encode: parseNumber });
+function anyNumber(database: PortedFrom, scale?: number): ValueType {
+  return valueType({ database, name, type: 'number', scale }, { encode: parseNumber });
 }
 
 function parseNumber(value: unknown): unknown {

@@ -31,7 +31,7 @@ export function jsonType(column: Declaration): ValueType {
     decode,
     encodeSql({ value }) {
       const advice = 'valid JSON text without NUL characters; wrap a single value in json_quote()';
-      const isValid = `typeof(${value}) = 'text' AND json_valid(${value}) AND NOT instr(replace(${value}, '\\\\', ''), '\\u0000')`;
+      const isValid = `typeof(${value}) != 'blob' AND json_valid(${value}) AND NOT instr(replace(${value}, '\\\\', ''), '\\u0000')`;
       return checked(isValid, keepsText ? value : sortedKeysSql(value), needs(column, advice));
     },
     isUnordered: true,

@@ -150,6 +150,11 @@ function roundedDecimalSql(column: Declaration, computed: ComputedValue): string
   return checked(isNumber(value), rounded, needs(column, 'a decimal number'));
 }
 
+/** Removes the error of floating-point arithmetic from a value with that scale. As floats, `0.3 - 0.1` is less than 0.2. */
+export function exactDecimalSql(value: string, scale: number | undefined): string {
+  return scale && scale <= EXACT_DIGITS ? `(round((${value}) * 1e${scale}) / 1e${scale})` : value;
+}
+
 function inexact(column: Declaration): InvalidValue {
   const advice = "round the value, or store its smallest unit in a 'bigint' column";
   return needs(

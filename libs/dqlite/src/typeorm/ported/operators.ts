@@ -1,12 +1,12 @@
 /** Replaces the find operators that mean something else on SQLite. The operands of the others are converted later. */
 import { Equal, type FindOperator, In, Not, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { DqliteError } from '../../errors/index.js';
 import { sqliteCollation } from '../dialects/types.js';
 import { InvalidValue } from '../parameters.js';
 import { quoteAlways } from '../../client/sql/sql-names.js';
 import { type Folding, likeToGlob, MAX_PATTERN_BYTES, textToGlob } from './patterns.js';
 import type { PortedFrom } from './ported-from.js';
+import { warnAboutResult } from './untranslated.js';
 import type { ValueType } from './value-type.js';
 import { uniqueKeysOf } from './violations.js';
 
@@ -45,10 +45,7 @@ const MATCHABLE: Readonly<Record<PortedFrom, RegExp>> = {
   mysql: /^(?:char|varchar|text|enum|date|year|\w*int(?:eger)?)$/,
 };
 
-/**
- * @param operator has no nested operator
- * @throws DqliteError `MISUSE` for a pattern on a column that is unknown, or does not hold text
- */
+/** @param operator has no nested operator */
 export function portOperator(operator: Operator, subject: Subject): Operator {
   const { type, value, multipleParameters } = operator;
   if (type === 'like' || type === 'ilike') return matchPattern(value, type === 'ilike', subject);
@@ -72,14 +69,10 @@ function foldingOf({ database, found }: Subject): Folding {
 function matchPattern(pattern: unknown, ignoresCase: boolean, subject: Subject): Operator {
   const { database, path, found, bind } = subject;
   const { type = 'text', length } = found?.type?.declaration ?? {};
-  const isUnknown = found === undefined && !path.endsWith(')');
-  if (isUnknown || !MATCHABLE[database].test(type)) {
-    throw new DqliteError('MISUSE', {
-      what: `${ignoresCase ? 'ILike' : 'Like'}() on ${path}`,
-      reason: isUnknown
-        ? "the column's type and collation are unknown; declare an entity for its table, or use Raw()"
-        : `the column has the type ${type}; use another operator, or Raw()`,
-    });
+  if (found === undefined && !path.endsWith(')')) {
+    const difference =
+      "the column's type and collation are unknown; declare an entity for its table";
+    warnAboutResult(`${ignoresCase ? 'ILike' : 'Like'}() on ${path}`, difference);
   }
   const own = foldingOf(subject);
   const caseless = /^(?:C|POSIX)$/.test(found?.column?.collation ?? '') ? 'ASCII case' : 'case';
@@ -88,7 +81,9 @@ function matchPattern(pattern: unknown, ignoresCase: boolean, subject: Subject):
   const text =
     database === 'postgres' && type === 'char'
       ? `substr(${path} || printf('%${length}s', ''), 1, ${length})`
-      : path;
+      : MATCHABLE[database].test(type)
+        ? path
+        : `CAST(${path} AS text)`;
   return Raw(() => `${text} GLOB ${bind(glob)}`);
 }
 

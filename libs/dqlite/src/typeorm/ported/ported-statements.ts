@@ -7,6 +7,7 @@ import { keyword } from '../../client/sql/sql-tree.js';
 import { entityScope } from './entity-scope.js';
 import { portedFrom } from './ported-from.js';
 import type { Columns, Scope } from './scope.js';
+import { SqlCache } from './sql-cache.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
 import { parseNodes } from './syntax.js';
@@ -29,17 +30,14 @@ interface Plan {
   readonly convertRow: RowConversion;
 }
 
-/** The total length of the statements whose plans a data source keeps, before and after the changes. */
-const CACHED_CHARACTERS = 1_000_000;
-
-const planners = new WeakMap<readonly EntityMetadata[], Planner>();
+const caches = new WeakMap<readonly EntityMetadata[], SqlCache<Plan>>();
 
 /**
  * @returns the statement itself if the data source has no `portedFrom`
  * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce
  */
 export function portStatement(statement: NamedStatement, dataSource: DataSource): NamedStatement {
-  const plan = plannerOf(dataSource)?.plan(statement.sql);
+  const plan = plansOf(dataSource)?.get(statement.sql);
   if (plan === undefined) return statement;
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
@@ -49,48 +47,32 @@ export function portStatement(statement: NamedStatement, dataSource: DataSource)
 
 /** The columns that a query returns. Empty if the data source has no `portedFrom`. */
 export function resultsOf(sql: string, dataSource: DataSource): Columns {
-  return plannerOf(dataSource)?.plan(sql).results ?? [];
+  return plansOf(dataSource)?.get(sql).results ?? [];
 }
 
-function plannerOf(dataSource: DataSource): Planner | undefined {
+function plansOf(dataSource: DataSource): SqlCache<Plan> | undefined {
   const database = portedFrom(dataSource);
   if (database === undefined) return undefined;
-  const planner =
-    planners.get(dataSource.entityMetadatas) ?? new Planner(entityScope(dataSource, database));
-  planners.set(dataSource.entityMetadatas, planner);
-  return planner;
+  let plans = caches.get(dataSource.entityMetadatas);
+  if (plans === undefined) {
+    const schema = entityScope(dataSource, database);
+    plans = new SqlCache((sql) => planOf(sql, schema));
+    caches.set(dataSource.entityMetadatas, plans);
+  }
+  return plans;
 }
 
-class Planner {
-  private readonly plans = new Map<string, Plan>();
-  private cachedCharacters = 0;
-
-  constructor(private readonly schema: Scope) {}
-
-  plan(sql: string): Plan {
-    const known = this.plans.get(sql);
-    if (known !== undefined) return known;
-    const nodes = parseNodes(sql);
-    const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
-    const editor = new StatementEditor(sql, isWrite);
-    const results = new StatementWalker(editor).visit(nodes, this.schema);
-    const plan = {
-      sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
-      parameters: editor.parameters,
-      results,
-      convertRow: rowConversion(results),
-    };
-    const size = sql.length + plan.sql.length;
-    // A bulk write must not evict all other plans.
-    if (size > CACHED_CHARACTERS / 4) return plan;
-    this.cachedCharacters += size;
-    if (this.cachedCharacters > CACHED_CHARACTERS) {
-      this.plans.clear();
-      this.cachedCharacters = size;
-    }
-    this.plans.set(sql, plan);
-    return plan;
-  }
+function planOf(sql: string, schema: Scope): Plan {
+  const nodes = parseNodes(sql);
+  const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
+  const editor = new StatementEditor(sql, isWrite ? 'write' : 'query');
+  const results = new StatementWalker(editor).visit(nodes, schema);
+  return {
+    sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
+    parameters: editor.parameters,
+    results,
+    convertRow: rowConversion(results),
+  };
 }
 
 function rowConversion(results: Columns): RowConversion {

@@ -1,6 +1,6 @@
 /** Resolves the names in a statement to the entities' columns. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { SqlNode } from '../../client/sql/sql-tree.js';
+import type { Nodes, SqlNode } from '../../client/sql/sql-tree.js';
 import type { InvalidValue } from '../parameters.js';
 import type { PortedFrom } from './ported-from.js';
 import type { ValueType } from './value-type.js';
@@ -17,6 +17,8 @@ export interface Column {
   readonly origin?: ColumnMetadata | undefined;
   /** Whether it is the result of a function that only SQLite has. The application then expects SQLite's result. */
   readonly isSqlite?: boolean | undefined;
+  /** Whether `||`, a cast or a text function computes it. */
+  readonly isText?: boolean | undefined;
   /** The SQL that TypeORM inserts if an entity has no value, provided that it yields the stored form. */
   readonly storedDefault?: () => string | undefined;
   /** The error for NULL, if SQLite would generate a key although the entity does not ask for one. */
@@ -40,8 +42,8 @@ export class Scope {
   readonly sources = new Map<string, Columns | undefined>();
   /** The results of the subqueries that were visited. */
   readonly subqueries = new Map<SqlNode, Columns>();
-  /** The first nodes of the columns in which LIKE searches for words. */
-  readonly searched = new Set<SqlNode | undefined>();
+  /** The patterns of LIKE and GLOB, by the first node of the value that they search. */
+  readonly patterns = new Map<SqlNode | undefined, Nodes>();
   results: Columns = [];
   /** Whether the query follows UNION, INTERSECT or EXCEPT. */
   isCompound = false;

@@ -21,9 +21,10 @@ export class StatementEditor {
   /** Keyed by the first node that is replaced. */
   private readonly edits = new Map<SqlNode | undefined, Edit>();
 
+  /** @param kind the changes to a view are discarded, because the database already has its definition */
   constructor(
     private readonly sql: string,
-    readonly isWrite: boolean,
+    readonly kind: 'query' | 'write' | 'view',
   ) {}
 
   textOf(nodes: Nodes): string {

@@ -11,7 +11,7 @@ import {
 import { convertComparisons } from './comparisons.js';
 import { commonType, resolve } from './expression-types.js';
 import { toRowCount } from './limits.js';
-import { allowWordSearches, checkCall, checkOperators } from './operations.js';
+import { convertCall, convertOperators, findSearches } from './operations.js';
 import { adjustOrder, requireOrdered } from './ordering.js';
 import { columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
 import { selectedColumns } from './select-list.js';
@@ -114,7 +114,7 @@ export class StatementWalker {
   }
 
   private visitExpressions(nodes: Nodes, scope: Scope): void {
-    allowWordSearches(nodes, scope);
+    findSearches(nodes, scope);
     nodes.forEach((node, at) => {
       if (node.kind !== 'group') return;
       if (isSubquery(node)) {
@@ -128,14 +128,14 @@ export class StatementWalker {
       if (isFunctionName(nodes[at - 1]))
         this.visitCall(nodes.slice(at - 1, at + 2), node.nodes, scope);
     });
-    checkOperators(nodes, scope);
+    convertOperators(nodes, scope, this.editor);
     convertComparisons(nodes, scope, this.editor);
   }
 
   /** @param nodes the name of the function, its parentheses, and the next node */
   private visitCall(nodes: Nodes, argument: Nodes, scope: Scope): void {
     const [call = '', , next = ''] = nodes.map(keyword);
-    checkCall(call, argument, scope, this.editor);
+    convertCall(nodes.slice(0, 2), scope, this.editor);
     const { type } = /^(?:MIN|MAX|SUM|AVG)$/.test(call) ? resolve(argument, scope) : UNKNOWN;
     if (type === undefined) return;
     if (call !== 'SUM' && call !== 'AVG') {

@@ -1,14 +1,61 @@
 /**
  * SQLite's operators and functions see the stored form of a value, such as the UTC text of a timestamp. This file decides
- * which of them still give the original database's result. It rejects all others.
+ * whether an operation gets the value as it is, gets another form of it, runs with a warning, or is rejected.
  */
-import { currentDate } from '../../timers.js';
+import {
+  localTimeSql,
+  printedBoolean,
+  printedDecimal,
+  printedFloat,
+  printedJsonb,
+  printedTime,
+  printedTimestamp,
+  searchedJsonb,
+} from './printed-values.js';
 import type { Column } from './scope.js';
-import { untranslated } from './untranslated.js';
-import type { ValueType } from './value-type.js';
+import type { StatementEditor } from './statement-editor.js';
+import { isUtc } from './times.js';
+import { untranslated, warnAboutResult } from './untranslated.js';
+import type { Declaration, ValueType } from './value-type.js';
 
 /** The types of one family can be compared with each other. */
 export type Family = 'timestamp' | 'date' | 'time' | 'json' | 'array' | 'number' | 'text';
+
+/**
+ * What an operation does with a value. A family means that it converts the value to a type of that family.
+ *
+ * - `search` reads its text in LIKE, or in a text function of MySQL. `concatenation` reads it in `||` or CONCAT().
+ * - `stored` is a text function for which PostgreSQL would need a cast, so the call was written for SQLite.
+ * - `embedding` makes it a part of a JSON document.
+ */
+export type Use =
+  | Family
+  | 'search'
+  | 'concatenation'
+  | 'stored'
+  | 'arithmetic'
+  | 'embedding'
+  | 'other';
+
+export interface Operation {
+  readonly use: Use;
+  /** Precedes "the column" in an error. */
+  readonly label: string;
+  /** The SQL that a warning shows. */
+  readonly fragment: string;
+  /** The SQL of the pattern of a search. */
+  readonly pattern?: string | undefined;
+}
+
+interface Treatment {
+  /** Converts the SQL of the stored value. */
+  readonly convert?: (value: string) => string;
+  /** How the result can still differ. */
+  readonly difference?: string;
+}
+
+const AS_STORED: Treatment = {};
+const READS_TEXT = /^(?:text|search|concatenation)$/;
 
 const FAMILIES: readonly (readonly [types: RegExp, family: Family])[] = [
   [/^(?:datetime|timestamp)/, 'timestamp'],
@@ -40,51 +87,117 @@ export function isEncoded(type: ValueType | undefined): boolean {
   return type !== undefined && /^(?:timestamp|json|array)$/.test(familyOf(type));
 }
 
-/** Whether the stored form of a timestamp is also its local time. */
-export function isUtc(): boolean {
-  const year = currentDate().getFullYear();
-  return [0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0);
-}
-
 /**
- * @param operation the upper-case name of a function or an operator, or the family to which it converts the value
- * @param label how the error names the operation
- * @throws DqliteError `MISUSE` unless the operation is known to give the original's result
+ * @param value the SQL of the column's value
+ * @returns the SQL to which the operation must be applied
+ * @throws DqliteError `MISUSE` if the result would be wrong for ordinary data
  */
-export function requireSupported(column: Column, operation: string, label: string): void {
-  const { type, origin } = column;
-  if (type === undefined || supports(type, operation, origin !== undefined)) return;
-  throw unsupported(label, type);
+export function operandSql(
+  { type, origin }: Column,
+  value: string,
+  operation: Operation,
+  editor: StatementEditor,
+): string {
+  if (type === undefined) return value;
+  const treatment = treatmentOf(type, operation, origin !== undefined);
+  const isDiscarded = treatment?.convert !== undefined && editor.kind === 'view';
+  // The day of a timestamp would be that of UTC.
+  if (treatment === undefined || (isDiscarded && !READS_TEXT.test(operation.use)))
+    throw unsupported(operation.label, type);
+  const difference = isDiscarded
+    ? `a view reads ${type.declaration.name} as it is stored. ${ADVICE[familyOf(type)]}`
+    : treatment.difference;
+  if (difference !== undefined) warnAboutResult(operation.fragment, difference);
+  return treatment.convert?.(value) ?? value;
 }
 
 export function unsupported(label: string, type: ValueType): Error {
   return untranslated(`${label} the column ${type.declaration.name}`, ADVICE[familyOf(type)]);
 }
 
-/** @param isStored whether the value comes directly from a table */
-function supports(type: ValueType, operation: string, isStored: boolean): boolean {
+/**
+ * @param isStored whether the value comes directly from a table
+ * @returns undefined to reject the operation
+ */
+function treatmentOf(
+  type: ValueType,
+  { use, pattern }: Operation,
+  isStored: boolean,
+): Treatment | undefined {
   const family = familyOf(type);
-  const { database, type: name, precision } = type.declaration;
-  const isPostgres = database === 'postgres';
-  if (operation === family) return true;
+  const column = type.declaration;
+  const { database, type: name, precision } = column;
+  const isNumeric = use === 'number' || use === 'arithmetic';
+  if (use === family) return AS_STORED;
   switch (family) {
     case 'timestamp':
-      return /^(?:DATE|TIME|SUBSTR(?:ING)?|LIKE|UPPER|LOWER)$/i.test(operation) && isUtc();
+      return ofTimestamp(column, use);
     case 'json':
+      return database === 'postgres'
+        ? ofPostgresJson(column, use, isStored, pattern)
+        : ofMysqlJson(use);
     case 'array':
-      // PostgreSQL has no text functions for these types, so such a call was written for SQLite.
-      if (operation === 'text') return isPostgres && name === 'json';
-      return isPostgres && operation !== 'number';
-    case 'date':
-      return operation !== 'number';
+      if (use === 'search') return { difference: ARRAY_TEXT };
+      return database === 'postgres' && !isNumeric && !READS_TEXT.test(use) ? AS_STORED : undefined;
+    case 'number':
+      return READS_TEXT.test(use) ? ofNumberAsText(column, use) : AS_STORED;
     case 'time':
-      // MySQL pads the fraction.
-      return operation !== 'number' && !(operation === 'text' && !isPostgres && precision);
-    case 'number': {
-      const printsDifferently = name === 'boolean' || /^(?:decimal|float|double)$/.test(name);
-      return !(/^(?:text|json)$/.test(operation) && isStored && printsDifferently);
-    }
+      if (database === 'mysql' && precision && READS_TEXT.test(use))
+        return { convert: (value) => printedTime(value, precision) };
+      return isNumeric ? undefined : AS_STORED;
     default:
-      return !(operation === 'number' && name === 'enum' && !isPostgres);
+      // MySQL computes with the position of a member.
+      return isNumeric && (family === 'date' || (name === 'enum' && database === 'mysql'))
+        ? undefined
+        : AS_STORED;
   }
+}
+
+const UTC_TEXT = 'SQLite reads the timestamp as UTC text with milliseconds';
+const ARRAY_TEXT = 'SQLite reads the array or set as JSON text, so its punctuation differs';
+const JSON_NUMBER = 'SQLite reads any other JSON value than a number as 0';
+
+function ofTimestamp(column: Declaration, use: Use): Treatment | undefined {
+  if (READS_TEXT.test(use)) return { convert: (value) => printedTimestamp(value, column) };
+  if (use === 'date' || use === 'time') return isUtc() ? AS_STORED : { convert: localTimeSql };
+  if (use === 'stored' && isUtc()) return AS_STORED;
+  return use === 'stored' || use === 'embedding' ? { difference: UTC_TEXT } : undefined;
+}
+
+function ofPostgresJson(
+  { type }: Declaration,
+  use: Use,
+  isStored: boolean,
+  pattern: string | undefined,
+): Treatment | undefined {
+  if (use === 'number') return { difference: JSON_NUMBER };
+  // The type `json` keeps its text. For `jsonb`, the operators merge documents and remove keys.
+  if (use === 'arithmetic' || (use === 'concatenation' && type === 'jsonb')) return undefined;
+  if (type === 'json' || !READS_TEXT.test(use)) return AS_STORED;
+  // The conversion is a subquery, which cannot contain a window function.
+  if (!isStored) return { difference: 'SQLite prints JSON without spaces' };
+  return { convert: (value) => (pattern ? searchedJsonb(value, pattern) : printedJsonb(value)) };
+}
+
+/** MySQL and MariaDB print different text. */
+function ofMysqlJson(use: Use): Treatment | undefined {
+  if (use === 'number' || use === 'arithmetic') return { difference: JSON_NUMBER };
+  return READS_TEXT.test(use)
+    ? { difference: 'SQLite prints JSON without spaces, and with sorted keys' }
+    : undefined;
+}
+
+function ofNumberAsText(column: Declaration, use: Use): Treatment | undefined {
+  const { database, type, scale } = column;
+  // PostgreSQL's CONCAT() and `||` print a boolean differently.
+  if (type === 'boolean') return use === 'concatenation' ? undefined : { convert: printedBoolean };
+  if (type === 'float' || type === 'double') {
+    const convert = (value: string): string => printedFloat(value, column);
+    const difference = 'SQLite prints at most 15 digits of a float, and other exponents';
+    return { convert, ...(scale === undefined && { difference }) };
+  }
+  if (type !== 'decimal' && scale === undefined) return AS_STORED;
+  const convert = (value: string): string => printedDecimal(value, scale);
+  const difference = 'a numeric without a precision has no trailing zeros';
+  return { convert, ...(scale === undefined && database === 'postgres' && { difference }) };
 }

@@ -65,21 +65,25 @@ export const ARITHMETIC = /^(?:[-+*/%&|~]|<<|>>)$/;
 const BOUNDARY =
   /^(?:,|AND|OR|NOT|ON|USING|BY|AS|ASC|DESC|CASE|WHEN|THEN|ELSE|NULLS|DISTINCT|FROM|INNER|LEFT|RIGHT|FULL|CROSS|JOIN)$/;
 
-function endsTerm(word: string): boolean {
-  return BOUNDARY.test(word) || COMPARISON.test(word) || ARITHMETIC.test(word) || word === '||';
-}
+/** Where an operand ends, for a comparison, for `||` as PostgreSQL reads it, and for arithmetic. */
+const ENDS = {
+  comparison: (word: string): boolean => BOUNDARY.test(word),
+  concatenation: (word: string): boolean =>
+    BOUNDARY.test(word) || COMPARISON.test(word) || word === '||',
+  arithmetic: (word: string): boolean => ENDS.concatenation(word) || ARITHMETIC.test(word),
+};
 
-/**
- * The operand that begins at `start`, or ends there if `direction` is negative.
- *
- * @param isTerm whether it ends at the next operator. Otherwise, it is the whole operand of a comparison.
- */
-export function operandAt(nodes: Nodes, start: number, direction: number, isTerm = false): Nodes {
+/** The operand that begins at `start`, or ends there if `direction` is negative. */
+export function operandAt(
+  nodes: Nodes,
+  start: number,
+  direction: number,
+  of: keyof typeof ENDS = 'comparison',
+): Nodes {
   const operand: SqlNode[] = [];
   for (let at = start; ; at += Math.sign(direction)) {
     const node = nodes[at];
-    if (node === undefined || (isTerm ? endsTerm(keyword(node)) : BOUNDARY.test(keyword(node))))
-      break;
+    if (node === undefined || ENDS[of](keyword(node))) break;
     operand.push(node);
   }
   return direction > 0 ? operand : operand.toReversed();
@@ -87,7 +91,7 @@ export function operandAt(nodes: Nodes, start: number, direction: number, isTerm
 
 /** Whether the node before a pair of parentheses is the name of a function, and not a keyword. */
 export function isFunctionName(node: SqlNode | undefined): boolean {
-  return node?.kind === 'word' && !endsTerm(node.text);
+  return node?.kind === 'word' && !ENDS.arithmetic(node.text);
 }
 
 const CLAUSE =

@@ -37,6 +37,12 @@ interface WrittenTime {
   readonly offset: number | undefined;
 }
 
+/** Whether the stored form of a timestamp is also its local time. */
+export function isUtc(): boolean {
+  const year = currentDate().getFullYear();
+  return [0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0);
+}
+
 function parse(
   pattern: RegExp,
   value: unknown,
@@ -87,10 +93,13 @@ function formatTime(timeUs: number): string {
 }
 
 /** An operand beyond the years that are stored, as text that sorts before or after every stored value. */
-function beyondRange(value: unknown, { database }: Declaration): string | undefined {
-  if (database !== 'postgres' || !(value instanceof Date)) return undefined;
-  if (value.getTime() > LAST_MS) return '9999-99-99';
-  return value.getTime() < FIRST_MS ? '0000-00-00' : undefined;
+function beyondRange(value: unknown, ms: number, column: Declaration): string | undefined {
+  const isPostgres = column.database === 'postgres';
+  // MySQL rejects a year with five digits.
+  if (!isPostgres && parameterText(value, column) === undefined) return undefined;
+  const word = isPostgres && typeof value === 'string' ? value.trim().toLowerCase() : '';
+  if (ms > LAST_MS || word === 'infinity') return '9999-99-99';
+  return ms < FIRST_MS || word === '-infinity' ? '0000-00-00' : undefined;
 }
 
 export function dateType(column: Declaration): ValueType {
@@ -106,7 +115,8 @@ export function dateType(column: Declaration): ValueType {
     },
     operand(value, isWrite) {
       const time = parse(TIMESTAMP, value, column, isWrite);
-      if (time === undefined) return beyondRange(value, column) ?? invalid;
+      if (time === undefined)
+        return beyondRange(value, instantOf(value, column, isWrite)[0], column) ?? invalid;
       // PostgreSQL drops the operand's time. MySQL compares it with midnight.
       const hasTime = column.database === 'mysql' && time.timeUs > 0;
       return hasTime ? `${time.day} ${formatTime(time.timeUs)}` : time.day;
@@ -141,15 +151,18 @@ export function timestampType(column: Declaration): ValueType {
   };
   return valueType(column, {
     encode: (value) => convert(instantOf(value, column, true), precision, firstMs, lastMs),
-    operand: (value, isWrite) =>
-      beyondRange(value, column) ??
-      convert(instantOf(value, column, isWrite), 6, FIRST_MS, LAST_MS),
+    operand(value, isWrite) {
+      const instant = instantOf(value, column, isWrite);
+      return beyondRange(value, instant[0], column) ?? convert(instant, 6, FIRST_MS, LAST_MS);
+    },
     driverValue(stored) {
       const date = toDate(stored);
       return typeof date === 'string' ? new Date(date) : date;
     },
-    encodeSql: (computed) =>
-      checkedTime(computed, hasDay, roundedSql(computed.value, precision), invalid),
+    encodeSql(computed) {
+      const time = computed.isLocal ? `${computed.value}, 'utc'` : computed.value;
+      return checkedTime(computed, hasDay, roundedSql(time, precision), invalid);
+    },
   });
 }
 

@@ -53,6 +53,8 @@ export interface ComputedValue {
   readonly previous: string;
   /** The numeric literals of the expression. */
   readonly literals: readonly string[];
+  /** Whether a time is in the local zone, and not in UTC. */
+  readonly isLocal?: boolean;
 }
 
 /** By default, an operand is converted like a stored value, and a value is returned as it is stored. */
