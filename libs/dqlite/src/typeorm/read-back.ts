@@ -34,9 +34,11 @@ export interface RowSelection {
  * apply. The unary `+` removes a column's declared type, which dqlite's protocol would use to convert its values.
  */
 export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
-  const selected = columns.map(
-    ({ databaseName }, at) => `+t.${quoteAlways(databaseName)} AS c${at}`,
-  );
+  const selected = columns.map(({ databaseName, type }, at) => {
+    const column = `t.${quoteAlways(databaseName)}`;
+    // TypeORM's SQLite drivers store `jsonb` as a blob.
+    return `${type === 'jsonb' ? `json(${column})` : `+${column}`} AS c${at}`;
+  });
   const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);
   const matches = keyNames.map((name, at) => `t.${quoteAlways(name)} = +k.column${at + 2}`);
   return (

@@ -9,17 +9,21 @@
 import type { EntityMetadata } from 'typeorm';
 import { splitStatements } from '../../client/sql/split-statements.js';
 import { outsideParentheses } from '../../client/sql/sql-lists.js';
-import { strictName } from '../../client/sql/sql-names.js';
+import { foldName, quoteAlways, strictName } from '../../client/sql/sql-names.js';
 import { isWord, type Token } from '../../client/sql/sql-tokens.js';
+import { following, is, isName, nameOf, parseSql, textOf } from '../../client/sql/sql-tree.js';
 import { type StatementHead, statementHead } from '../../client/sql/statement-head.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
+import { selectedItems } from '../ported/select-list.js';
 
 /** The columns that the entities define for one table. */
 interface EntityTable {
   readonly columns: Set<string>;
   /** The columns that every update sets to the current time. */
   readonly setOnUpdate: Set<string>;
+  /** The names of the `jsonb` columns, by their folded names. */
+  readonly jsonb: Map<string, string>;
 }
 
 /** A cheap filter, so that most statements are not tokenized. */
@@ -34,8 +38,8 @@ const TYPEORM_NOW =
 const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, EntityTable>>();
 
 /**
- * Puts the entity's columns in backticks, gives TypeORM's timestamps milliseconds, and adds the assignments for
- * `onUpdate`. Other double-quoted text is unchanged, because the application may mean it as a string.
+ * Puts the entity's columns in backticks, gives TypeORM's timestamps milliseconds, adds the assignments for `onUpdate`,
+ * and returns `jsonb` as text. Other double-quoted text is unchanged, because the application may mean it as a string.
  */
 export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
   if (!MAY_NAME_COLUMNS.test(built)) return built;
@@ -63,7 +67,25 @@ export function adjustWrite(built: string, entities: readonly EntityMetadata[]):
       copied = token.end;
     }
   }
-  return text + sql.slice(copied);
+  return returnJsonbAsText(text + sql.slice(copied), table);
+}
+
+/** TypeORM's SQLite drivers store `jsonb` as a blob, which they convert to text only in a SELECT. */
+function returnJsonbAsText(sql: string, { jsonb }: EntityTable): string {
+  if (jsonb.size === 0 || !/\bRETURNING\b/i.test(sql)) return sql;
+  const asText = (column: string, alias = quoteAlways(column)): string =>
+    `json(${strictName(column)}) AS ${alias}`;
+  const items = selectedItems(following(parseSql(sql), 'RETURNING'));
+  return items.reduceRight((text, { expression, alias }) => {
+    const replace = (item: string): string =>
+      text.slice(0, expression[0]?.start) + item + text.slice((alias ?? expression.at(-1))?.end);
+    // A row has the last of several columns with the same name.
+    if (is(expression[0], '*'))
+      return replace(['*', ...[...jsonb.values()].map((it) => asText(it))].join(', '));
+    const [name, ...rest] = is(expression[1], '.') ? expression.slice(2) : expression;
+    const column = isName(name) && rest.length === 0 && jsonb.get(foldName(nameOf(name)));
+    return column ? replace(asText(column, alias && textOf([alias]))) : text;
+  }, sql);
 }
 
 /** The offset from which a write's expressions can refer to the columns of its table. */
@@ -81,10 +103,16 @@ function tablesOf(entities: readonly EntityMetadata[]): Map<string, EntityTable>
   if (known !== undefined) return known;
   const tables = new Map<string, EntityTable>();
   for (const { tablePath, columns } of entities) {
-    const table = tables.get(tablePath) ?? { columns: new Set(), setOnUpdate: new Set() };
+    const table = tables.get(tablePath) ?? {
+      columns: new Set(),
+      setOnUpdate: new Set(),
+      jsonb: new Map(),
+    };
     tables.set(tablePath, table);
     for (const column of columns) {
       table.columns.add(column.databaseName);
+      if (column.type === 'jsonb' && !column.isVirtualProperty)
+        table.jsonb.set(foldName(column.databaseName), column.databaseName);
       if (isSetOnUpdate(column)) table.setOnUpdate.add(column.databaseName);
     }
   }

@@ -48,7 +48,12 @@ export interface Selection {
 }
 
 export function selectSql({ name, columns }: Selection): string {
-  const cells = columns.map(({ databaseName }, at) => `${quoteAlways(databaseName)} AS c${at}`);
+  const cells = columns.map(({ databaseName, type }, at) => {
+    const cell = quoteAlways(databaseName);
+    // TypeORM's SQLite drivers store `jsonb` as a blob.
+    const text = `iif(typeof(${cell}) = 'blob', json(${cell}), ${cell})`;
+    return `${type === 'jsonb' ? text : cell} AS c${at}`;
+  });
   return `SELECT ${cells.join(', ')} FROM ${quoteAlways(name)}`;
 }
 
