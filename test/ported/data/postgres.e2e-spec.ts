@@ -163,4 +163,28 @@ describe.skipIf(!SERVERS_ARE_INSTALLED)('a PostgreSQL database with every column
     expect(code).toBe(1);
     expect(await dump(target)).toEqual(before);
   });
+
+  it('exports the JSONB blobs of an imported SQLite database', async () => {
+    const column = `c${SAMPLES.findIndex(([{ type }]) => type === 'jsonb')}`;
+    await app.sql(`UPDATE app_scalars SET ${column} = jsonb('{"a": 1}')`);
+    const target = await createDatabase();
+    await app.copy('export', '--to', target);
+    expect(await query(target, `SELECT DISTINCT ${column} AS value FROM app_scalars`)).toEqual([
+      { value: { a: 1 } },
+    ]);
+  });
+
+  it('reports the generated values that the cluster computes differently', async () => {
+    const url = await createTables();
+    await query(url, `${ROWS}; UPDATE app_user SET email = 'é@example.org' WHERE id = 7`);
+    await query(
+      url,
+      `ALTER TABLE app_user DROP loud_email,
+         ADD loud_email text NOT NULL GENERATED ALWAYS AS (upper(replace(email, 'é', 'e'))) STORED`,
+    );
+    expect(report).not.toContain('generated column');
+    expect(await app.copy('import', '--replace', '--from', url)).toContain(
+      'Computed other values for the generated column "app_user"."loud_email" in 1 row\n',
+    );
+  });
 });

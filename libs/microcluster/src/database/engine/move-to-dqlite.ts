@@ -5,6 +5,7 @@ import { SqliteEngine, type SqlConnection, type SqlEngine } from '@microcluster/
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
+import { findDamage } from '../schema/find-damage.js';
 import { readContents } from '../schema/read-contents.js';
 import { writeContents } from '../schema/write-contents.js';
 import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
@@ -108,9 +109,8 @@ async function requireEqual(
   signal: AbortSignal,
 ): Promise<void> {
   const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
-  const { rows } = await to.run('PRAGMA integrity_check', [], options);
-  if (String(rows[0]?.[0]) !== 'ok')
-    throw differs(`it failed the integrity check: ${String(rows[0]?.[0])}`);
+  const damage = await findDamage(to, options);
+  if (damage !== undefined) throw differs(`it failed the integrity check: ${damage}`);
   const [expected, found] = [await countsOf(from, signal), await countsOf(to, signal)];
   for (const [table, count] of expected) {
     if (found.get(table) !== count)

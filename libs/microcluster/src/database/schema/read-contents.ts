@@ -8,7 +8,7 @@ import {
   type RowSelection,
   type StoredValue,
 } from '../sql/table-rows.js';
-import { copiedColumns, tableShape } from '../sql/table-shape.js';
+import { copiedColumns, tableShape, type GeneratedValues } from '../sql/table-shape.js';
 import {
   HEADER_FIELDS,
   SEQUENCES,
@@ -45,15 +45,17 @@ export function readContents(
   connection: AnyConnection,
   options: CallOptions,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
-  return readRecords(connection, options, (selection) => readRows(connection, selection, options));
+  return readRecords(connection, options, 'copied', (selection) =>
+    readRows(connection, selection, options),
+  );
 }
 
-/** Like {@link readContents}, but yields all rows as SQL literals. */
+/** Like {@link readContents}, but yields all rows as SQL literals, without generated columns. */
 export function readContentsAsLiterals(
   connection: AnyConnection,
   options: CallOptions,
 ): AsyncGenerator<Exclude<ContentsRecord, TableValues>, void, undefined> {
-  return readRecords(connection, options, (selection) =>
+  return readRecords(connection, options, 'computed', (selection) =>
     readLiterals(connection, selection, options),
   );
 }
@@ -61,26 +63,28 @@ export function readContentsAsLiterals(
 async function* readRecords<Rows>(
   connection: AnyConnection,
   options: CallOptions,
+  generated: GeneratedValues,
   rowsOf: (selection: RowSelection) => AsyncIterable<Rows>,
 ): AsyncGenerator<SchemaObject | Rows | TableCounter | HeaderField, void, undefined> {
   for (const object of await schemaObjects(connection, options)) {
     yield object;
     // A virtual table keeps its rows in its shadow tables.
     if (object.type !== 'table' || isVirtualTable(object)) continue;
-    yield* rowsOf(await selectWholeTable(connection, object.name, options));
+    yield* rowsOf(await selectWholeTable(connection, object.name, generated, options));
   }
   yield* await readCounters(connection, options);
   yield* await readHeaderFields(connection, options);
 }
 
-/** Selects everything that an exact copy of `table` needs. */
+/** Selects everything that a copy of `table` needs. */
 export async function selectWholeTable(
   connection: AnyConnection,
   table: string,
+  generated: GeneratedValues,
   options: CallOptions,
 ): Promise<RowSelection> {
   const shape = await tableShape(connection, table, options);
-  return { table, columns: copiedColumns(shape), rowid: shape.rowid };
+  return { table, columns: copiedColumns(shape, generated), rowid: shape.rowid };
 }
 
 /** The objects that have a CREATE statement, in creation order. */

@@ -15,6 +15,7 @@ import {
   type TableValues,
 } from './contents.js';
 import { hasSequences, schemaObjects } from './read-contents.js';
+import { ignoringChecks, unlockGeneratedColumns } from './stored-rows.js';
 import { isVirtualTable } from './virtual-tables.js';
 
 /** A number of parameters that every dqlite server accepts. */
@@ -28,7 +29,7 @@ export interface WrittenContents {
 
 /**
  * Creates the objects and rows in `records`. Tables come first. Indexes, triggers and views come last, so that no
- * trigger fires for the copied rows. Foreign keys must be off on the connection.
+ * trigger fires for the copied rows. CHECK constraints are not evaluated. Foreign keys must be off on the connection.
  *
  * @param isWanted receives a table's name, and returns false to skip everything that belongs to that table
  * @throws MicroclusterError `BAD_REQUEST` for a record that no database could have produced, or the database's error
@@ -43,19 +44,30 @@ export async function writeContents(
   const tables: string[] = [];
   const counters: TableCounter[] = [];
   const later: SchemaObject[] = [];
+  const unlocked = new Map<string, () => Promise<void>>();
   let rows = 0;
-  for await (const record of readAhead(records)) {
-    if (record.kind === 'header') await setHeaderField(connection, record, options);
-    else if (!isWanted(record.table)) continue;
-    else if (record.kind === 'counter') counters.push(record);
-    else if (record.kind !== 'object') rows += await insertRows(connection, record, options);
-    else if (record.type !== 'table') later.push(record);
-    else {
-      await createTable(connection, record, present, options);
-      if (isVirtualTable(record)) present = await tableNames(connection, options);
-      tables.push(record.name);
+  const write = async (record: TableValues | TableRows): Promise<void> => {
+    const { table, columns } = record;
+    if (!unlocked.has(table)) {
+      unlocked.set(table, await unlockGeneratedColumns(connection, table, columns, options));
     }
-  }
+    rows += await insertRows(connection, record, options);
+  };
+  await ignoringChecks(connection, options, async () => {
+    for await (const record of readAhead(records)) {
+      if (record.kind === 'header') await setHeaderField(connection, record, options);
+      else if (!isWanted(record.table)) continue;
+      else if (record.kind === 'counter') counters.push(record);
+      else if (record.kind !== 'object') await write(record);
+      else if (record.type !== 'table') later.push(record);
+      else {
+        await createTable(connection, record, present, options);
+        if (isVirtualTable(record)) present = await tableNames(connection, options);
+        tables.push(record.name);
+      }
+    }
+  });
+  for (const lock of [...unlocked.values()].toReversed()) await lock();
   await replaceCounters(connection, tables, counters, options);
   for (const object of later) await create(connection, object, options);
   return { tables: tables.length, rows };
@@ -80,14 +92,39 @@ export async function dropContents(
 }
 
 /** Inserts the rows of one record, and returns their number. */
-export function insertRows(
+export async function insertRows(
   connection: AnyConnection,
   record: TableValues | TableRows,
   options: CallOptions,
 ): Promise<number> {
-  return record.kind === 'values'
-    ? insertValues(connection, record, options)
-    : insertLiterals(connection, record, options);
+  const into = `INSERT INTO ${quoteName(record.table)} (${record.columns.map(quoteName).join(',')})`;
+  for (const [values, parameters] of valueLists(connection, record)) {
+    await connection.run(`${into} VALUES ${values}`, parameters, options);
+  }
+  return record.rows.length;
+}
+
+/**
+ * Splits the rows of a record into lists that can follow VALUES. The lists have only a few different lengths, so that
+ * prepared statements are reused.
+ */
+export function* valueLists(
+  { usualParameters = USUAL_PARAMETERS }: AnyConnection,
+  { kind, columns, rows }: TableValues | TableRows,
+): Generator<[sql: string, parameters: StoredValue[]]> {
+  if (kind === 'rows') {
+    if (rows.length > 0) yield [rows.join(','), []];
+    return;
+  }
+  const most = Math.max(1, Math.floor(usualParameters / columns.length));
+  const tuple = `(${columns.map(() => '?').join(',')})`;
+  for (let at = 0; at < rows.length;) {
+    const left = rows.length - at;
+    const count = left >= most ? most : 2 ** Math.floor(Math.log2(left));
+    const parameters: StoredValue[] = [];
+    for (const end = at + count; at < end; at += 1) parameters.push(...(rows[at] ?? []));
+    yield [`${tuple},`.repeat(count - 1) + tuple, parameters];
+  }
 }
 
 async function tableNames(connection: AnyConnection, options: CallOptions): Promise<Set<string>> {
@@ -137,41 +174,6 @@ async function isPresent(
     options,
   );
   return Number(rows[0]?.[0]) === 1;
-}
-
-/** Uses only a few different statement lengths, so that prepared statements are reused. */
-async function insertValues(
-  connection: AnyConnection,
-  { table, columns, rows }: TableValues,
-  options: CallOptions,
-): Promise<number> {
-  const { usualParameters = USUAL_PARAMETERS } = connection;
-  const most = Math.max(1, Math.floor(usualParameters / columns.length));
-  const into = `INSERT INTO ${quoteName(table)} (${columns.map(quoteName).join(',')}) VALUES `;
-  const tuple = `(${columns.map(() => '?').join(',')})`;
-  for (let at = 0; at < rows.length;) {
-    const left = rows.length - at;
-    const count = left >= most ? most : 2 ** Math.floor(Math.log2(left));
-    const parameters: StoredValue[] = [];
-    for (const end = at + count; at < end; at += 1) parameters.push(...(rows[at] ?? []));
-    await connection.run(into + `${tuple},`.repeat(count - 1) + tuple, parameters, options);
-  }
-  return rows.length;
-}
-
-async function insertLiterals(
-  connection: AnyConnection,
-  { table, columns, rows }: TableRows,
-  options: CallOptions,
-): Promise<number> {
-  if (rows.length === 0) return 0;
-  const names = columns.map(quoteName).join(',');
-  await connection.run(
-    `INSERT INTO ${quoteName(table)} (${names}) VALUES ${rows.join(',')}`,
-    [],
-    options,
-  );
-  return rows.length;
 }
 
 /**

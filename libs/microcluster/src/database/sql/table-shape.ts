@@ -8,6 +8,8 @@ export interface TableColumn {
   /** The declared type; empty if there is none. */
   readonly type: string;
   readonly isGenerated: boolean;
+  /** Whether it is a generated column whose values are stored. */
+  readonly isStored: boolean;
 }
 
 /** How SQL addresses the rowid of a table. */
@@ -25,6 +27,8 @@ export interface TableShape {
 }
 
 const ROWID_ALIASES = ['rowid', '_rowid_', 'oid'];
+/** The value of `hidden` in `table_xinfo` for a stored generated column. */
+const STORED = 3;
 const columnRow = z.tuple([z.string(), z.string(), z.coerce.number(), z.coerce.number()]);
 
 /** @param table an ordinary table, not a virtual one */
@@ -43,6 +47,7 @@ export async function tableShape(
     name,
     type,
     isGenerated: hidden !== 0,
+    isStored: hidden === STORED,
   }));
   const index = await primaryKeyIndex(connection, table, options);
   if (index === 'table') return { columns, rowid: undefined };
@@ -55,11 +60,14 @@ export async function tableShape(
   return { columns, rowid: alias === undefined ? undefined : { name: alias, isImplicit: true } };
 }
 
-/**
- * The columns that an exact copy inserts: the rowid unless a column holds it, and every column that is not generated.
- */
-export function copiedColumns({ columns, rowid }: TableShape): string[] {
-  const names = columns.filter(({ isGenerated }) => !isGenerated).map(({ name }) => name);
+/** Whether a copy takes the values of stored generated columns from the original, or computes them again. */
+export type GeneratedValues = 'copied' | 'computed';
+
+/** The columns that a copy inserts, with the rowid unless a column holds it. */
+export function copiedColumns({ columns, rowid }: TableShape, values: GeneratedValues): string[] {
+  const names = columns
+    .filter(({ isGenerated, isStored }) => !isGenerated || (isStored && values === 'copied'))
+    .map(({ name }) => name);
   return rowid?.isImplicit === true ? [rowid.name, ...names] : names;
 }
 

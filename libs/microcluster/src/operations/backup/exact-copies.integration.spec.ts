@@ -16,12 +16,18 @@ import {
   generatedDatabase,
   type GeneratedDatabase,
 } from '../../database/schema/generated-database.fixture.js';
+import {
+  OUTDATED_ROWS,
+  redefine,
+  type OutdatedRows,
+} from '../../database/schema/outdated-rows.fixture.js';
 import { readContents } from '../../database/schema/read-contents.js';
 import { applyMigrations } from '../../database/schema/migrations.js';
 import { dumpDatabase } from '../../database/schema/sql-dump.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { dropContents } from '../../database/schema/write-contents.js';
 import { withConnection } from '../../database/sql/any-connection.js';
+import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { withCopy } from '../../database/migration-dry-run/database-copy.js';
 import { importDatabase } from '../import/import-database.js';
@@ -79,6 +85,29 @@ const withHeaderFields = (value: number): GeneratedDatabase => ({
   queries: [],
 });
 
+/** An import computes generated columns again, so only the other copies keep these. */
+const STORED_COLUMNS: OutdatedRows = {
+  name: 'stored columns whose expressions have another result now',
+  statements: [
+    `CREATE TABLE t (half AS (net / 2), gross REAL NOT NULL GENERATED ALWAYS AS (net * 2) STORED UNIQUE, -- why
+       net PRIMARY KEY, "a,b" CONSTRAINT label AS ('No. ' || gross) stored) WITHOUT ROWID`,
+    'INSERT INTO t (net) VALUES (2), (4)',
+    ...redefine('net * 2', 'net * 0'),
+  ],
+  query: 'SELECT * FROM t ORDER BY gross',
+  rows: [
+    [1, 4, 2, 'No. 4.0'],
+    [2, 8, 4, 'No. 8.0'],
+  ],
+};
+
+async function load(engine: SqlEngine, statements: readonly string[]): Promise<void> {
+  await inBulkTransaction(engine, signal, async (connection) => {
+    await dropContents(connection, isApplicationTable, {});
+    for (const statement of statements) await connection.run(statement);
+  });
+}
+
 describe.each(ENGINES)('on $name', ({ name, open }) => {
   let database: OpenDatabase;
   let engine: SqlEngine;
@@ -91,17 +120,58 @@ describe.each(ENGINES)('on $name', ({ name, open }) => {
   });
   afterAll(() => database.close());
 
+  async function backUpAndRestore(
+    stateDir: string,
+    update: (restoring: SqlEngine) => Promise<void> = async () => undefined,
+  ): Promise<void> {
+    const file = path.join(stateDir, 'backup');
+    const source = { sql: engine, application: '1', member: 'c1', stateDir, minimumFreeBytes: 0 };
+    await writeStreamAtomic(file, await takeBackup(source, signal), 0o600);
+    await create(engine, withHeaderFields(99));
+    const versions = { internal: INTERNAL_VERSION, external: 0 };
+    await restoreBackup(engine, file, 'The backup', versions, update, signal);
+  }
+
   it('a restored backup equals the original', () =>
     forGeneratedDatabases(8, async (generated, stateDir) => {
       const original = await create(engine, generated);
-      const file = path.join(stateDir, 'backup');
-      const source = { sql: engine, application: '1', member: 'c1', stateDir, minimumFreeBytes: 0 };
-      await writeStreamAtomic(file, await takeBackup(source, signal), 0o600);
-      await create(engine, withHeaderFields(99));
-      const versions = { internal: INTERNAL_VERSION, external: 0 };
-      await restoreBackup(engine, file, 'The backup', versions, async () => undefined, signal);
+      await backUpAndRestore(stateDir);
       expect(await describeAll(engine, generated)).toEqual(original);
     }));
+
+  it.each([...OUTDATED_ROWS, STORED_COLUMNS])('a backup restores $name', async (outdated) => {
+    await load(engine, outdated.statements);
+    const schema = () => dumpDatabase(engine, { schemaOnly: true, signal });
+    const original = await schema();
+    await backUpAndRestore(await mkdtemp(path.join(root, 'run-')));
+    expect((await engine.run(outdated.query)).rows).toEqual(outdated.rows);
+    expect(await schema()).toBe(original);
+  });
+
+  it('a backup restores a foreign key that SQLite cannot check', async () => {
+    await load(engine, ['CREATE TABLE parent (a)', 'CREATE TABLE t (a REFERENCES parent (a))']);
+    await expect(backUpAndRestore(await mkdtemp(path.join(root, 'run-')))).resolves.toBeUndefined();
+  });
+
+  it('the migrations of a restore get the constraints and generated columns', async () => {
+    await load(engine, [
+      'CREATE TABLE t (net CHECK (net > 0), gross AS (net * 2) STORED)',
+      'INSERT INTO t VALUES (1)',
+    ]);
+    await backUpAndRestore(await mkdtemp(path.join(root, 'run-')), async (restoring) => {
+      await expect(restoring.run('INSERT INTO t (net) VALUES (0)')).rejects.toThrow('CHECK');
+      await restoring.run('INSERT INTO t (net) VALUES (2)');
+    });
+    expect((await engine.run('SELECT gross FROM t')).rows).toEqual([[2], [4]]);
+  });
+
+  it.each(OUTDATED_ROWS)('an import accepts $name', async ({ statements, query, rows }) => {
+    const file = path.join(await mkdtemp(path.join(root, 'run-')), 'source.db');
+    await withFile(file, (source) => load(source, statements));
+    await load(engine, []);
+    await importDatabase(engine, file, { signal });
+    expect((await engine.run(query)).rows).toEqual(rows);
+  });
 
   it('a decimal keeps its last bit in a row with more values than dqlite binds', async () => {
     const others = Array.from({ length: 300 }, (_, at) => `c${at}`);
@@ -168,4 +238,15 @@ it.skipIf(ENGINES.length < 2)('a database that has moved to dqlite equals the or
     const node = await openStandaloneNode(directory, ADDRESS, signal);
     expect(await describeAll(node.sql, generated).finally(() => node.close())).toEqual(original);
   }),
+);
+
+it.skipIf(ENGINES.length < 2).each([...OUTDATED_ROWS, STORED_COLUMNS])(
+  'a move to dqlite keeps $name',
+  async ({ statements, query, rows }) => {
+    const directory = await mkdtemp(path.join(root, 'run-'));
+    await withFile(path.join(directory, 'embedded.db'), (embedded) => load(embedded, statements));
+    await moveToDqlite({ directory, address: ADDRESS, signal });
+    const node = await openStandaloneNode(directory, ADDRESS, signal);
+    expect((await node.sql.run(query).finally(() => node.close())).rows).toEqual(rows);
+  },
 );

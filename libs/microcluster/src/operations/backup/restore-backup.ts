@@ -3,6 +3,7 @@ import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
+import { findDamage } from '../../database/schema/find-damage.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
 import { withoutSchemaGuard } from '../../database/schema/schema-guard.js';
 import type { OwnerVersions } from '../../database/schema/schema-state.js';
@@ -38,6 +39,10 @@ import {
 
 /** It is created on demand before a migration runs, so the application's own backups can lack it. */
 const TYPEORM_METADATA = 'typeorm_metadata';
+
+const REFERENCES = `SELECT DISTINCT t.name, k."table"
+  FROM sqlite_master t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table'`;
+const ORPHAN = 'SELECT 1 FROM pragma_foreign_key_check(?) WHERE parent = ? LIMIT 1';
 
 /** The result of a restore. */
 export interface RestoreOutcome extends WrittenContents {
@@ -170,18 +175,21 @@ async function* rejectClusterTableAccess(
 }
 
 async function requireIntegrity(connection: AnyConnection, options: CallOptions): Promise<void> {
-  const { rows } = await connection.run('PRAGMA integrity_check', [], options);
-  const problems = rows.map((row) => String(row[0])).filter((text) => text !== 'ok');
-  if (problems.length > 0) {
-    const reason = `The restored database failed the integrity check (${problems.slice(0, 3).join('; ')}), so nothing was changed`;
+  const damage = await findDamage(connection, options);
+  if (damage !== undefined) {
+    const reason = `The restored database failed the integrity check (${damage}), so nothing was changed`;
     throw new MicroclusterError('FAILED', { reason });
   }
   // Orphans within the backup are kept. Only references to the framework's tables are checked, because those tables may
   // have changed since the backup.
-  const { rows: orphans } = await connection.run('PRAGMA foreign_key_check', [], options);
-  const lost = orphans.filter((row) => isReserved(String(row[2])));
-  if (lost.length > 0) {
-    const tables = [...new Set(lost.map((row) => `${String(row[0])} -> ${String(row[2])}`))];
+  const texts = async (sql: string, ...values: string[]): Promise<string[][]> =>
+    (await connection.run(sql, values, options)).rows.map((row) => row.map(String));
+  const tables: string[] = [];
+  for (const [table = '', parent = ''] of await texts(REFERENCES)) {
+    if (!isReserved(parent)) continue;
+    if ((await texts(ORPHAN, table, parent)).length > 0) tables.push(`${table} -> ${parent}`);
+  }
+  if (tables.length > 0) {
     const reason =
       `The backup has rows that refer to members that are not in this cluster (${tables.join(', ')}), so nothing ` +
       'was changed';

@@ -29,6 +29,7 @@ import { fillTable, type ImportConnections } from './fill-table.js';
 import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
 import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
 import type { ImportedDatabase, ImportRun } from './import-protocol.js';
+import { describeRecomputedValues } from './recomputed-values.js';
 import { openSourceDatabase } from './source-database.js';
 import { sqliteReason } from './sqlite-reason.js';
 
@@ -90,6 +91,10 @@ class DatabaseImport {
     await withImportContext('the file', () => this.createMissingObjects(plan));
     await this.requireAllRows(expected);
     await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
+    for (const { source } of plan.tables) {
+      if (isVirtualTable(source)) continue;
+      this.notes.push(...(await describeRecomputedValues(this.connections, source.name)));
+    }
     await this.advanceEpoch(plan);
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
@@ -184,7 +189,7 @@ class DatabaseImport {
     for (const object of objects) {
       yield object;
       if (object.type !== 'table' || isVirtualTable(object)) continue;
-      const selection = await selectWholeTable(file, object.name, limits);
+      const selection = await selectWholeTable(file, object.name, 'computed', limits);
       for await (const record of readRows(file, selection, limits)) {
         yield record;
         this.advance(record.rows.length);

@@ -27,7 +27,7 @@ export const importedSqlSchema = z.object({
 export const importedDatabaseSchema = z.object({
   tables: z.number(),
   rows: z.number(),
-  /** One sentence for each object that was created, skipped or replaced. */
+  /** One sentence for each object that was created, skipped or replaced, and for each generated column that changed. */
   notes: z.array(z.string()),
 });
 

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { applyMigrations } from '../../database/schema/migrations.js';
+import { redefine } from '../../database/schema/outdated-rows.fixture.js';
 import { dumpDatabase } from '../../database/schema/sql-dump.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { dropContents } from '../../database/schema/write-contents.js';
@@ -61,6 +62,23 @@ describe.each(ENGINES)('on $name', ({ open }) => {
         [-3, 'a', `'2024-01-31 12:00:00.000'`, 'NULL', 'new', 12],
         [8, 'b', '1.5', '2', 'new', 'x'],
       ]);
+    });
+
+    it.each([
+      ['that it creates', undefined, ''],
+      ['without a rowid', undefined, 'WITHOUT ROWID'],
+      ['that exists', '(Gross REAL AS (net * 3) STORED, net, id TEXT, same AS (net) STORED)', ''],
+      ['with another key', '(id INTEGER PRIMARY KEY, net, gross AS (net * 3), same AS (net))', ''],
+    ])('reports the generated values that change in a table %s', async (_what, target, options) => {
+      if (target !== undefined) await inCluster(`CREATE TABLE t ${target}`);
+      inFile(`CREATE TABLE t (id INT PRIMARY KEY, net, gross AS (net * 2) STORED, same AS (net) STORED) ${options};
+        INSERT INTO t SELECT 1000 - value, nullif(value % 3, 2) FROM generate_series(1, 900);
+        ${redefine('net * 2', 'net * 3').join(';')}`);
+      const { notes } = await run();
+      expect(notes.filter((note) => !note.startsWith('Created'))).toEqual([
+        'Computed other values for the generated column "t"."gross" in 300 rows',
+      ]);
+      expect(await select('SELECT count(*) FROM t WHERE gross = 3')).toEqual([[300]]);
     });
 
     it('loads children before their parents, and never reuses an ID', async () => {
@@ -164,6 +182,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
         't AS SELECT 5 AS a',
         'do not exist: 1 from "t" to "first"',
       ],
+      ['a violated CHECK', 't (a CHECK (a > 0))', 't AS SELECT 0 AS a', 'CHECK constraint failed'],
       ['a reserved name', 't (a)', 'schemas (a)', 'The table name "schemas" is reserved'],
       [
         'a view of the join tokens',
@@ -188,6 +207,20 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       });
       expect(await dump()).toBe(before);
     });
+
+    it.each(['t', 'by_a', 'words_segdir', 'the list of free pages'])(
+      'rejects a file with a damaged page of %s',
+      async (name) => {
+        const page = inFile(`PRAGMA page_size = 4096;
+          CREATE VIRTUAL TABLE words USING fts4(a, content=''); INSERT INTO words (docid, a) VALUES (1, 'apple');
+          CREATE TABLE t (a); CREATE INDEX by_a ON t (a); INSERT INTO t VALUES (1);
+          CREATE TABLE dropped (a); DROP TABLE dropped;
+          SELECT ifnull(max(rootpage), (SELECT * FROM pragma_page_count)) FROM sqlite_master WHERE name = '${name}'`);
+        const start = (Number(String(page)) - 1) * 4096;
+        await writeFile(file, (await readFile(file)).fill(0x7f, start + 1, start + 16));
+        await expect(run()).rejects.toThrow('Cannot read the database: ');
+      },
+    );
 
     it('rejects a file that is not an intact database in UTF-8', async () => {
       inFile(`PRAGMA encoding = 'UTF-16le'; CREATE TABLE t AS SELECT zeroblob(50000) AS a`);

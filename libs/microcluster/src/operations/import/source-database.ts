@@ -1,5 +1,6 @@
 /** Opens the daemon's private copy of the database that is imported. */
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
+import { findDamage } from '../../database/schema/find-damage.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';
@@ -33,12 +34,10 @@ export async function openSourceDatabase(
 }
 
 async function requireReadable(connection: AnyConnection, limits: CallOptions): Promise<void> {
-  const pragma = async (name: string): Promise<string> =>
-    String((await connection.run(`PRAGMA ${name}`, [], limits)).rows[0]?.[0]);
-  const problem = await pragma('quick_check(1)');
-  if (problem !== 'ok') throw unreadable(problem.replaceAll('\n', ' '));
+  const damage = await findDamage(connection, limits);
+  if (damage !== undefined) throw unreadable(damage);
   // Text values are copied as bytes, so the encodings must match.
-  const encoding = await pragma('encoding');
+  const encoding = String((await connection.run('PRAGMA encoding', [], limits)).rows[0]?.[0]);
   if (encoding === 'UTF-8') return;
   throw new InvalidValueError(
     `The database is encoded in ${encoding}. Convert it to UTF-8 first: sqlite3 FILE ".dump --preserve-rowids" | sqlite3 NEW_FILE`,

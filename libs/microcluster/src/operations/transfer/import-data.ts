@@ -1,11 +1,14 @@
 /** Copies the rows of the entities from PostgreSQL or MySQL into a SQLite file, which a member then imports. */
+import { StoredText } from '@microcluster/dqlite';
 import { sqlTokens } from '@microcluster/dqlite/internal';
 import { isSameName, named } from '../../database/migration-generator/schema-model.js';
 import type { SchemaObject } from '../../database/schema/contents.js';
 import { readAhead } from '../../database/schema/read-ahead.js';
 import { parseSchemaObjects, SCHEMA_QUERY } from '../../database/schema/read-contents.js';
+import { unlockGeneratedColumns } from '../../database/schema/stored-rows.js';
 import { insertRows, replaceCounters } from '../../database/schema/write-contents.js';
 import { executorOn, type AnyConnection } from '../../database/sql/any-connection.js';
+import { tableShape } from '../../database/sql/table-shape.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase } from '../backup/file-database.js';
 import { countRows } from '../import/import-checks.js';
@@ -37,10 +40,12 @@ import {
   type Transfer,
 } from './transfer.js';
 
+type Converter = ReturnType<typeof storedValueConverter>;
+
 interface PlannedTable extends Selection, CopiedTable {
   readonly source: ServerTable;
   readonly sourceColumns: readonly ServerColumn[];
-  readonly converters: readonly ReturnType<typeof storedValueConverter>[];
+  readonly converters: readonly Converter[];
   readonly target: SchemaObject;
   readonly differences: readonly string[];
 }
@@ -139,10 +144,13 @@ class StagingFile {
     }
     const cluster = await describeTable(this.file, name);
     const target = clusterTableOf(this.schema, table, cluster);
+    const shape = await tableShape(this.file, name, FILE_LIMITS);
     const pairs = table.columns.flatMap((column) => {
       const from = findOnServer(source.columns, column.databaseName);
-      const to = named(cluster.columns, column.databaseName);
-      return from && !to?.isComputed ? [{ column, from }] : [];
+      const to = named(shape.columns, column.databaseName);
+      if (from === undefined || (to?.isGenerated && !(to.isStored && from.isComputed))) return [];
+      const convert = storedValueConverter(column, from.type, this.transfer);
+      return [{ column, from, convert: to?.isStored ? orText(convert) : convert }];
     });
     if (pairs.length === 0) {
       throw new InvalidValueError(
@@ -156,9 +164,7 @@ class StagingFile {
       target,
       columns: pairs.map(({ column }) => column),
       sourceColumns: pairs.map(({ from }) => from),
-      converters: pairs.map(({ column, from }) =>
-        storedValueConverter(column, from.type, this.transfer),
-      ),
+      converters: pairs.map(({ convert }) => convert),
       rows: await countServerRows(this.transfer.server, source),
       differences: schemaDifferences(table, source, cluster, definition),
     };
@@ -168,6 +174,8 @@ class StagingFile {
     const { file, schema, snapshot } = this;
     const { name } = table;
     const columns = table.columns.map(({ databaseName }) => databaseName);
+    // The member computes generated columns again, and reports where the source's values differ.
+    const lock = await unlockGeneratedColumns(file, name, columns, FILE_LIMITS);
     let done = 0;
     for await (const batch of readAhead(snapshot.read(table.source, table.sourceColumns))) {
       const converted = batch.map((row) => convertRow(table, row, table.converters));
@@ -178,6 +186,7 @@ class StagingFile {
       done += batch.length;
       this.transfer.reporter.progress(`Reading ${name}`, done, table.rows);
     }
+    await lock();
     requireRowCount(name, table.rows, await countRows(file, table.target, schema, FILE_LIMITS));
   }
 
@@ -218,6 +227,17 @@ class StagingFile {
       triggers.map(({ name }) => name),
     );
   }
+}
+
+/** A generated value is only compared, so one that the column cannot hold counts as a difference. */
+function orText(convert: Converter): Converter {
+  return (value) => {
+    try {
+      return convert(value);
+    } catch {
+      return new StoredText(Buffer.from(String(value)));
+    }
+  };
 }
 
 function tablesWrittenBy(trigger: string): string[] {
