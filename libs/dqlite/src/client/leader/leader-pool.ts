@@ -211,6 +211,7 @@ export class LeaderPool {
     this.#slots.close(error);
     this.#internalSlots.close(error);
     this.#sharingSlots.close(error);
+    this.#waiters.close();
     this.#snapshots.close();
     this.#watch.close();
     this.#closeIdle(() => true);
