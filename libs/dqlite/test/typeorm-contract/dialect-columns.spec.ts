@@ -34,6 +34,8 @@ const DEFAULTS: readonly (readonly [Options, unknown])[] = [
   [{ type: 'longblob', default: 'a' }, Buffer.from('a')],
   [{ type: 'jsonb', default: '{}' }, {}],
   [{ type: 'jsonb', array: true, default: '{}' }, []],
+  [{ type: 'jsonb', array: true, default: {} }, []],
+  [{ type: 'varchar', array: true, default: {} }, []],
   [{ type: 'int', enum: [1, 2], default: 2 }, 2],
   [{ type: 'varchar', length: 5, enum: ['a'], default: 'a' }, 'a'],
   [{ type: 'text', array: true, default: '{a, "b,\\"c", NULL}' }, ['a', 'b,"c', null]],

@@ -1,4 +1,5 @@
 /** Installs our driver in TypeORM's `DataSource`, and takes over the building of entity metadata. */
+import { isDeepStrictEqual } from 'node:util';
 import { DataSource, type EntityMetadata } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
@@ -90,6 +91,8 @@ function adaptEntity(entity: EntityMetadata): void {
     if (column.type === 'set') column.isArray = true;
     // TypeORM converts generated keys of type 'bigint' to strings, but not those of the synonym 'int8'.
     if (column.type === 'bigint' && column.isGenerated) column.type = 'int8';
+    // TypeORM prints an object as JSON, and PostgreSQL reads '{}' as the empty array.
+    if (column.isArray && isDeepStrictEqual(column.default, {})) column.default = '{}';
     // TypeORM compares the table's parsed JSON default with this string, and would always find a difference.
     const { type, default: text } = column;
     if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
