@@ -54,7 +54,8 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   /** Adds the details of the stored definitions that TypeORM does not read, so that a table rebuild keeps them. */
   protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
     this.disableLocalReads();
-    const tables = await super.loadTables(tableNames);
+    // TypeORM does not escape the names when it quotes them.
+    const tables = await super.loadTables(tableNames?.map((name) => name.replaceAll("'", "''")));
     if (tables.length === 0) return tables;
     const stored: SqlRow[] = await this.query(
       "SELECT name, sql FROM sqlite_master WHERE type = 'table'",

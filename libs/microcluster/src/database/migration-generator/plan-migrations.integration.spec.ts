@@ -2,6 +2,7 @@ import { EntitySchema } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { parseFeature } from '../../settings/features.js';
 import { expand } from '../../settings/migration-marks.js';
+import { quoteAlways } from '../sql/sql-literals.js';
 import type { MigrationPlan } from './plan-migrations.js';
 import { Project, sql, table, view, type Entity } from './project.fixture.js';
 
@@ -136,6 +137,35 @@ it('stores an apostrophe in a default, whether or not the entity doubles it', as
   const saved = await project.run(entities, ({ manager }) => manager.save('notes', { text: '' }));
 
   expect(saved).toMatchObject({ a: "it's", b: "it's" });
+});
+
+it.each(["'", '`', '${a}', '\\', '$&', '?'])('accepts %s in names', async (character) => {
+  using project = new Project();
+  const named = (name: string) => `${name}${character}s`;
+  const column = named('title');
+  const release = (name: string, options: Entity['columns'][string]) => [
+    table(
+      named(name),
+      { title: { ...text, name: column, ...options } },
+      {
+        indices: [{ name: named('index'), columns: ['title'] }],
+        relations: { parent: { type: 'many-to-one', target: named(name) } },
+      },
+    ),
+    view(named('view'), `SELECT ${quoteAlways(column)} FROM ${quoteAlways(named(name))}`),
+  ];
+  await project.generate(release('note', {}));
+  await project.run(release('note', {}), ({ manager }) =>
+    manager.insert(named('note'), { title: '1' }),
+  );
+  const after = release('memo', { type: 'integer', unique: true });
+
+  await project.generate(after, { rename: [`${named('note')}=${named('memo')}`] });
+
+  expect(await project.query(`SELECT * FROM ${quoteAlways(named('view'))}`)).toEqual([
+    { [column]: 1 },
+  ]);
+  expect(await project.plan(after)).toMatchObject({ differences: [], problems: [] });
 });
 
 it('adds and removes WITHOUT ROWID, and keeps the rows', async () => {
