@@ -2,6 +2,7 @@
  * SQL conditions for the values that keep their meaning when a column changes its format. A value must have the form
  * that the application writes, because queries would not find any other. SQLite's conversion to the new type counts.
  */
+import { quoteText } from '../sql/sql-literals.js';
 
 export interface FormatRule {
   /** Completes "Each value must be". */
@@ -151,8 +152,37 @@ function arrayRule(format: string): FormatRule {
   };
 }
 
+/** Names the format of an enum array, such as `text[] in (a,b)`. No member may contain the `->` of a change. */
+export function withMembers(base: string, members: readonly string[]): string {
+  const escaped = members.map((it) => it.replaceAll(/[%,>]/g, encodeURIComponent));
+  return `${base} in (${escaped.sort().join()})`;
+}
+
+/** The inverse of {@link withMembers}. Any other format has no members. */
+export function splitFormat(format: string): { base: string; members: string[] | undefined } {
+  const [, base = format, list] = /^(\S+) in \((.*)\)$/s.exec(format) ?? [];
+  return { base, members: list?.split(',').map(decodeURIComponent) };
+}
+
 /** The values that are valid in `to`, and mean the same there as in `from`. */
 export function conversionRule(from: string, to: string): FormatRule {
+  const [old, { base, members }] = [splitFormat(from).base, splitFormat(to)];
+  if (members === undefined) return baseRule(old, base);
+  const rule = old === base ? ruleOf(base) : baseRule(old, base);
+  const list = members.map(quoteText).join(', ');
+  const asJson = (v: string): string =>
+    base === 'simple-array'
+      ? `'[' || replace(json_quote(nullif(${v} || '', '')), ',', '","') || ']'`
+      : v;
+  return {
+    expected: `${rule.expected}, with no other elements than ${list}`,
+    holds: (v) =>
+      `CASE WHEN ${rule.holds(v)} THEN NOT EXISTS ` +
+      `(SELECT 1 FROM json_tree(${asJson(v)}) AS e WHERE e.atom NOT IN (${list})) END`,
+  };
+}
+
+function baseRule(from: string, to: string): FormatRule {
   const [target, excluded] = [ruleOf(to), reinterpreted(from, to)];
   if (excluded === undefined) return target;
   return {

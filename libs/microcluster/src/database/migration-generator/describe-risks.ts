@@ -1,6 +1,6 @@
 /** Warns the developer of what a migration deletes or changes, and of where it depends on the existing rows. */
-import { foldName } from '../sql/sql-literals.js';
-import { clauseLabel, label, newTables } from './describe-changes.js';
+import { clauseLabel, label } from './describe-changes.js';
+import { leftoverTables, unfitKeys } from './leftover-tables.js';
 import type { DeclaredSchema } from './read-schemas.js';
 import {
   clauseOf,
@@ -17,7 +17,6 @@ import {
 } from './schema-model.js';
 import { replacementOfNull } from './schema-statements.js';
 import { counterpart, isSameConstraint } from './target-schema.js';
-import type { NewTree } from './tree-changes.js';
 
 /** Describes each foreign key whose existing values then refer to other rows. */
 export function describeRedirections(from: SchemaModel, to: SchemaModel): string[] {
@@ -70,44 +69,18 @@ export function describeNulls(
   );
 }
 
-/** Finds the new tables that have all columns of a table without an entity, or that join the same tables. */
-export function describeRenamedTables(
+export function describeUnfitKeys(
   stored: SchemaModel,
+  target: SchemaModel,
   declared: DeclaredSchema,
-  trees: readonly NewTree[],
 ): string[] {
-  const known = [...declared.tables, ...declared.unmanaged];
-  const resembles = (old: TableModel, table: TableModel): boolean =>
-    columnsOnlyIn(old, table).length === 0 ||
-    (joinedTables(old) !== '' && joinedTables(old) === joinedTables(table));
-  const isEmpty = ({ name }: TableModel): boolean =>
-    !trees.some((it) => it.backfill && it.structure === label(name));
-  return newTables(stored, declared)
-    .filter(isEmpty)
-    .flatMap((table) =>
-      stored.tables
-        .filter((old) => !named(known, old.name) && resembles(old, table))
-        .map(
-          (old) =>
-            `The new table ${label(table.name)} starts empty, and looks like a rename of ${label(old.name)}. ` +
-            `To keep the rows, delete this migration and generate it with --rename ${old.name}=${table.name}.` +
-            (/^(.+),\1$/.test(joinedTables(old))
-              ? ' If you have moved @JoinTable() to the other side, also swap the two values in each row.'
-              : ''),
-        ),
-    );
-}
-
-/** Empty unless every column of the table belongs to a foreign key. */
-function joinedTables({ columns, clauses }: TableModel): string {
-  const keys = clauses.flatMap(({ reference }) => reference ?? []);
-  const isJunction = columns.every(({ name }) => keys.some((key) => key.columns.includes(name)));
-  return isJunction
-    ? keys
-        .map(({ parent }) => foldName(parent))
-        .sort()
-        .join()
-    : '';
+  return leftoverTables(stored, declared).flatMap((table) =>
+    unfitKeys(table, stored, target).map(
+      (key) =>
+        `The migration drops ${clauseLabel(table, key)}, because the key of ${label(key.reference?.parent ?? '')} ` +
+        `changes. No entity describes ${label(table.name)}, and its rows stay until you drop it in a migration of your own.`,
+    ),
+  );
 }
 
 function tableRisks(from: TableModel, to: TableModel): string[] {

@@ -3,7 +3,12 @@ import { impliedFormat, storageFormat } from '@microcluster/dqlite/internal';
 import type { EntityMetadata } from 'typeorm';
 import type { MigrationDeclarations } from '../../settings/migration-declarations.js';
 import { affinity } from '../compatibility/expressions.js';
-import { conversionRule, scaleOf } from '../migration-checks/format-rules.js';
+import {
+  conversionRule,
+  scaleOf,
+  splitFormat,
+  withMembers,
+} from '../migration-checks/format-rules.js';
 import type { FormatChange } from '../migration-checks/verify-values.js';
 import { label } from './describe-changes.js';
 import { statedFormats, type SchemaHistory } from './schema-history.js';
@@ -14,6 +19,8 @@ const LISTED_COLUMNS = 3;
 export interface Formats {
   /** The changes that can alter a value. */
   readonly changes: readonly FormatChange[];
+  /** Describes the enum arrays that only gain members. A migration must state those, to reveal a later removal. */
+  readonly extensions: readonly string[];
   /** What the next migration must state, because neither an earlier one nor the SQL type does. */
   readonly unstated: MigrationDeclarations['columnFormats'];
   /** The existing columns whose SQL type admits several formats, and whose format no migration states. */
@@ -28,6 +35,7 @@ export function compareFormats(
   isPorted: boolean,
 ): Formats {
   const changes: FormatChange[] = [];
+  const extensions: string[] = [];
   const unstated = new Map<string, Record<string, string>>();
   const assumed: Formats['assumed'][number][] = [];
   for (const table of target.tables) {
@@ -37,7 +45,7 @@ export function compareFormats(
     for (const { name, type } of table.columns) {
       const metadata = declared.find(({ databaseName }) => isSameName(databaseName, name));
       if (metadata === undefined || clauseOf(table, name, 'expression')) continue;
-      const to = storageFormat(metadata);
+      const to = formatOf(metadata);
       const stated = history.formatOf(table.name, name);
       const old = named(named(stored.tables, table.name)?.columns ?? [], name);
       const keepsType = old?.type === type;
@@ -51,13 +59,25 @@ export function compareFormats(
       if (old === undefined) continue;
       if (affinityOf(old.type) !== affinityOf(type) || !isCompatible(from, to, isPorted)) {
         changes.push({ table: table.name, column: name, from, to });
+      } else if (from !== to && splitFormat(from).members) {
+        extensions.push(`allow new members in ${label(table.name, name)}`);
+      } else if (splitFormat(to).members && stated !== to) {
+        assumed.push({ name: label(table.name, name), isDoubtful: true });
       } else if (stated === undefined && /^text(?: array)?$/i.test(old.type)) {
         const isDoubtful = !keepsType || to !== impliedFormat(type);
         assumed.push({ name: label(table.name, name), isDoubtful });
       }
     }
   }
-  return { changes, unstated: Object.fromEntries(unstated), assumed };
+  return { changes, extensions, unstated: Object.fromEntries(unstated), assumed };
+}
+
+/** Includes the members of an enum array, because no CHECK can list them. */
+function formatOf(column: EntityMetadata['columns'][number]): string {
+  const { type, isArray, enum: members } = column;
+  const isEnumArray = isArray && members?.length && /enum$|^set$/.test(String(type));
+  const format = storageFormat(column);
+  return isEnumArray ? withMembers(format, members.map(String)) : format;
 }
 
 function affinityOf(type: string): string {
@@ -79,7 +99,11 @@ export function incompatibleFormats(stated: MigrationDeclarations['columnFormats
 
 /** Whether every value of `from` has the same meaning in `to`. */
 function isCompatible(from: string, to: string, isPorted: boolean): boolean {
-  if (from === to) return true;
+  const [old, current] = [splitFormat(from), splitFormat(to)];
+  if (old.base === current.base) {
+    // Earlier migrations state the format of an enum array without its members.
+    return old.members?.every((it) => current.members?.includes(it) ?? true) ?? true;
+  }
   if (from.endsWith('[]') || to.endsWith('[]')) return false;
   // Only `portedFrom` converts a UUID.
   if (from === 'text') return to === 'uuid' && !isPorted;
@@ -112,6 +136,6 @@ export function describeAssumedFormats({ assumed }: Formats, isAll: boolean): st
       : '';
   return [
     `No migration states the format of ${names.slice(0, isAll ? LISTED_COLUMNS : undefined).join(', ')}${more}, so the generator assumes that it has not changed, ` +
-      'for example between text and simple-json. If it has, see "Change a type" in the guide "Add a migration".',
+      'for example between text and simple-json, or in the members of an enum array. If it has, see "Change a type" in the guide "Add a migration".',
   ];
 }

@@ -257,6 +257,115 @@ describe('a handwritten list', () => {
   });
 });
 
+describe('an entity with a new name', () => {
+  const number = { type: 'integer', nullable: true } as const;
+  const date = { type: Date, nullable: true };
+  const base = { tenant: text, createdAt: date, updatedAt: date };
+
+  async function suggestedRenames(before: Entity[], after: Entity[]): Promise<string[]> {
+    using project = new Project();
+    await project.generate(before);
+    const { warnings } = await project.plan(after);
+    return warnings.flatMap((it) => /--rename (\w+=\w+)/.exec(it)?.[1] ?? []);
+  }
+
+  it.each<[string, Entity['columns'], Entity['columns']]>([
+    ['its only column is renamed', { text }, { body: text }],
+    ['a column is renamed', { title: text, text }, { title: text, body: text }],
+    ['columns are added', { text }, { text, title: text, due: date, stars: number }],
+    ['a column is removed', { text, due: date }, { text }],
+    ['one column is renamed and one added', { text }, { body: text, due: date }],
+    ['one column is renamed and one removed', { ...base, text, number }, { ...base, body: text }],
+  ])('gets a warning if %s', async (_name, before, after) => {
+    expect(await suggestedRenames([table('notes', before)], [table('memos', after)])).toEqual([
+      'notes=memos',
+    ]);
+  });
+
+  it.each<[Entity['columns'], Entity['columns']]>([
+    [{ text }, { stars: number }],
+    [
+      { name: text, email: text },
+      { name: text, sku: text, price: number, stock: number },
+    ],
+    [
+      { ...base, name: text, email: text },
+      { ...base, title: text, sku: text },
+    ],
+  ])('is not assumed for unrelated tables: %j', async (before, after) => {
+    const other = table('other', { tenant: text });
+
+    expect(
+      await suggestedRenames([other, table('users', before)], [other, table('goods', after)]),
+    ).toEqual([]);
+  });
+
+  it('is paired with the table that it resembles most', async () => {
+    const before = [table('notes', { text }), table('tags', { name: text })];
+    const after = [table('memos', { text }), table('labels', { title: text })];
+
+    expect(await suggestedRenames(before, after)).toEqual(['notes=memos', 'tags=labels']);
+  });
+});
+
+describe.each([
+  ['enum', undefined],
+  ['enum', 'postgres'],
+  ['simple-enum', undefined],
+  ['simple-enum', 'postgres'],
+  ['set', undefined],
+  ['set', 'mysql'],
+] as const)('the members of an array of type %s, ported from %s', (type, portedFrom) => {
+  const ODD = "it's -> 100%";
+  const roles = (...members: (string | number)[]) =>
+    notes({ roles: { type, enum: members, array: type !== 'set', nullable: true } });
+
+  it('are verified on the rows if one is removed', async () => {
+    using project = new Project();
+    if (portedFrom) project.options = { portedFrom };
+    await project.generate(roles(ODD, 1));
+    const before = roles(ODD, 1, 'old');
+    expect(await project.generate(before)).toMatchObject({
+      migrations: [{ kind: 'expand', statements: [] }],
+      warnings: [],
+    });
+    await project.run(before, ({ manager }) =>
+      manager.insert('notes', [{ roles: [ODD, 1] }, { roles: [1, 'old'] }, { roles: [] }, {}]),
+    );
+
+    const plan = await project.generate(roles(ODD, 1));
+
+    expect(plan.migrations).toMatchObject([{ kind: 'unmarked' }]);
+    expect(plan.warnings).toEqual([expect.stringContaining('fails if a value in "notes"."roles"')]);
+    await expect(project.query('SELECT 1')).rejects.toThrow('row with id = 2.');
+    await project.run([], (source) => source.query('DELETE FROM notes WHERE id = 2'), -1);
+    expect(await project.query('SELECT id FROM notes')).toHaveLength(3);
+    expect(await project.plan(roles(1, ODD))).toMatchObject({
+      differences: [],
+      problems: [],
+      falseClaims: [],
+      warnings: [],
+    });
+  });
+});
+
+it('assumes the members of an enum array until a migration states them', async () => {
+  using project = new Project();
+  const roles = (...members: string[]) => ({ type: 'enum', enum: members, array: true }) as const;
+  await project.generate(notes({ roles: { type: 'text', array: true } }));
+  expect(await project.plan(notes({ roles: roles('a', 'b') }))).toMatchObject({
+    differences: [],
+    warnings: [expect.stringContaining('assumes')],
+  });
+
+  await project.generate(notes({ roles: roles('a', 'b'), title: text }));
+
+  expect(await project.plan(notes({ roles: roles('a'), title: text }))).toMatchObject({
+    falseClaims: [],
+    differences: [expect.stringContaining('from text[] in (a,b) to text[] in (a)')],
+  });
+});
+
 describe('a changed format', () => {
   type Column = NonNullable<Entity['columns'][string]>;
   const typed = (column: Column) => notes({ value: { nullable: true, ...column } });

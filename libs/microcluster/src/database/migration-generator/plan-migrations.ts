@@ -12,8 +12,8 @@ import { describeChanges, describeUndeclared, label } from './describe-changes.j
 import {
   describeNulls,
   describeRedirections,
-  describeRenamedTables,
   describeRisks,
+  describeUnfitKeys,
 } from './describe-risks.js';
 import { reviewDrops } from './dropped-items.js';
 import {
@@ -23,6 +23,7 @@ import {
   describeFormatRisk,
 } from './format-changes.js';
 import { junctionColumnRenames, junctionTableRenames } from './junction-renames.js';
+import { leftoverConstraints } from './leftover-tables.js';
 import { runTrials } from './migration-trials.js';
 import {
   describeTakenNames,
@@ -30,12 +31,13 @@ import {
   readStoredSchema,
   type DeclaredSchema,
 } from './read-schemas.js';
+import { describeRenamedTables } from './renamed-tables.js';
 import { droppedColumns, likelyRenames, resolveRename, type Rename } from './renames.js';
 import { replayMigrations, type Replay } from './replay-migrations.js';
 import { without, type SchemaModel } from './schema-model.js';
 import { brokenTriggers, objectsUsing, rolledBack } from './schema-probes.js';
 import { splitMigrations, type PlannedMigration } from './split-migrations.js';
-import { leftoverConstraints, targetSchema, transitionSchema } from './target-schema.js';
+import { targetSchema, transitionSchema } from './target-schema.js';
 import { describeMissingBackfills, newTrees } from './tree-changes.js';
 
 /** The values of the flags of `microcluster migration generate`. */
@@ -123,6 +125,7 @@ class Planner {
       ...renames.map(({ description }) => description),
       ...describeChanges(stored, target),
       ...formats.changes.map(describeFormatChange),
+      ...formats.extensions,
     ];
     const isNeeded = differences.length > 0 || request.acceptDrop?.[0] !== undefined;
     const doubts = describeAssumedFormats(formats, false);
@@ -139,6 +142,7 @@ class Planner {
       warnings: [
         ...drops.warnings,
         ...describeRisks(stored, target),
+        ...describeUnfitKeys(stored, target, declared),
         ...formats.changes.map(describeFormatRisk),
         ...doubts,
         ...redirections,
@@ -157,7 +161,9 @@ class Planner {
       .filter(([subject]) => !ofFeatures.has(subject))
       .map(([, problem]) => `The migration would cause this problem: ${problem}`);
     if (caused.length > 0) return { ...plan, blockers: caused };
-    const accepted = request.acceptConstraints ? 'all' : leftoverConstraints(stored, declared);
+    const accepted = request.acceptConstraints
+      ? 'all'
+      : leftoverConstraints(stored, target, declared);
     const split = splitMigrations({
       ...trials,
       renames,
@@ -177,6 +183,7 @@ class Planner {
     const stated = { acceptedDrops: drops.accepted, columnFormats: formats.unstated };
     const changes = [
       ...drops.accepted.map((path) => `accept the drop of ${path}`),
+      ...formats.extensions,
       ...first.changes,
     ];
     return {

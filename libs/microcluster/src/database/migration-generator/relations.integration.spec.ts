@@ -253,6 +253,88 @@ describe('the table of a removed entity', () => {
   });
 });
 
+describe('a table without an entity, if the key that it refers to changes', () => {
+  const key = { type: 'text', primary: true } as const;
+  const unique = { ...text, unique: true };
+  const plan = (columns: Entity['columns'], rest: Partial<Entity> = {}) =>
+    table('plan', { id: key, ...columns }, rest);
+  const linked = (columns: Entity['columns']) => [
+    plan(columns, { relations: { peers: manyToMany('plan') } }),
+  ];
+  const joinColumn = { referencedColumnName: 'code' };
+  const offer = table(
+    'offer',
+    {},
+    { relations: { plan: { ...manyToOne('plan', 'CASCADE'), joinColumn } } },
+  );
+  const indexed = plan({ code: text }, { indices: [{ columns: ['code'], unique: true }] });
+  const closure = { ...tree('plan', 'closure-table'), columns: { id: key, code: text } };
+
+  /** Gives each table a row in which every value is 1. */
+  async function fill(project: Project, ...tables: string[]): Promise<void> {
+    await project.run([], async (source) => {
+      for (const name of tables) {
+        const columns: unknown[] = await source.query(`PRAGMA table_info(${name})`);
+        await source.query(`INSERT INTO ${name} VALUES (${columns.map(() => 1).join()})`);
+      }
+    });
+  }
+
+  it.each<[string, Entity[], Entity, string]>([
+    ['loses a column', linked({ code: key }), plan({}), 'plan_peers_plan'],
+    ['gains a column', linked({ code: text }), plan({ code: key }), 'plan_peers_plan'],
+    ['gets another type', linked({}), table('plan'), 'plan_peers_plan'],
+    ['moves', [closure], plan({ id: text, code: key }), 'plan_closure'],
+    ['is dropped', [plan({ code: unique }), offer], plan({}), 'offer'],
+    ['loses its constraint', [plan({ code: unique }), offer], plan({ code: text }), 'offer'],
+    ['loses its index', [indexed, offer], plan({ code: text }), 'offer'],
+  ])('keeps its rows with a warning if the key %s', async (_name, before, after, leftover) => {
+    using project = new Project();
+    await project.generate(before);
+    await fill(project, 'plan', leftover);
+    const rows = await project.query(`SELECT * FROM ${leftover}`);
+
+    const { warnings } = await project.generate([after], { acceptConstraints: true });
+
+    expect(warnings.join()).toContain(`drops the foreign key of "${leftover}"`);
+    // The previous release serves between the migrations.
+    await project.run([], (source) => source.query('PRAGMA foreign_key_check'), 3);
+    await project.query('DELETE FROM plan');
+    expect(await project.query(`SELECT * FROM ${leftover}`)).toEqual(rows);
+    expect(await project.plan([after])).toMatchObject({ differences: [], falseClaims: [] });
+  });
+
+  it('keeps a foreign key that follows a rename, or finds another unique key', async () => {
+    using project = new Project();
+    await project.generate([plan({ code: unique }), offer]);
+    await fill(project, 'plan', 'offer');
+
+    const after = plan({ id: text, name: key });
+    await project.generate([after], { rename: ['plan.code=name'] });
+
+    await project.query('DELETE FROM plan');
+    expect(await project.query('SELECT * FROM offer')).toEqual([]);
+  });
+
+  it('does not let a handwritten foreign key refer to a new primary key', async () => {
+    using project = new Project('CREATE TABLE offer (planId REFERENCES plan ON DELETE CASCADE)');
+    await project.generate([plan({ code: text })]);
+
+    const { warnings } = await project.generate([plan({ id: unique, code: key })]);
+
+    expect(warnings.join()).toContain('drops the foreign key of "offer"."planId"');
+  });
+
+  it('is not changed if it has an entity with synchronize: false', async () => {
+    using project = new Project();
+    await project.generate([plan({ code: unique }), offer]);
+
+    const { blockers } = await project.plan([plan({}), table('offer', {}, { synchronize: false })]);
+
+    expect(blockers.join()).toContain('foreign key mismatch - "offer" referencing "plan"');
+  });
+});
+
 describe('a constraint', () => {
   const notes = (columns: Entity['columns'], relations: Entity['relations'] = {}) => [
     table('users'),

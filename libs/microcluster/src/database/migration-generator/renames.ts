@@ -100,7 +100,7 @@ export function droppedColumns(stored: SchemaModel, declared: SchemaModel): Drop
   );
 }
 
-function typeFamily({ type }: Column): number {
+export function typeFamily({ type }: Column): number {
   const families = [/char|clob|text|json/i, /int|real|floa|doub|dec|num/i, /date|time/i, /bool/i];
   return families.findIndex((family) => family.test(type));
 }

@@ -1,8 +1,7 @@
 /** Decides which schemas the new migrations lead to. */
-import { foreignKeyId } from '../compatibility/constraint-changes.js';
+import { blockingKeys, withoutUnfitKeys } from './leftover-tables.js';
 import type { DeclaredSchema } from './read-schemas.js';
 import {
-  blocksDeletes,
   clauseOf,
   columnsOnlyIn,
   ENTITY_MARK,
@@ -36,7 +35,7 @@ export function targetSchema(
     if (!object.isFromEntity || named(declared.unmanaged, object.name)) return true;
     return object.type !== 'view' && named(declared.tables, object.table) === undefined;
   });
-  return {
+  const target = {
     tables: [
       ...stored.tables.map((table) => {
         const wanted = named(declared.tables, table.name);
@@ -47,20 +46,21 @@ export function targetSchema(
     ],
     objects: [...kept, ...declared.objects.filter((it) => counterpart(kept, it) === undefined)],
   };
+  return withoutUnfitKeys(stored, target, declared);
 }
 
 /** The schema between `expand` and `contract`: the target, with what only the previous release needs. */
 export function transitionSchema(
   stored: SchemaModel,
   target: SchemaModel,
-  declared: SchemaModel,
+  declared: DeclaredSchema,
   obsolete: readonly DependentObject[],
 ): SchemaModel {
   // A unique index would reject writes of the new release.
   const isPostponed = (object: DependentObject): boolean =>
     (!object.sql.startsWith('CREATE UNIQUE') || obsolete.includes(object)) &&
     named([...target.objects, ...target.tables], object.name) === undefined;
-  return {
+  const transition = {
     tables: target.tables.map((table) => {
       const old = named(stored.tables, table.name) ?? table;
       return named(declared.tables, table.name) ? transitionTable(old, table) : old;
@@ -70,33 +70,7 @@ export function transitionSchema(
       ...without(target.objects, stored.objects),
     ],
   };
-}
-
-/** The foreign keys of removed entities that the target lacks, as `acceptedConstraints` names them. */
-export function leftoverConstraints(stored: SchemaModel, declared: DeclaredSchema): string[] {
-  return stored.tables.flatMap((table) =>
-    blockingKeys(table, stored, declared).map(({ columns }) => foreignKeyId(table.name, columns)),
-  );
-}
-
-/** A removed entity's table stays, but the application can no longer delete the rows that block its other deletes. */
-function blockingKeys(table: TableModel, stored: SchemaModel, declared: DeclaredSchema): Clause[] {
-  const leftovers = stored.tables.filter(
-    ({ name }) => !named([...declared.tables, ...declared.unmanaged], name),
-  );
-  const losesRows = (name: string, others: readonly TableModel[]): boolean => {
-    const parent = named(others, name);
-    if (parent === undefined) return named(leftovers, name) === undefined;
-    return parent.clauses.some(
-      ({ reference }) =>
-        reference?.onDelete === 'CASCADE' && losesRows(reference.parent, without(others, [parent])),
-    );
-  };
-  if (!leftovers.includes(table)) return [];
-  return table.clauses.filter(
-    (it) =>
-      it.isFromEntity && blocksDeletes(it) && losesRows(it.reference?.parent ?? '', leftovers),
-  );
+  return withoutUnfitKeys(stored, transition, declared);
 }
 
 export function counterpart(
