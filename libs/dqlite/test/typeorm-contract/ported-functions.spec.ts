@@ -2,7 +2,7 @@
  * Contract: with `portedFrom`, a function that SQLite shares with the original database does not silently mean something
  * else. `test/ported/functions.e2e-spec.ts` compares the results with the real databases.
  */
-import { EntitySchema, type ObjectLiteral, TableColumn } from 'typeorm';
+import { EntitySchema, type ObjectLiteral } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import type { PortedFrom } from '../../src/index.js';
 import { findLibrary } from '../../src/native/index.js';
@@ -41,7 +41,6 @@ const Line = new EntitySchema<ObjectLiteral>({
     id: { type: 'int', primary: true },
     net: money,
     gross: { ...money, asExpression: 'ROUND(net * 1.19, 2)', generatedType: 'STORED' },
-    fee: { ...money, default: () => 'ROUND(1.25, 1)' },
     note: { type: 'varchar', nullable: true },
   },
   checks: [{ name: 'is_exact', expression: 'gross = ROUND(net * 1.19, 2)' }],
@@ -49,8 +48,9 @@ const Line = new EntitySchema<ObjectLiteral>({
 const Totals = new EntitySchema<ObjectLiteral>({
   name: 'totals',
   type: 'view',
-  expression: 'SELECT ROUND(SUM(net) * 1.19, 2) AS gross FROM line',
-  columns: { gross: { type: Number } },
+  expression: (source) =>
+    source.createQueryBuilder(Line, 'l').select('ROUND(SUM(l.net) * 1.19, 2)', 'gross'),
+  columns: { gross: { type: 'double precision' } },
 });
 
 describe.each(ENGINES)('functions of a ported application on $name', (engine) => {
@@ -92,22 +92,22 @@ describe.each(ENGINES)('functions of a ported application on $name', (engine) =>
   it('rounds in a generated column and a view, and finds no difference in the schema', async () => {
     const source = await open('postgres');
     expect(await source.manager.find(Line)).toMatchObject([{ gross: '12.50' }]);
-    expect(await source.query('SELECT gross FROM totals')).toEqual([{ gross: 12.5 }]);
+    expect(await source.manager.find(Totals)).toEqual([{ gross: 12.5 }]);
     expect((await source.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
+  });
 
-    await using runner = source.createQueryRunner();
-    const check = async () => (await runner.getTable('line'))?.checks[0]?.expression;
-    const before = await check();
-    await runner.dropView('totals');
-    await runner.addColumn('line', new TableColumn({ name: 'n', type: 'int', isNullable: true }));
-    // TypeORM adds parentheses.
-    expect(await check()).toBe(`(${before})`);
+  it('keeps the schema that a migration writes', async () => {
+    const source = await open('mysql');
+    const sql = 'CREATE VIEW old AS SELECT ROUND(net, 1), TIMEDIFF(note, note) FROM line';
+    await source.query(sql);
+    expect(await source.query("SELECT sql FROM sqlite_master WHERE name = 'old'")).toEqual([
+      { sql },
+    ]);
   });
 
   it('does not mistake a table for a function', async () => {
     const source = await open('mysql');
-    await source.query('CREATE TABLE IF NOT EXISTS round (a, b)');
-    await source.query('CREATE INDEX pairs ON round (a, b)');
+    await source.query('CREATE TABLE round (a, b)');
     await source.query('INSERT INTO round (a, b) VALUES (1, 2)');
     const sql = "WITH concat (a, b) AS (SELECT * FROM round) SELECT b, 'round(1, 2)' c FROM concat";
     expect(await source.query(sql)).toEqual([{ b: 2, c: 'round(1, 2)' }]);

@@ -7,6 +7,7 @@ import type { SqlEngine } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { typeName } from '../ported/declarations.js';
 import { checkEntities } from '../ported/entity-checks.js';
+import { correctEntity } from '../ported/functions.js';
 import { type PortedFrom, portedFrom } from '../ported/ported-from.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
@@ -80,6 +81,7 @@ function adaptEntity(entity: EntityMetadata): void {
   // SQLite has no schemas. If the entity has one, TypeORM omits the foreign keys from the migration that creates the table.
   delete entity.schema;
   const database = portedFrom(entity.dataSource);
+  if (database !== undefined) correctEntity(entity, database);
   for (const column of entity.columns) {
     if (database !== undefined) adaptPortedColumn(column, database);
     const strategy: unknown = column.generationStrategy;

@@ -1,17 +1,10 @@
 /**
  * Corrects the functions that SQLite shares with the original database but evaluates differently, whatever the types of
- * their arguments. That needs no entities, so it also applies to plain SQL, views and generated columns.
+ * their arguments. That needs no entities, so it also applies to plain SQL.
  */
+import type { EntityMetadata } from 'typeorm';
 import { quoteAlways } from '../../client/sql/sql-names.js';
-import {
-  contentsOf,
-  flatten,
-  is,
-  itemsOf,
-  keyword,
-  type Nodes,
-  split,
-} from '../../client/sql/sql-tree.js';
+import { flatten, is, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
 import type { PortedFrom } from './ported-from.js';
 import { selectedItems } from './select-list.js';
@@ -35,12 +28,28 @@ const corrected: Readonly<Record<PortedFrom, SqlCache<{ sql: string }>>> = {
 };
 
 /**
- * A second call changes nothing, which matters because TypeORM copies the stored constraints when it rebuilds a table.
+ * Leaves CREATE and ALTER alone, because a migration must give the same schema in every release.
  *
  * @throws DqliteError `MISUSE` for a function that has no short equivalent
  */
 export function correctFunctions(sql: string, database: PortedFrom): string {
   return NAMES.test(sql) ? corrected[database].get(sql).sql : sql;
+}
+
+/** Corrects the SQL that an entity adds to the schema, so that the next generated migration stores the corrected form. */
+export function correctEntity(entity: EntityMetadata, database: PortedFrom): void {
+  const correct = (sql: string): string => correctFunctions(sql, database);
+  for (const column of entity.columns) column.asExpression &&= correct(column.asExpression);
+  for (const check of entity.checks) check.expression = correct(check.expression);
+  for (const index of entity.indices) index.where &&= correct(index.where);
+  const { expression } = entity;
+  if (typeof expression === 'string') entity.expression = correct(expression);
+  if (typeof expression !== 'function') return;
+  entity.expression = (dataSource) => {
+    const builder = expression(dataSource);
+    const sql = correct(builder.getQuery());
+    return Object.assign(builder, { getQuery: () => sql });
+  };
 }
 
 class CallCorrector {
@@ -55,14 +64,13 @@ class CallCorrector {
 
   correct(): string {
     const nodes = parseNodes(this.sql);
-    this.visit(nodes);
+    if (!is(nodes[0], 'CREATE', 'ALTER')) this.visit(nodes);
     return this.editor.editedTextOf(nodes, { start: 0, end: this.sql.length });
   }
 
   private visit(nodes: Nodes): void {
     nodes.forEach((node, at) => {
-      // TypeORM compares the text of a stored default with the entity's.
-      if (node.kind !== 'group' || is(nodes[at - 1], 'DEFAULT')) return;
+      if (node.kind !== 'group') return;
       this.visit(node.nodes);
       if (isTableName(nodes, at - 1)) return;
       const call = this.correctedCall(keyword(nodes[at - 1]), itemsOf(node));
@@ -108,25 +116,19 @@ class CallCorrector {
 
 /** Whether the node is a table whose columns follow, as in `INSERT INTO round (id, name)`. */
 function isTableName(nodes: Nodes, at: number): boolean {
-  const before = nodes[at - 1];
-  if (is(before, 'ON')) return nodes.some((node) => is(node, 'INDEX'));
   const isCommonTable =
     is(nodes[at + 2], 'AS') &&
-    (contentsOf(nodes[at + 3]).length > 0 || is(nodes[at + 3], 'MATERIALIZED', 'NOT'));
-  return isCommonTable || is(before, 'INTO', 'TABLE', 'VIEW', 'EXISTS', 'REFERENCES');
+    (nodes[at + 3]?.kind === 'group' || is(nodes[at + 3], 'MATERIALIZED', 'NOT'));
+  return isCommonTable || is(nodes[at - 1], 'INTO');
 }
 
 /**
  * Rounds the decimal that a float stands for. SQLite rounds the binary value, in which 10.50 * 1.19 is below 12.495.
  * Two steps first remove the error of floating-point arithmetic: eight more places do so for a small value, and the
- * 15 digits of its text for a large one. The half of a unit is then exact.
+ * 15 digits of its text for a large one. The half of a unit is then exact. The last cast removes the error of the division.
  */
 function roundSql(value: string, digits: string): string {
-  const places = /^-?\s*\d+$/.test(digits) ? Number(digits.replaceAll(/\s/g, '')) : undefined;
-  const factor = places === undefined ? `CAST('1e' || (${digits}) AS real)` : `1e${places}`;
+  const factor = /^-?\d+$/.test(digits) ? `1e${digits}` : `CAST('1e' || (${digits}) AS real)`;
   const units = `round(CAST(round(${value} * ${factor} * 1e8) / 1e8 AS text))`;
-  // A negative power of ten is not exact.
-  return places !== undefined && places < 0
-    ? `(${units} * 1e${-places})`
-    : `(${units} / ${factor})`;
+  return `(CAST(${units} / ${factor} AS text) * 1.0)`;
 }

@@ -448,3 +448,27 @@ it.each([
     expect(rows).toEqual([{ part: 2.5, matches }]);
   },
 );
+
+it('corrects ROUND() in a generated column once, and still replays the earlier migration', async () => {
+  const money = { type: 'double precision' } as const;
+  const gross = {
+    ...money,
+    asExpression: 'ROUND(net * 1.19, 2)',
+    generatedType: 'STORED',
+  } as const;
+  const checks = [{ name: 'paid', expression: 'ROUND(net, 2) > 0' }];
+  const lines = (columns = {}) => [table('lines', { net: money, gross, ...columns }, { checks })];
+  const entities = lines({ createdAt });
+  using project = new Project();
+  // Without the option, the migrations have the expressions that earlier releases wrote with it.
+  await project.generate(lines());
+  await project.generate(entities);
+  project.options = { portedFrom: 'postgres' };
+  await project.query('INSERT INTO lines (net) VALUES (10.5)');
+
+  const { migrations } = await project.generate(entities);
+
+  expect(migrations.flatMap((it) => it.statements).join()).toContain('round(CAST(');
+  expect(await project.query('SELECT gross FROM lines')).toEqual([{ gross: 12.5 }]);
+  expect((await project.plan(entities)).migrations).toEqual([]);
+});
