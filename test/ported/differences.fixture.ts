@@ -25,10 +25,15 @@ const DIFFERENCES = {
     ),
   'unchecked expressions': (it) =>
     computes(it) &&
-    rejects(
+    (rejects(
       it,
       /not translated|computed value cannot be stored|JSON cannot hold BLOB|DATE\(\) computes/,
-    ),
+    ) ||
+      // These cause a warning.
+      (!it.ours.error &&
+        (it.server === 'mysql'
+          ? it.name.includes('s.document') && hasType(it, /String|char|text|blob|binary/)
+          : it.name.includes('LIKE') && it.column.array === true))),
   'unsupported operations': (it) =>
     (it.aspect === 'limits' &&
       rejects(it, /whole number/) &&

@@ -59,14 +59,12 @@ const plain: Call = async (t, sql) => {
 const assign: Call = (t, sql) => t.assign(sql).then(() => undefined);
 const where: Call = async (t, sql, a) => (await t.where(sql, { a })).length;
 
-/** A failure on both sides would also count as agreement. */
-async function expectSame(on: Comparison, rows: unknown[], call: Call, ...operands: unknown[]) {
+/** Includes errors, because a failure on both sides would count as agreement. */
+async function differences(on: Comparison, rows: unknown[], call: Call, ...operands: unknown[]) {
   const errors: unknown[] = [];
   const checked: Call = (...args) => call(...args).catch((error) => errors.push(error));
   const mismatches = await on.run(rows, { name: call.name, call: checked, operands });
-  expect(errors, show(operands)).toEqual([]);
-  for (const { ours, real, engine } of mismatches)
-    expect(ours, `${show(operands)} on ${engine}`).toEqual(real);
+  return [...errors, ...mismatches].map(show);
 }
 
 describe.skipIf(!SERVERS_ARE_INSTALLED).each([
@@ -79,6 +77,8 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
   const open = comparisonsWith(server, zone);
   const isPostgres = server === 'postgres';
   const text = (sql: string): string => `CAST(${sql} AS ${isPostgres ? 'text' : 'char'})`;
+  const concat = (...values: string[]): string =>
+    isPostgres ? values.join(' || ') : `CONCAT(${values.join()})`;
   const rowsOf = (values: fc.Arbitrary<unknown>): unknown[] => [null, ...fc.sample(values, ROWS)];
   const decimal = (precision: number, scale: number): Options => ({ ...PRICE, precision, scale });
 
@@ -92,17 +92,17 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     const products = ['i.v', 'i.v * 1.19', 'i.v * 19 / 100', 'i.v / 2', 'i.v - i.v * 0.95'];
     for (const value of products) {
       for (const digits of [1, 2, -1]) {
-        await expectSame(on, rows, numbers, `ROUND(${value}, ${digits})`);
-        await expectSame(on, rows, plain, `ROUND(${value}, ${digits})`);
+        expect(await differences(on, rows, numbers, `ROUND(${value}, ${digits})`)).toEqual([]);
+        expect(await differences(on, rows, plain, `ROUND(${value}, ${digits})`)).toEqual([]);
       }
-      await expectSame(on, rows, numbers, `ROUND(${value})`);
+      expect(await differences(on, rows, numbers, `ROUND(${value})`)).toEqual([]);
     }
     for (const value of ['AVG(i.v)', 'SUM(i.v) * 0.5', '(i.v - 1000000) / 2', 'i.v * 1.1 * 5'])
-      await expectSame(on, rows, numbers, `ROUND(${value}, 2)`);
-    await expectSame(on, rows, plain, 'ROUND(i.v, 8)');
-    await expectSame(on, rows, numbers, 'ROUND(i.v * 0.5, :a)', 2);
-    await expectSame(on, rows, select, text('ROUND(i.v * 1.19, 2)'));
-    await expectSame(on, rows, assign, 'ROUND(v * 1.19, 2)');
+      expect(await differences(on, rows, numbers, `ROUND(${value}, 2)`)).toEqual([]);
+    expect(await differences(on, rows, plain, 'ROUND(i.v, 8)')).toEqual([]);
+    expect(await differences(on, rows, numbers, 'ROUND(i.v * 0.5, :a)', 2)).toEqual([]);
+    expect(await differences(on, rows, select, text('ROUND(i.v * 1.19, 2)'))).toEqual([]);
+    expect(await differences(on, rows, assign, 'ROUND(v * 1.19, 2)')).toEqual([]);
   });
 
   const PRINTED: [Options, fc.Arbitrary<unknown>][] = [
@@ -122,23 +122,38 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     ],
     ...(isPostgres
       ? (['jsonb', 'json'] as const).map((type): (typeof PRINTED)[0] => [{ type }, DOCUMENTS])
-      : []),
+      : [[{ type: 'set', enum: ['a', 'b0'] }, fc.subarray(['a', 'b0'])] as (typeof PRINTED)[0]]),
   ];
 
   it.each(PRINTED)('prints %j', async (column, values) => {
     await using on = await open(column, false);
     const rows = rowsOf(values);
-    await expectSame(on, rows, select, text('i.v'));
-    await expectSame(on, rows, select, `CAST(i.v AS ${isPostgres ? 'varchar' : 'char'}(4))`);
+    expect(await differences(on, rows, select, text('i.v'))).toEqual([]);
+    expect(
+      await differences(on, rows, select, `CAST(i.v AS ${isPostgres ? 'varchar' : 'char'}(4))`),
+    ).toEqual([]);
     for (const term of ['0', '.50', '-03-01 0', ':00', ', 2', '": ', '1:', ' "a', '\\\\'])
-      await expectSame(on, rows, where, `LOWER(${text('i.v')}) LIKE :a`, `%${term}%`);
-    if (!isPostgres) {
-      await expectSame(on, rows, select, "CONCAT('<', i.v, '>')");
-      await expectSame(on, rows, where, "i.v LIKE CONCAT('%', :a)", '0');
-      await expectSame(on, rows, (t) => t.find(Like('%0')));
-    } else if (!/json|Boolean/.test(String(column.type))) {
-      await expectSame(on, rows, select, "'<' || i.v || '>'");
-    }
+      expect(
+        await differences(on, rows, where, `LOWER(${text('i.v')}) LIKE :a`, `%${term}%`),
+      ).toEqual([]);
+  });
+
+  it.each(PRINTED.filter(([{ type }]) => !isPostgres || !/json|Boolean/.test(String(type))))(
+    'concatenates %j',
+    async (column, values) => {
+      await using on = await open(column, false);
+      const rows = rowsOf(values);
+      expect(await differences(on, rows, select, concat("'<'", 'i.v', "'>'"))).toEqual([]);
+      const search = `${text('i.v')} LIKE ${concat("'%'", ':a')}`;
+      expect(await differences(on, rows, where, search, '0')).toEqual([]);
+    },
+  );
+
+  it.runIf(!isPostgres).each(PRINTED)('searches %j without a cast', async (column, values) => {
+    await using on = await open(column, false);
+    const rows = rowsOf(values);
+    expect(await differences(on, rows, where, 'i.v LIKE :a', '%0')).toEqual([]);
+    expect(await differences(on, rows, (t) => t.find(Like('%0')))).toEqual([]);
   });
 
   it('prints computed decimals', async () => {
@@ -152,31 +167,43 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
       '-i.v',
       'ROUND(i.v)',
     ])
-      await expectSame(on, rows, select, text(value));
-    if (isPostgres) await expectSame(on, rows, select, "i.id * i.v || ' EUR'");
+      expect(await differences(on, rows, select, text(value))).toEqual([]);
+    expect(await differences(on, rows, select, concat('i.id * i.v', "' EUR'"))).toEqual([]);
   });
 
   it('uses the local day of a timestamp, and accepts the usual substitutes for NULL', async () => {
     await using on = await open({ type: Date, precision: 3 }, false);
     const rows = [new Date('2026-02-28T23:30Z'), new Date('2026-03-01T01:00Z'), ...rowsOf(TIMES)];
-    await expectSame(on, rows, select, text('DATE(i.v)'));
-    await expectSame(on, rows, select, text('CURRENT_DATE'));
-    await expectSame(on, rows, where, 'i.v >= (SELECT s.day FROM sample s)');
+    expect(await differences(on, rows, select, text('DATE(i.v)'))).toEqual([]);
+    expect(await differences(on, rows, select, text('CURRENT_DATE'))).toEqual([]);
+    expect(await differences(on, rows, where, 'i.v >= (SELECT s.day FROM sample s)')).toEqual([]);
     const limits = isPostgres ? ['infinity', '-infinity'] : [];
     for (const limit of [...limits, '9999-12-31 23:59:59', '1000-01-01']) {
-      await expectSame(on, rows, where, `COALESCE(i.v, '${limit}') > :a`, new Date('2026-03-01'));
-      await expectSame(on, rows, where, 'i.v < :a', limit);
+      expect(
+        await differences(
+          on,
+          rows,
+          where,
+          `COALESCE(i.v, '${limit}') > :a`,
+          new Date('2026-03-01'),
+        ),
+      ).toEqual([]);
+      expect(await differences(on, rows, where, 'i.v < :a', limit)).toEqual([]);
     }
-    await expectSame(on, rows, assign, 'DATE(v)');
-    if (!isPostgres) await expectSame(on, rows, assign, "CONCAT(DATE(v), ' 12:00:00')");
+    expect(await differences(on, rows, assign, 'DATE(v)')).toEqual([]);
+    // PostgreSQL assigns no text to a timestamp.
+    const noon = isPostgres ? 'v' : "CONCAT(DATE(v), ' 12:00:00')";
+    expect(await differences(on, rows, assign, noon)).toEqual([]);
   });
 
   it('reads a backslash in a pattern as an escape', async () => {
     await using on = await open({ type: String }, false);
     const rows = ['a_b', 'axb', 'a\\b', '10%', '100'];
     for (const pattern of ['a\\_b', '%\\%', '%\\\\%'])
-      await expectSame(on, rows, where, 'i.v LIKE :a', pattern);
-    await expectSame(on, rows, where, String.raw`i.v NOT LIKE 'a\\_b' AND i.v NOT LIKE '%\%'`);
-    await expectSame(on, rows, where, "i.v LIKE :a ESCAPE '!'", 'a!_b');
+      expect(await differences(on, rows, where, 'i.v LIKE :a', pattern)).toEqual([]);
+    expect(
+      await differences(on, rows, where, String.raw`i.v NOT LIKE 'a\\_b' AND i.v NOT LIKE '%\%'`),
+    ).toEqual([]);
+    expect(await differences(on, rows, where, "i.v LIKE :a ESCAPE '!'", 'a!_b')).toEqual([]);
   });
 });

@@ -53,7 +53,7 @@ const ASSIGNMENTS: [string, string, unknown][] = [
   ['sizes', "json_insert(sizes, '$[#]', 70000)", /from -32768 to 32767/],
   ['ref', 'upper(ref)', UUID],
   ['ref', 'label', /needs a UUID/],
-  ['ip', 'price', /it is a number/],
+  ['ip', 'price', /it has another type/],
   ['ip', "coalesce((SELECT ip FROM item WHERE id = 9), '10.0.0.2/32')", '10.0.0.2'],
   ['level', 'lower(label)', 'high'],
   ['level', 'label', /one of: low, high/],
@@ -253,7 +253,7 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
     const warnings = recordWarnings();
     expect(() => copy("id + 1, '::1'")).not.toThrow();
     expect(() => copy('id + 1, ip')).not.toThrow();
-    expect(() => copy('id + 1, id')).toThrow('it is a number');
+    expect(() => copy('id + 1, id')).toThrow('it has another type');
     expect(warnings).toEqual([]);
     copy(`id + 1, ${engine.name}.label`);
     expect(warnings).toEqual([expect.stringMatching(/^item.ip = .*neither checks/)]);
@@ -271,6 +271,7 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
     await expect(set('TRUE')).rejects.toThrow("json('true')");
     await expect(set('id > 1')).rejects.toThrow('iif(');
     await expect(set('doc')).rejects.toThrow('json(column)');
+    await expect(set('doc + 1')).rejects.toThrow('item.doc needs a number');
     await set('json(doc)');
     expect(await rows.find()).toEqual([{ id: 1, doc: { a: {} } }]);
     await set(':flag');

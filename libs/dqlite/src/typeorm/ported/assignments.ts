@@ -15,7 +15,13 @@ import { branchesOf, clausesOf } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
 import { untranslated, warnAboutResult } from './untranslated.js';
 import { raiseInvalid } from './value-errors.js';
-import type { ComputedValue, Declaration, ValueType } from './value-type.js';
+import {
+  checked,
+  type ComputedValue,
+  type Declaration,
+  needs,
+  type ValueType,
+} from './value-type.js';
 
 /** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
 const CONVERTED =
@@ -180,17 +186,24 @@ function storedSql(
   const value = operandSql(source, `(${computed.value})`, operation, editor);
   const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment);
   const { literals, previous } = isLocal ? { ...computed, previous: 'NULL' } : computed;
-  const stored = target.encodeSql?.({ value: 'computed', previous: 'previous', literals, isLocal });
-  if (stored === undefined) {
-    const advice = 'pass the value as a parameter, or copy a column of the same type';
-    if (source.type && familyOf(source.type) === 'number')
-      throw untranslated(`The expression for the column ${name}`, `it is a number; ${advice}`);
-    warnAboutResult(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
-    return value;
-  }
+  const stored =
+    target.encodeSql?.({ value: 'computed', previous: 'previous', literals, isLocal }) ??
+    uncheckedSql(target, source.type ?? target, fragment);
   if (stored === 'computed') return value;
   // The subquery evaluates the expression once. It refers to the row, so SQLite runs it again for each row.
   return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${value} AS computed, ${previous} AS previous))`;
+}
+
+/** Stores the value `computed` in a type that has no conversion in SQL. */
+function uncheckedSql(target: ValueType, source: ValueType, fragment: string): string {
+  const { name, type } = target.declaration;
+  const advice = 'pass the value as a parameter, or copy a column of the same type';
+  if (familyOf(source) !== 'text' && source.declaration.type !== type)
+    throw untranslated(`The expression for the column ${name}`, `it has another type; ${advice}`);
+  warnAboutResult(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
+  if (type !== 'array') return 'computed';
+  const isArray = "json_valid(computed) AND json_type(computed) = 'array'";
+  return checked(isArray, 'computed', needs(target.declaration, `a JSON array; ${advice}`));
 }
 
 /** Whether the value for a timestamp is in another zone than UTC. PostgreSQL assigns no text to it without a cast. */

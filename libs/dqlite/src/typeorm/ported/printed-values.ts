@@ -48,6 +48,11 @@ export function printedFloat(value: string, { database, type, scale }: Declarati
   return `iif(${value} IS NULL, NULL, printf('${format}', ${value}))`;
 }
 
+/** MySQL joins the members with commas. */
+export function printedSet(value: string): string {
+  return `iif(${value} = '[]', '', json_extract(replace(${value}, '","', ','), '$[0]'))`;
+}
+
 export function printedBoolean(value: string): string {
   return `CASE ${value} WHEN 1 THEN 'true' WHEN 0 THEN 'false' END`;
 }

@@ -8,6 +8,7 @@ import {
   printedDecimal,
   printedFloat,
   printedJsonb,
+  printedSet,
   printedTime,
   printedTimestamp,
   searchedJsonb,
@@ -16,7 +17,7 @@ import type { Column } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { isUtc } from './times.js';
 import { untranslated, warnAboutResult } from './untranslated.js';
-import type { Declaration, ValueType } from './value-type.js';
+import { checked, type Declaration, needs, type ValueType } from './value-type.js';
 
 /** The types of one family can be compared with each other. */
 export type Family = 'timestamp' | 'date' | 'time' | 'json' | 'array' | 'number' | 'text';
@@ -99,7 +100,7 @@ export function operandSql(
   editor: StatementEditor,
 ): string {
   if (type === undefined) return value;
-  const treatment = treatmentOf(type, operation, origin !== undefined);
+  const treatment = treatmentOf(type, operation, origin !== undefined, editor.kind === 'write');
   const isDiscarded = treatment?.convert !== undefined && editor.kind === 'view';
   // The day of a timestamp would be that of UTC.
   if (treatment === undefined || (isDiscarded && !READS_TEXT.test(operation.use)))
@@ -123,31 +124,39 @@ function treatmentOf(
   type: ValueType,
   { use, pattern }: Operation,
   isStored: boolean,
+  isWrite: boolean,
 ): Treatment | undefined {
   const family = familyOf(type);
   const column = type.declaration;
   const { database, type: name, precision } = column;
   const isNumeric = use === 'number' || use === 'arithmetic';
+  const isPostgres = database === 'postgres';
+  // Not the argument of a text function, whose result a statement may store in the same column again.
+  const isPrinted = READS_TEXT.test(use) && (use !== 'search' || pattern !== undefined);
   if (use === family) return AS_STORED;
   switch (family) {
     case 'timestamp':
       return ofTimestamp(column, use);
     case 'json':
-      return database === 'postgres'
-        ? ofPostgresJson(column, use, isStored, pattern)
-        : ofMysqlJson(use);
+      // PostgreSQL's operator `-` removes a key.
+      if (isNumeric)
+        return isPostgres && use === 'arithmetic' ? undefined : ofJsonNumber(column, isWrite);
+      if (isPostgres) return ofPostgresJson(column, use, isStored, pattern);
+      return READS_TEXT.test(use) ? { difference: MYSQL_JSON_TEXT } : undefined;
     case 'array':
+      if (!isPostgres && isPrinted && column.element?.type === 'enum')
+        return { convert: printedSet };
       if (use === 'search') return { difference: ARRAY_TEXT };
-      return database === 'postgres' && !isNumeric && !READS_TEXT.test(use) ? AS_STORED : undefined;
+      return isPostgres && !isNumeric && !READS_TEXT.test(use) ? AS_STORED : undefined;
     case 'number':
       return READS_TEXT.test(use) ? ofNumberAsText(column, use) : AS_STORED;
     case 'time':
-      if (database === 'mysql' && precision && READS_TEXT.test(use))
+      if (!isPostgres && precision && isPrinted)
         return { convert: (value) => printedTime(value, precision) };
       return isNumeric ? undefined : AS_STORED;
     default:
       // MySQL computes with the position of a member.
-      return isNumeric && (family === 'date' || (name === 'enum' && database === 'mysql'))
+      return isNumeric && (family === 'date' || (name === 'enum' && !isPostgres))
         ? undefined
         : AS_STORED;
   }
@@ -155,7 +164,8 @@ function treatmentOf(
 
 const UTC_TEXT = 'SQLite reads the timestamp as UTC text with milliseconds';
 const ARRAY_TEXT = 'SQLite reads the array or set as JSON text, so its punctuation differs';
-const JSON_NUMBER = 'SQLite reads any other JSON value than a number as 0';
+/** MySQL and MariaDB print different text. */
+const MYSQL_JSON_TEXT = 'SQLite prints JSON without spaces, and with sorted keys';
 
 function ofTimestamp(column: Declaration, use: Use): Treatment | undefined {
   if (READS_TEXT.test(use)) return { convert: (value) => printedTimestamp(value, column) };
@@ -170,21 +180,19 @@ function ofPostgresJson(
   isStored: boolean,
   pattern: string | undefined,
 ): Treatment | undefined {
-  if (use === 'number') return { difference: JSON_NUMBER };
-  // The type `json` keeps its text. For `jsonb`, the operators merge documents and remove keys.
-  if (use === 'arithmetic' || (use === 'concatenation' && type === 'jsonb')) return undefined;
+  // The type `json` keeps its text. For `jsonb`, the operator `||` merges documents.
+  if (use === 'concatenation' && type === 'jsonb') return undefined;
   if (type === 'json' || !READS_TEXT.test(use)) return AS_STORED;
   // The conversion is a subquery, which cannot contain a window function.
   if (!isStored) return { difference: 'SQLite prints JSON without spaces' };
   return { convert: (value) => (pattern ? searchedJsonb(value, pattern) : printedJsonb(value)) };
 }
 
-/** MySQL and MariaDB print different text. */
-function ofMysqlJson(use: Use): Treatment | undefined {
-  if (use === 'number' || use === 'arithmetic') return { difference: JSON_NUMBER };
-  return READS_TEXT.test(use)
-    ? { difference: 'SQLite prints JSON without spaces, and with sorted keys' }
-    : undefined;
+/** As in the original database, a write fails for a document, so that it cannot replace one with a number. */
+function ofJsonNumber(column: Declaration, isWrite: boolean): Treatment {
+  if (!isWrite) return { difference: 'SQLite reads any other JSON value than a number as 0' };
+  const invalid = needs(column, 'a number for this expression');
+  return { convert: (value) => checked(`typeof(${value}) != 'text'`, value, invalid) };
 }
 
 function ofNumberAsText(column: Declaration, use: Use): Treatment | undefined {
