@@ -1,5 +1,6 @@
 /** Real daemons on small file systems. */
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { canMount, SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { TestCluster } from '../support/cluster.js';
@@ -32,6 +33,18 @@ const untilDiskFails = (member: Daemon) =>
 const insert = (member: Daemon, bytes = 1) =>
   sql(member, `INSERT INTO ballast (body) VALUES (randomblob(${bytes}))`);
 
+/**
+ * The ballast makes a snapshot due within a few log entries. Waits for it, and for the segment that the member then
+ * preallocates, because both would otherwise take the free space that a test leaves.
+ */
+async function untilSnapshot(member: Daemon): Promise<void> {
+  const count = async (name: RegExp): Promise<number> =>
+    (await readdir(join(member.stateDir, 'database'))).filter((it) => name.test(it)).length;
+  const write = () => insert(member).then(() => count(/^snapshot-[\d-]+$/));
+  await expect.poll(write, WAIT).toBe(1);
+  await expect.poll(() => insert(member).then(() => count(/^open-/)), WAIT).toBe(3);
+}
+
 describe.runIf(canMount)('a full disk', () => {
   it.each([
     { members: 1, freeMib: 3 },
@@ -43,6 +56,7 @@ describe.runIf(canMount)('a full disk', () => {
       const c1 = cluster.member(1);
       await addBallast(c1, 40);
       await cluster.settled();
+      await Promise.all(cluster.members.map(untilSnapshot));
       for (const disk of disks) disk.leave(freeMib);
       for (const member of cluster.members) await untilDiskFails(member);
       expect(await insert(c1)).toMatchObject({ status: 507 });
@@ -64,6 +78,7 @@ describe.runIf(canMount)('a full disk', () => {
     const [cluster, [disk]] = await formOnSmallDisks(1);
     const c1 = cluster.member(1);
     await addBallast(c1, 40);
+    await untilSnapshot(c1);
     disk.leave(3);
     await untilDiskFails(c1);
     await c1.stop();
