@@ -20,6 +20,7 @@ import { JobBacklog, type Backlog } from './job-backlog.js';
 import { JobClaims } from './job-claims.js';
 import { JobOutcomes } from './job-outcomes.js';
 import { JobRunner } from './job-runner.js';
+import { JobTransitions } from './job-transitions.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 import { RunningJobs } from './running-jobs.js';
@@ -46,6 +47,7 @@ export class QueueWorker {
   constructor(
     @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
     private readonly backlog: JobBacklog,
+    private readonly transitions: JobTransitions,
     private readonly claims: JobClaims,
     private readonly running: RunningJobs,
     private readonly outcomes: JobOutcomes,
@@ -145,7 +147,7 @@ export class QueueWorker {
 
   /** @returns whether any job was due to change its state */
   private async advance(backlog: Backlog): Promise<boolean> {
-    const writes = this.backlog.advance(backlog);
+    const writes = this.transitions.advance(backlog);
     if (backlog.hasAbandoned) writes.push(this.outcomes.recoverAbandoned(backlog.firstToken));
     if (writes.length === 0) return false;
     await allOrFirstError(writes);

@@ -14,6 +14,7 @@ import { JobQueue } from './job-queue.js';
 import { JobRunner } from './job-runner.js';
 import { QUEUE_FEATURES } from './job-schema.js';
 import { JobTable } from './job-table.js';
+import { JobTransitions } from './job-transitions.js';
 import { JobWaiters } from './job-waiters.js';
 import { QueueNotices } from './queue-notices.js';
 import {
@@ -37,6 +38,7 @@ const CONFIGURED = Symbol('configured queue settings');
     JobTable,
     JobInserts,
     JobBacklog,
+    JobTransitions,
     JobClaims,
     JobHistory,
     JobOutcomes,

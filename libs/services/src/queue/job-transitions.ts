@@ -1,0 +1,63 @@
+/** Moves jobs between the states in which they wait. */
+import { performance } from '@microcluster/nest/timers';
+import { Injectable } from '@nestjs/common';
+import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { checkedNow, CLOCK_TOLERANCE_MS, ServiceDatabase } from '../common/service-database.js';
+import { IS_KEY_BUSY } from './concurrency-limits.js';
+import type { Backlog } from './job-backlog.js';
+import { BATCH_SIZE, inStartOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+
+const NOW = checkedNow('?1');
+export const DELAYED_JOBS = `cluster_jobs INDEXED BY cluster_jobs_delayed WHERE state = 'delayed'`;
+/** The jobs whose delay has begun in the future, because the clock was ahead then or is behind now. */
+export const FUTURE_DELAYS = `cluster_jobs INDEXED BY cluster_jobs_delayed_at
+  WHERE state = 'delayed' AND delayed_at > ${NOW} + ${CLOCK_TOLERANCE_MS}`;
+export const DUE_SUCCESSORS = `SELECT number FROM cluster_jobs AS job WHERE state = 'successor'
+  AND NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE name = job.name AND unique_key = ${UNIQUE_KEY} AND finished_at IS NULL)`;
+
+const END_DELAYS = `UPDATE cluster_jobs SET state = ${READY_STATE}
+  WHERE number IN (SELECT number FROM ${DELAYED_JOBS} AND run_at <= ${NOW} ORDER BY run_at LIMIT ${BATCH_SIZE})`;
+
+/** Counts each future delay again from now, and ends it at that time. `run_at` stays, in case it is the right one. */
+const FALLBACK = `${NOW} + run_at - delayed_at`;
+const END_FUTURE_DELAYS = `UPDATE cluster_jobs
+  SET state = iif(fallback_at <= ${NOW}, ${READY_STATE}, state), fallback_at = ${FALLBACK}
+  WHERE number IN (SELECT number FROM ${FUTURE_DELAYS}
+    AND (fallback_at IS NULL OR fallback_at <= ${NOW} OR fallback_at > ${FALLBACK}) LIMIT ${BATCH_SIZE})`;
+
+const PROMOTE_SUCCESSORS = `UPDATE cluster_jobs AS job
+  SET state = iif(run_at > created_at AND run_at > ${NOW}, 'delayed', 'waiting'), run_at = max(run_at, ${NOW}),
+      unique_key = ${UNIQUE_KEY}, next_key = NULL
+  WHERE number IN (${DUE_SUCCESSORS} LIMIT ${BATCH_SIZE})`;
+
+const BLOCK = `UPDATE cluster_jobs AS job SET state = 'blocked'
+  WHERE number IN (SELECT number FROM ${inStartOrder('waiting', '?')} LIMIT ${BATCH_SIZE})
+    AND (concurrency_key = ? OR ${IS_KEY_BUSY})`;
+
+@Injectable()
+export class JobTransitions {
+  private futureDelaysCheckedAt = -Infinity;
+
+  constructor(private readonly database: ServiceDatabase) {}
+
+  /** Moves one batch of each kind that is due. @returns the writes, or none if nothing is due */
+  advance({ nextDelayMs, hasDueSuccessors, hasFutureDelays, ready }: Backlog): Promise<unknown>[] {
+    const writes: Promise<unknown>[] = [];
+    const now = [this.database.earliest];
+    if (nextDelayMs !== null && nextDelayMs <= 0)
+      writes.push(this.database.execute(END_DELAYS, now));
+    if (hasDueSuccessors) writes.push(this.database.execute(PROMOTE_SUCCESSORS, now));
+    if (hasFutureDelays && performance.now() - this.futureDelaysCheckedAt >= POLL_INTERVAL_MS / 2)
+      writes.push(this.endFutureDelays());
+    for (const { name, blockingKey } of ready) {
+      if (blockingKey !== null) writes.push(this.database.execute(BLOCK, [name, blockingKey]));
+    }
+    return writes;
+  }
+
+  /** The statement reads all such jobs, so it runs about once per poll instead of in every step. */
+  private async endFutureDelays(): Promise<void> {
+    const { affected } = await this.database.execute(END_FUTURE_DELAYS, [this.database.earliest]);
+    if (affected < BATCH_SIZE) this.futureDelaysCheckedAt = performance.now();
+  }
+}
