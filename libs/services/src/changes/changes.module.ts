@@ -9,6 +9,7 @@ import { ChangeNotices } from './change-notices.js';
 import { ChangesOperations } from './changes.operations.js';
 import { CHANGE_HANDLERS, RECONCILERS } from './decorators.js';
 import { createReconcilers, ReconcilerJobs, RECONCILERS_TABLE } from './reconciler-jobs.js';
+import { ReconcilerLoops } from './reconciler-loops.js';
 import { Reconcilers } from './reconcilers.js';
 import { LOG } from './triggers.js';
 import { checkSchema } from './watch-problems.js';
@@ -38,6 +39,7 @@ const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token];
     ChangeFeed,
     ChangeHandlers,
     ReconcilerJobs,
+    ReconcilerLoops,
     Reconcilers,
     ChangesOperations,
   ],

@@ -1,20 +1,12 @@
 /** Makes each `@Reconcile()` method a handler of the queue, and keeps adding its jobs. */
 import { DqliteDataSource } from '@microcluster/dqlite';
-import { ClusterState, OnDatabaseOpen, type HookContext } from '@microcluster/nest';
+import { OnDatabaseOpen, type HookContext } from '@microcluster/nest';
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import {
-  BackgroundLoops,
-  POLL_INTERVAL_MS,
-  type BackgroundLoop,
-} from '../common/background-loop.js';
-import { contentionDelayMs } from '../common/contention.js';
 import type { DecoratedMethod } from '../common/decorated-methods.js';
-import { ServiceRuntime } from '../common/service-runtime.js';
 import type { RunningJob } from '../queue/job-handler.js';
 import { JobRunner } from '../queue/job-runner.js';
 import { UNLIMITED_ATTEMPTS } from '../queue/queue-options.js';
-import { ChangeNotices } from './change-notices.js';
 import {
   BACKOFF,
   RECONCILERS,
@@ -22,12 +14,10 @@ import {
   type ReconcileSettings,
 } from './decorators.js';
 import { jobPrefix, ReconcilerJobs, type KeyData } from './reconciler-jobs.js';
+import { ReconcilerLoops } from './reconciler-loops.js';
 import { foldName, type EntityKeys } from './row-keys.js';
 import { useOf, type Use } from './watch-problems.js';
 import { WatchedTables } from './watched-tables.js';
-
-/** The member that has written a change adds its job. The others wait this long, in case its release cannot. */
-const BYSTANDER_DELAY_MS = 250;
 
 @Injectable()
 export class Reconcilers implements OnModuleInit {
@@ -37,23 +27,11 @@ export class Reconcilers implements OnModuleInit {
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly dataSource: DqliteDataSource,
-    private readonly cluster: ClusterState,
     private readonly tables: WatchedTables,
     private readonly jobs: ReconcilerJobs,
     private readonly runner: JobRunner,
-    private readonly loops: BackgroundLoops,
-    runtime: ServiceRuntime,
-    notices: ChangeNotices,
-  ) {
-    notices.on(({ concerns, isOwn }) => {
-      for (const { source, loop } of this.reconcilers.values()) {
-        if (concerns(source)) loop.wakeAfter(isOwn ? 0 : BYSTANDER_DELAY_MS + this.spreadMs());
-      }
-    });
-    runtime.register(async ({ stopping }) => {
-      await Promise.all([...this.reconcilers.values()].map(({ loop }) => loop.run(stopping)));
-    });
-  }
+    private readonly loops: ReconcilerLoops,
+  ) {}
 
   get names(): string[] {
     return [...this.reconcilers.keys()];
@@ -78,15 +56,10 @@ export class Reconcilers implements OnModuleInit {
   private register(name: string, method: Method): void {
     const { entities, concurrency, resyncMs } = method.options;
     const use = useOf(this.dataSource, entities[0], `${method.label}()`);
-    const reconciler: Running = {
-      use,
-      source: foldName(use.entity.tableName),
-      loop: this.loops.create(async () => {
-        const table = await this.tableOf(reconciler);
-        const dueMs = await this.jobs.addDue({ name, table, resyncMs });
-        return dueMs <= 0 ? 0 : Math.min(dueMs + this.spreadMs(), POLL_INTERVAL_MS);
-      }),
-    };
+    const reconciler: Running = { use };
+    this.loops.add(foldName(use.entity.tableName), async () =>
+      this.jobs.addDue({ name, table: await this.tableOf(reconciler), resyncMs }),
+    );
     this.reconcilers.set(name, reconciler);
     this.runner.register({
       ...method,
@@ -111,17 +84,11 @@ export class Reconcilers implements OnModuleInit {
   private async tableOf(reconciler: Running, signal?: AbortSignal): Promise<EntityKeys> {
     return (reconciler.table ??= await this.tables.require(reconciler.use, signal));
   }
-
-  private spreadMs(): number {
-    return contentionDelayMs(this.cluster, BYSTANDER_DELAY_MS);
-  }
 }
 
 type Method = DecoratedMethod<ReconcileSettings, ReconcileRequest>;
 
 interface Running {
   readonly use: Use;
-  readonly source: string;
-  readonly loop: BackgroundLoop;
   table?: EntityKeys;
 }
