@@ -6,6 +6,7 @@ import { Leases } from '../leases/leases.js';
 import { startMember } from '../services.fixture.js';
 import { COMPLETED, JobClaims } from './job-claims.js';
 import { QUEUE_FEATURES } from './job-schema.js';
+import { JobTable } from './job-table.js';
 
 const ONE_JOB = { handler: { name: 'work', attempts: 5, backoffMs: 0, maxBackoffMs: 0 }, count: 1 };
 const FAILED = { kind: 'failed', error: 'no disk' };
@@ -14,7 +15,7 @@ const FAILED = { kind: 'failed', error: 'no disk' };
 async function start() {
   const { get, sql, backUp, admin } = await startMember({
     imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
-    providers: [JobClaims],
+    providers: [JobClaims, JobTable],
   });
   await sql(`INSERT INTO cluster_jobs (id, name, state, priority, created_at, run_at)
     SELECT value, 'work', 'waiting', 0, 0, 0 FROM json_each('["a", "b"]')`);
@@ -23,6 +24,7 @@ async function start() {
   const rows = () => sql('SELECT * FROM cluster_jobs ORDER BY id');
   return {
     claims,
+    table: get(JobTable),
     sql,
     rows,
     first: await acquire(),
@@ -75,12 +77,43 @@ it('keeps a former holder from changing a job that runs under another lease', as
 
 it('keeps an earlier attempt from changing the next one under the same lease', async () => {
   const { claims, sql, first, claim, expectFenced } = await start();
+  await sql(`DELETE FROM cluster_jobs WHERE id = 'b'`);
   const stale = await claim(first);
   const outcome = { kind: 'retried', retryInMs: 0 };
   await claims.end([{ job: stale, outcome }]);
   await sql(`UPDATE cluster_jobs SET state = 'waiting'`);
-  expect(await claim(first)).toEqual({ ...stale, attempt: 2 });
+  expect(await claim(first)).toEqual({ ...stale, number: 2, attempt: 2 });
   await expectFenced(stale, [outcome]);
+});
+
+it('keeps a resent outcome from ending the attempt that follows retry()', async () => {
+  const { claims, table, sql, first, claim, expectFenced } = await start();
+  await sql(`DELETE FROM cluster_jobs WHERE id = 'b'`);
+  const stale = await claim(first);
+  await claims.end([{ job: stale, outcome: FAILED }]);
+  await table.retry('a');
+  expect(await claim(first)).toMatchObject({ id: 'a', lease: first, attempt: 1 });
+  await expectFenced(stale, [FAILED]);
+});
+
+it('queues the retries of one statement behind the waiting jobs', async () => {
+  const { claims, table, sql, first, claim } = await start();
+  const order = async () =>
+    (await sql('SELECT id FROM cluster_jobs ORDER BY number')).map(({ id }) => id);
+  const add = (id) =>
+    sql(
+      `INSERT INTO cluster_jobs (id, name, state, priority, created_at, run_at) VALUES (?, 'work', 'waiting', 0, 0, 0)`,
+      [id],
+    );
+  const jobs = [await claim(first), await claim(first)];
+  await add('c');
+  await claims.end(jobs.map((job) => ({ job, outcome: { kind: 'retried', retryInMs: 0 } })));
+  expect(await order()).toEqual(['c', 'a', 'b']);
+
+  await sql(`UPDATE cluster_jobs SET state = 'failed'`);
+  await add('d');
+  expect(await table.retryFailed('work')).toBe(3);
+  expect(await order()).toEqual(['d', 'c', 'a', 'b']);
 });
 
 it('treats an attempt from before a restore as abandoned, although its lease exists', async () => {

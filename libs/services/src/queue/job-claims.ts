@@ -7,11 +7,21 @@ import type { EntityManager } from 'typeorm';
 import { checkedNow, NOW, ServiceDatabase } from '../common/service-database.js';
 import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
 import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
-import { inStartOrder, jsonRows, nextFinishOrder, READY_STATE } from './job-schema.js';
-import type { HandlerSettings } from './queue-options.js';
+import {
+  BACKGROUND_PRIORITY,
+  inStartOrder,
+  IS_RECONCILER_JOB,
+  jsonRows,
+  LAST_NUMBER,
+  nextFinishOrder,
+  READY_STATE,
+} from './job-schema.js';
+import { UNLIMITED_ATTEMPTS, type HandlerSettings } from './queue-options.js';
 
-/** The row of an active job. `id`, `lease` and `attempt` together identify the attempt. */
+/** The row of an active job. `id`, `number`, `lease` and `attempt` together identify the attempt. */
 export interface ActiveJob {
+  /** Its place in the queue, which each retry changes. */
+  readonly number: number;
   readonly id: string;
   readonly name: string;
   readonly lease: number;
@@ -67,8 +77,13 @@ const LIVE_LEASES = `SELECT token FROM cluster_leases WHERE token >= ${FIRST_TOK
 export const IS_ABANDONED = `state = 'active' AND (lease < ${FIRST_TOKEN_OF_EPOCH} OR lease NOT IN (SELECT token FROM cluster_leases))`;
 
 const ACTIVE_COLUMNS =
-  'id, name, lease, attempts AS attempt, max_attempts AS maxAttempts, suspect, canceled';
-const IS_SAME_ATTEMPT = 'job.id = it.id AND job.lease = it.lease AND job.attempts = it.attempt';
+  'number, id, name, lease, attempts AS attempt, max_attempts AS maxAttempts, suspect, canceled';
+const ATTEMPT_KEYS = ['number', 'id', 'lease', 'attempt'];
+const IS_SAME_ATTEMPT =
+  'job.number = it.number AND job.id = it.id AND job.lease = it.lease AND job.attempts = it.attempt';
+
+/** One in this many claims for a reconciler ignores the priority, so that frequent changes cannot starve other rows. */
+const OLDEST_FIRST_INTERVAL = 4;
 
 /** The parameters are the name, the count, the cluster's limit, the lease, and the values to store. */
 function claimOf(candidates: string): string {
@@ -80,12 +95,24 @@ function claimOf(candidates: string): string {
       AND NOT EXISTS (SELECT 1 FROM cluster_paused_queues WHERE name = ?1)`;
 }
 
-/** `+ 0` keeps SQLite from compiling the statement again for each value of the limit. */
-const CLAIM = claimOf(`SELECT number FROM cluster_jobs AS job
-  WHERE number IN (
-    SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1')} LIMIT ?2 + 0)
-    UNION ALL SELECT number FROM (${firstBlockedJobs('?1')}))
-  AND ${IS_STARTABLE} ORDER BY priority DESC, number`);
+/** The first waiting jobs. `+ 0` keeps SQLite from compiling the statement again for each value of the limit. */
+function firstWaiting(condition?: string): string {
+  return `SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1', condition)} LIMIT ?2 + 0)`;
+}
+
+function startable(waiting: string, order: string): string {
+  return `SELECT number FROM cluster_jobs AS job
+    WHERE number IN (${waiting} UNION ALL SELECT number FROM (${firstBlockedJobs('?1')}))
+    AND ${IS_STARTABLE} ORDER BY ${order}`;
+}
+
+const CLAIM = claimOf(startable(firstWaiting(), 'priority DESC, number'));
+const CLAIM_OLDEST = claimOf(
+  startable(
+    `${firstWaiting()} UNION ALL ${firstWaiting(`priority = ${BACKGROUND_PRIORITY}`)}`,
+    'number',
+  ),
+);
 const CLAIM_SUSPECT = claimOf(
   `SELECT number FROM ${inStartOrder('suspect', '?1', `number = ?9 AND NOT ${IS_KEY_BUSY}`)}`,
 );
@@ -94,16 +121,21 @@ const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyK
   WHERE state = 'active' AND lease = ? AND ${IS_OF_EPOCH} AND id NOT IN (SELECT value FROM json_each(?))
   ORDER BY priority DESC, number`;
 
-/** A canceled job accepts no other outcome. It stays active, and its worker finds it again. */
+/**
+ * A retry follows the jobs that are already waiting. A canceled job accepts no other outcome: it stays active, and its
+ * worker finds it again.
+ */
 const END = `UPDATE cluster_jobs AS job
   SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
+      number = iif(kind = 'retried', ${LAST_NUMBER} + position, job.number),
+      priority = iif(kind = 'retried' AND ${IS_RECONCILER_JOB}, ${BACKGROUND_PRIORITY}, priority),
       finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${checkedNow('?1')} + retryInMs, run_at),
       delayed_at = ${checkedNow('?1')}, fallback_at = NULL,
       finish_order = ${nextFinishOrder(`iif(kind = 'completed', kind, 'failed')`)},
       suspect = iif(isCrash, coalesce(suspect, 0) + 1, NULL),
       data = iif(kind = 'completed', NULL, data), lease = NULL, error = it.error, stack = it.stack,
       result = it.result, result_error = resultError, progress = coalesce(it.progress, job.progress)
-  FROM ${jsonRows('?2', 'id', 'lease', 'attempt', 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
+  FROM ${jsonRows('?2', ...ATTEMPT_KEYS, 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
   WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;
 
 /** Like {@link END} for {@link COMPLETED} jobs of one lease, at a fraction of the cost. */
@@ -114,6 +146,9 @@ const COMPLETE = `UPDATE cluster_jobs AS job
 
 @Injectable()
 export class JobClaims {
+  /** How many of this member's claims have got jobs, by name. */
+  private readonly counts = new Map<string, number>();
+
   constructor(private readonly database: ServiceDatabase) {}
 
   /** Counts the attempt now, so that a job which crashes its member does not run forever. @returns how many it claimed */
@@ -129,9 +164,12 @@ export class JobClaims {
       backoffMs,
       maxBackoffMs,
     ];
+    const number = (this.counts.get(name) ?? 0) + 1;
+    const isOldestFirst = attempts === UNLIMITED_ATTEMPTS && number % OLDEST_FIRST_INTERVAL === 0;
     const { affected } = await (suspect === undefined
-      ? this.database.execute(CLAIM, values)
+      ? this.database.execute(isOldestFirst ? CLAIM_OLDEST : CLAIM, values)
       : this.database.execute(CLAIM_SUSPECT, [...values, suspect]));
+    if (affected > 0) this.counts.set(name, number);
     return affected;
   }
 
@@ -150,12 +188,12 @@ export class JobClaims {
 
   /** @returns `undefined` if the attempt is no longer the job's current one */
   async current(
-    { id, lease, attempt }: ActiveJob,
+    { number, id, lease, attempt }: ActiveJob,
     manager?: EntityManager,
   ): Promise<ActiveJob | undefined> {
     const [row] = await this.database.query<ActiveJob>(
-      `SELECT ${ACTIVE_COLUMNS} FROM cluster_jobs AS job WHERE id = ? AND lease = ? AND attempts = ? AND ${IS_OF_EPOCH}`,
-      [id, lease, attempt],
+      `SELECT ${ACTIVE_COLUMNS} FROM cluster_jobs AS job WHERE number = ? AND id = ? AND lease = ? AND attempts = ? AND ${IS_OF_EPOCH}`,
+      [number, id, lease, attempt],
       manager,
     );
     return row;
@@ -168,12 +206,7 @@ export class JobClaims {
       const ids = JSON.stringify(attempts.map(({ job }) => job.id));
       return (await this.database.execute(COMPLETE, [ids, token])).affected;
     }
-    const rows = attempts.map(({ job: { id, lease, attempt }, outcome }) => ({
-      id,
-      lease,
-      attempt,
-      ...outcome,
-    }));
+    const rows = attempts.map(({ job, outcome }) => ({ ...keyOf(job), ...outcome }));
     const { affected } = await this.database.execute(END, [
       this.database.latest,
       JSON.stringify(rows),
@@ -184,15 +217,10 @@ export class JobClaims {
   async storeProgress(
     attempts: readonly { readonly job: ActiveJob; readonly progress: string | null }[],
   ): Promise<void> {
-    const rows = attempts.map(({ job: { id, lease, attempt }, progress }) => ({
-      id,
-      lease,
-      attempt,
-      progress,
-    }));
+    const rows = attempts.map(({ job, progress }) => ({ ...keyOf(job), progress }));
     await this.database.execute(
       `UPDATE cluster_jobs AS job SET progress = it.progress
-         FROM ${jsonRows('?', 'id', 'lease', 'attempt', 'progress')} AS it WHERE ${IS_SAME_ATTEMPT} AND ${IS_OF_EPOCH}`,
+         FROM ${jsonRows('?', ...ATTEMPT_KEYS, 'progress')} AS it WHERE ${IS_SAME_ATTEMPT} AND ${IS_OF_EPOCH}`,
       [JSON.stringify(rows)],
     );
   }
@@ -209,4 +237,8 @@ export class JobClaims {
       [cause === 'shutdown' ? 1 : 0, lease],
     );
   }
+}
+
+function keyOf({ number, id, lease, attempt }: ActiveJob): object {
+  return { number, id, lease, attempt };
 }

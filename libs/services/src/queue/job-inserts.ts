@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { checkedNow, ServiceDatabase, type Statement } from '../common/service-database.js';
-import { jsonRows, nextKey, READY_STATE } from './job-schema.js';
+import { IS_RECONCILER_JOB, jsonRows, nextKey, READY_STATE } from './job-schema.js';
 import type { JobSettings } from './queue-options.js';
 
 export interface NewJob extends JobSettings {
@@ -30,7 +30,7 @@ const UPSERT = `WITH placed AS MATERIALIZED (
         iif(EXISTS (${SUCCESSOR}) OR EXISTS (${HOLDER} AND state = 'active' AND (added.onDuplicate <> 'ignore' OR canceled)),
           ${NEXT_KEY}, NULL) AS nextKey
       FROM ${jsonRows('?2', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
-  INSERT INTO cluster_jobs (${COLUMNS}, unique_key, next_key)
+  INSERT INTO cluster_jobs AS job (${COLUMNS}, unique_key, next_key)
     SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs, ${NOW},
         CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END,
         iif(nextKey IS NULL, uniqueKey, NULL), nextKey
@@ -40,7 +40,8 @@ const UPSERT = `WITH placed AS MATERIALIZED (
         concurrency_key = excluded.concurrency_key, run_at = excluded.run_at,
         delayed_at = excluded.delayed_at, fallback_at = NULL,
         state = iif(excluded.state = 'waiting', ${READY_STATE}, excluded.state),
-        attempts = 0, error = NULL, stack = NULL, progress = NULL
+        attempts = iif(${IS_RECONCILER_JOB}, attempts, 0), error = iif(${IS_RECONCILER_JOB}, error, NULL),
+        stack = NULL, progress = NULL
     WHERE excluded.id IN (SELECT value FROM json_each(?3))`;
 
 const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER})) AS other

@@ -26,11 +26,6 @@ const MAX_SHARED_RESULT_LENGTH = 1_024;
 export class JobOutcomes {
   private readonly logger = new Logger('ClusterQueue');
   private readonly attempts: Counter<'name' | 'outcome'>;
-  /**
-   * The attempts whose statement has returned, and must not be sent again. `retry()` counts attempts from 1 again, so a
-   * second statement could end the job's new attempt under the same lease.
-   */
-  private readonly sent = new WeakSet<EndedAttempt>();
 
   constructor(
     private readonly claims: JobClaims,
@@ -50,10 +45,9 @@ export class JobOutcomes {
 
   /** Safe to repeat. */
   async record(attempts: readonly EndedAttempt[]): Promise<void> {
-    const unsent = attempts.filter((it) => !this.sent.has(it));
     await allOrFirstError([
-      this.store(unsent.filter(sharesStatement)),
-      ...unsent.filter((it) => !sharesStatement(it)).map((it) => this.store([it])),
+      this.store(attempts.filter(sharesStatement)),
+      ...attempts.filter((it) => !sharesStatement(it)).map((it) => this.store([it])),
     ]);
   }
 
@@ -100,7 +94,6 @@ export class JobOutcomes {
   private async store(attempts: readonly EndedAttempt[]): Promise<void> {
     if (attempts.length === 0) return;
     const stored = await this.database.once(() => this.claims.end(attempts));
-    for (const attempt of attempts) this.sent.add(attempt);
     if (stored === 0) return;
     for (const attempt of attempts) {
       // A job that was canceled meanwhile is still active.

@@ -23,7 +23,12 @@ import {
   UnrecoverableError,
   type RunningJob,
 } from './job-handler.js';
-import { QUEUE_SETTINGS, type HandlerSettings, type QueueSettings } from './queue-options.js';
+import {
+  QUEUE_SETTINGS,
+  UNLIMITED_ATTEMPTS,
+  type HandlerSettings,
+  type QueueSettings,
+} from './queue-options.js';
 
 export type Handler = DecoratedMethod<HandlerSettings, RunningJob>;
 
@@ -89,26 +94,34 @@ export class JobRunner implements OnModuleInit {
     return outcome === 'interrupted' || progress === null ? outcome : { ...outcome, progress };
   }
 
-  /** Rejects at the timeout even if the handler ignores its signal. */
+  /**
+   * Rejects at the timeout even if the handler ignores its signal. A reconciler's attempt fails only when the handler has
+   * returned, so that the job's unique key keeps the runs for one row apart.
+   */
   private call(
-    { call, options: { timeoutMs } }: Handler,
+    { call, options: { timeoutMs, attempts } }: Handler,
     attempt: Attempt,
     onReturn: () => void,
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (attempt.isCanceled) throw attempt.signal.reason;
       const job = this.jobOf(attempt);
+      let timeout: ServiceError | undefined;
       const timeOut = (): void => {
         const error = new ServiceError(
           'JOB_TIMEOUT',
           `The attempt took longer than ${timeoutMs} ms`,
         );
         attempt.abort(error);
-        reject(error);
+        if (attempts !== UNLIMITED_ATTEMPTS) return reject(error);
+        timeout = error;
       };
       const timer = timeoutMs === undefined ? undefined : setTimeout(timeOut, timeoutMs);
       attempt.isHandlerRunning = true;
       void call(job)
+        .finally(() => {
+          if (timeout) throw timeout;
+        })
         .then(resolve, reject)
         .finally(() => {
           clearTimeout(timer);

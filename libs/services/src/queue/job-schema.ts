@@ -1,5 +1,6 @@
 /** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
+import { UNLIMITED_ATTEMPTS } from './queue-options.js';
 
 const createJobs: SchemaUpdate = async (sql) => {
   await sql.execute(`CREATE TABLE cluster_jobs (
@@ -90,6 +91,17 @@ export const BATCH_SIZE = 1_000;
 /** The state of a job that becomes ready for an attempt. */
 export const READY_STATE = `iif(suspect IS NULL, 'waiting', 'suspect')`;
 
+/**
+ * The number with which the row `job` follows all other jobs. The subquery is correlated, so that SQLite evaluates it
+ * again for each row of an `UPDATE` without `FROM`.
+ */
+export const LAST_NUMBER = `(SELECT max(number) + 1 FROM cluster_jobs WHERE number >= job.number)`;
+
+/** Whether the row `job` belongs to a reconciler. See "Reconcilers' jobs" in DESIGN.md. */
+export const IS_RECONCILER_JOB = `job.max_attempts = ${UNLIMITED_ATTEMPTS}`;
+/** The priority of a reconciler's job whose row has not changed since its last attempt. */
+export const BACKGROUND_PRIORITY = -1;
+
 /** The next `finish_order` for the row `job`. By `finished_at`, a clock that goes back would make new jobs the oldest. */
 export function nextFinishOrder(state: string): string {
   return `(SELECT coalesce(max(finish_order), 0) + 1 FROM cluster_jobs INDEXED BY cluster_jobs_history
@@ -104,10 +116,13 @@ export function nextKey(name: string, uniqueKey: string): string {
 /** The unique key of the row `job`, even if it still waits for that key. */
 export const UNIQUE_KEY = `coalesce(job.unique_key, substr(job.next_key, length(job.name) + 2))`;
 
-/** A subquery for a parameter that holds a JSON array of objects. A missing property is NULL. */
+/** The job that has the unique key for which the row `job` waits. */
+export const HOLDER = `cluster_jobs WHERE name = job.name AND unique_key = ${UNIQUE_KEY} AND finished_at IS NULL`;
+
+/** A subquery for a parameter that holds a JSON array of objects, with their `position`. A missing property is NULL. */
 export function jsonRows(parameter: string, ...properties: string[]): string {
   const columns = properties.map((name) => `json_extract(value, '$.${name}') AS ${name}`);
-  return `(SELECT ${columns.join(', ')} FROM json_each(${parameter}))`;
+  return `(SELECT key AS position, ${columns.join(', ')} FROM json_each(${parameter}))`;
 }
 
 /** The jobs of one state and name, as `job`, in the order in which they start. */

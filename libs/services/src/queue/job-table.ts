@@ -16,10 +16,11 @@ import {
   type JobState,
   type QueueSummary,
 } from './job-info.js';
-import { BATCH_SIZE, nextFinishOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+import { BATCH_SIZE, LAST_NUMBER, nextFinishOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
 
 /** Skips a job whose unique key is taken. */
-const RETRY = `UPDATE OR IGNORE cluster_jobs SET state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL`;
+const RETRY = `UPDATE OR IGNORE cluster_jobs AS job
+  SET number = ${LAST_NUMBER}, state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL`;
 
 /** Selects the numbers of the first jobs of each state and priority, which the index yields without a scan or a sort. */
 function firstOfEachPriority(name: string, states: string, orderAndLimit: string): string {
@@ -60,7 +61,7 @@ export class JobTable {
     );
   }
 
-  /** The newest jobs first. */
+  /** The jobs that were added or retried last come first. */
   async list(name: string, state: JobState | undefined, limit: number): Promise<JobInfo[]> {
     const states = (state === undefined ? JOB_STATES : [state]).flatMap(storedStates);
     const rows = await this.database.query<InfoRow>(

@@ -5,15 +5,24 @@ import { POLL_INTERVAL_MS } from '../common/background-loop.js';
 import { checkedNow, CLOCK_TOLERANCE_MS, ServiceDatabase } from '../common/service-database.js';
 import { IS_KEY_BUSY } from './concurrency-limits.js';
 import type { Backlog } from './job-backlog.js';
-import { BATCH_SIZE, inStartOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+import {
+  BACKGROUND_PRIORITY,
+  BATCH_SIZE,
+  HOLDER,
+  inStartOrder,
+  IS_RECONCILER_JOB,
+  READY_STATE,
+  UNIQUE_KEY,
+} from './job-schema.js';
 
 const NOW = checkedNow('?1');
 export const DELAYED_JOBS = `cluster_jobs INDEXED BY cluster_jobs_delayed WHERE state = 'delayed'`;
 /** The jobs whose delay has begun in the future, because the clock was ahead then or is behind now. */
 export const FUTURE_DELAYS = `cluster_jobs INDEXED BY cluster_jobs_delayed_at
   WHERE state = 'delayed' AND delayed_at > ${NOW} + ${CLOCK_TOLERANCE_MS}`;
-export const DUE_SUCCESSORS = `SELECT number FROM cluster_jobs AS job WHERE state = 'successor'
-  AND NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE name = job.name AND unique_key = ${UNIQUE_KEY} AND finished_at IS NULL)`;
+/** The job for a changed row waits only for a run, and not for the retry of a run that has failed. */
+export const DUE_SUCCESSORS = `SELECT number FROM cluster_jobs AS job WHERE state = 'successor' AND NOT EXISTS (
+  SELECT 1 FROM ${HOLDER} AND iif(${IS_RECONCILER_JOB} AND job.priority > ${BACKGROUND_PRIORITY}, state = 'active', true))`;
 
 const END_DELAYS = `UPDATE cluster_jobs SET state = ${READY_STATE}
   WHERE number IN (SELECT number FROM ${DELAYED_JOBS} AND run_at <= ${NOW} ORDER BY run_at LIMIT ${BATCH_SIZE})`;
@@ -25,9 +34,11 @@ const END_FUTURE_DELAYS = `UPDATE cluster_jobs
   WHERE number IN (SELECT number FROM ${FUTURE_DELAYS}
     AND (fallback_at IS NULL OR fallback_at <= ${NOW} OR fallback_at > ${FALLBACK}) LIMIT ${BATCH_SIZE})`;
 
-const PROMOTE_SUCCESSORS = `UPDATE cluster_jobs AS job
-  SET state = iif(run_at > created_at AND run_at > ${NOW}, 'delayed', 'waiting'), run_at = max(run_at, ${NOW}),
-      unique_key = ${UNIQUE_KEY}, next_key = NULL
+/** If a job still has the key, the unique index deletes it, and its successor continues its count of failures. */
+const PROMOTE_SUCCESSORS = `UPDATE OR REPLACE cluster_jobs AS job
+  SET state = iif(run_at > created_at AND run_at > ${NOW}, 'delayed', coalesce((SELECT ${READY_STATE} FROM ${HOLDER}), 'waiting')),
+      (attempts, suspect, error) = (SELECT coalesce(max(attempts), 0), suspect, error FROM ${HOLDER}),
+      run_at = max(run_at, ${NOW}), unique_key = ${UNIQUE_KEY}, next_key = NULL
   WHERE number IN (${DUE_SUCCESSORS} LIMIT ${BATCH_SIZE})`;
 
 const BLOCK = `UPDATE cluster_jobs AS job SET state = 'blocked'
