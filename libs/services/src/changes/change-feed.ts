@@ -1,4 +1,4 @@
-/** Streams the keys of changed rows. */
+/** Streams the keys of changed rows, and waits for the methods that react to them. */
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
@@ -8,12 +8,21 @@ import { POLL_INTERVAL_MS } from '../common/background-loop.js';
 import { ServiceDatabase, shuttingDown } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
-import { aborted, forwardAbort, pause, sharedController, waitAtMost } from '../common/signals.js';
-import { parse, signalSchema } from '../common/validation.js';
+import {
+  aborted,
+  forwardAbort,
+  pause,
+  sharedController,
+  waitAtMost,
+  withTimeout,
+} from '../common/signals.js';
+import { integer, MAX_TIMER_MS, parse, signalSchema } from '../common/validation.js';
 import { ChangeLog, isAfter, type LogPage, type Position } from './change-log.js';
 import { ChangeNotices } from './change-notices.js';
-import { entitySchema } from './decorators.js';
-import type { RowKey } from './row-keys.js';
+import { entitySchema, parseEntities, type Entity as AnyEntity } from './decorators.js';
+import { HandlerWaiter, type HandlerResults } from './handler-waiter.js';
+import { ReconcilerWaiter, type ReconcilerResults } from './reconciler-waiter.js';
+import { foldName, type RowKey } from './row-keys.js';
 import { TRIGGER_COUNT } from './triggers.js';
 import { useOf } from './watch-problems.js';
 import { WatchedTables } from './watched-tables.js';
@@ -32,6 +41,21 @@ export interface WatchOptions {
   /** Ends the watch, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
+
+export interface ChangeWaitOptions {
+  /** When the call resolves at the latest, in milliseconds. Default 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How long a query may outlast the timeout of a wait. Without a quorum, the wait then rejects. */
+const LAST_READ_MS = 1_000;
+
+const waitOptionsSchema = z.strictObject({
+  timeoutMs: integer(1, MAX_TIMER_MS).default(10_000),
+  signal: signalSchema,
+});
 
 const CURSOR_RULE = "must be a batch's cursor. To start with a reset, omit it";
 const optionsSchema = z.strictObject({
@@ -63,6 +87,8 @@ export class ChangeFeed {
     private readonly database: ServiceDatabase,
     private readonly dataSource: DqliteDataSource,
     private readonly runtime: ServiceRuntime,
+    private readonly handlers: HandlerWaiter,
+    private readonly reconcilers: ReconcilerWaiter,
     notices: ChangeNotices,
   ) {
     notices.on(({ concerns }) => {
@@ -115,6 +141,64 @@ export class ChangeFeed {
     };
   }
 
+  /**
+   * Waits until the `@OnChange()` methods for `entities` have run on all online members, for everything that was committed
+   * before this call. A failure or a timeout is part of the result.
+   *
+   * @throws the errors of {@link watch}
+   *
+   * @example
+   * await devices.save(device);
+   * const { failed, timedOut } = await changes.waitForHandlers(Device, { timeoutMs: 5_000 });
+   */
+  waitForHandlers(
+    entities: EntityTarget<ObjectLiteral> | readonly EntityTarget<ObjectLiteral>[],
+    options: ChangeWaitOptions = {},
+  ): Promise<HandlerResults> {
+    return this.wait('waitForHandlers()', entities, options, async (sources, deadline) =>
+      this.handlers.wait(sources, await this.database.idempotent(() => this.log.head()), deadline),
+    );
+  }
+
+  /**
+   * Waits until the reconcilers of `entities` have no run left in the cluster, other than retries. Use it in tests: while
+   * rows keep changing, it times out.
+   *
+   * @throws the errors of {@link watch}
+   *
+   * @example
+   * expect(await changes.waitForReconcilers(Device)).toEqual({ failed: [], timedOut: false });
+   */
+  waitForReconcilers(
+    entities: EntityTarget<ObjectLiteral> | readonly EntityTarget<ObjectLiteral>[],
+    options: ChangeWaitOptions = {},
+  ): Promise<ReconcilerResults> {
+    return this.wait('waitForReconcilers()', entities, options, (sources, deadline) =>
+      this.reconcilers.wait(sources, deadline),
+    );
+  }
+
+  private async wait<Results>(
+    call: string,
+    entities: AnyEntity | readonly AnyEntity[],
+    options: ChangeWaitOptions,
+    work: (sources: readonly string[], deadline: AbortSignal) => Promise<Results>,
+  ): Promise<Results> {
+    const { timeoutMs, signal } = parse(waitOptionsSchema, options, `options of ${call}`);
+    const sources = parseEntities(entities, `argument of ${call}`).map((entity) =>
+      foldName(useOf(this.dataSource, entity, call).entity.tableName),
+    );
+    this.rejectUnusable(call);
+    const signals = [signal, this.stopping.signal, this.database.closed];
+    const results = await withSignal(signals, (any) =>
+      withTimeout(timeoutMs, [any], (deadline) =>
+        this.database.bounded(() => work(sources, deadline), any, timeoutMs + LAST_READ_MS),
+      ),
+    );
+    throwIfAborted(signals);
+    return results;
+  }
+
   private async *batches<Entity extends ObjectLiteral>(
     entity: EntityTarget<Entity>,
     options: WatchOptions,
@@ -126,7 +210,7 @@ export class ChangeFeed {
       parse(entitySchema, entity, 'argument of watch()'),
       'watch()',
     );
-    this.rejectUnusable();
+    this.rejectUnusable('watch()');
     const signals = [signal, returned, this.stopping.signal, this.database.closed];
     const verify = () => withSignal(signals, (any) => this.tables.require(use, any));
     const table = await verify();
@@ -150,12 +234,12 @@ export class ChangeFeed {
     }
   }
 
-  private rejectUnusable(): void {
+  private rejectUnusable(call: string): void {
     if (this.runtime.isOpen && this.runtime.session === undefined) throw shuttingDown();
     if (!this.database.isInTransaction()) return;
     throw new ServiceError(
       'MISUSE',
-      'No change can commit while this transaction is open. Call watch() outside it',
+      `No change can commit while this transaction is open. Call ${call} outside it`,
     );
   }
 

@@ -1,51 +1,48 @@
 /** Runs the `@OnChange()` methods of this member. */
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { OnDatabaseOpen, type HookContext } from '@microcluster/nest';
-import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import {
-  BackgroundLoops,
-  POLL_INTERVAL_MS,
-  type BackgroundLoop,
-} from '../common/background-loop.js';
+import type { Counter } from 'prom-client';
+import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import type { DecoratedMethod } from '../common/decorated-methods.js';
 import { RunningTasks } from '../common/running-tasks.js';
 import { describeFailure, stackOf } from '../common/service-error.js';
+import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
+import { pause, sharedController } from '../common/signals.js';
 import { SHUTDOWN_GRACE_MS } from '../common/validation.js';
-import { retryDelayMs } from '../queue/job-handler.js';
+import { ChangeHandler } from './change-handler.js';
 import { ChangeLog, type Position } from './change-log.js';
 import { ChangeNotices } from './change-notices.js';
-import { BACKOFF, CHANGE_HANDLERS, type ChangeContext } from './decorators.js';
+import { CHANGE_HANDLERS, type ChangeContext, type OnChangeSettings } from './decorators.js';
 import { foldName } from './row-keys.js';
 import { usesOf, type Use } from './watch-problems.js';
 import { WatchedTables } from './watched-tables.js';
 
-/** The runs of a method that have failed in a row. */
-export interface Failure {
+export interface RegisteredHandler {
+  /** `Class.method`. */
   readonly label: string;
-  readonly count: number;
-  readonly error: string;
-  /** On the monotonic clock. */
-  readonly retryAt: number;
-}
-
-interface Handler {
-  readonly label: string;
-  readonly call: (context: ChangeContext) => Promise<unknown>;
+  readonly options: OnChangeSettings;
   readonly uses: readonly Use[];
   readonly sources: readonly string[];
+  readonly handler: ChangeHandler;
   readonly loop: BackgroundLoop;
-  /** The log's head before the last run. */
-  position: Position | undefined;
-  failure: Failure | undefined;
+}
+
+export interface HandlerError {
+  readonly handler: string;
+  readonly error: string;
 }
 
 @Injectable()
 export class ChangeHandlers implements OnModuleInit {
+  readonly all: RegisteredHandler[] = [];
   private readonly logger = new Logger('ClusterChanges');
-  private readonly handlers: Handler[] = [];
   private readonly tasks = new RunningTasks();
+  private readonly runs: Counter<'handler' | 'outcome'>;
+  /** Aborts at the next progress of any handler. */
+  private progress = sharedController();
 
   constructor(
     private readonly discovery: DiscoveryService,
@@ -55,76 +52,92 @@ export class ChangeHandlers implements OnModuleInit {
     private readonly loops: BackgroundLoops,
     private readonly runtime: ServiceRuntime,
     notices: ChangeNotices,
+    metrics: ServiceMetrics,
   ) {
+    this.runs = metrics.counter({
+      name: 'microcluster_change_runs_total',
+      help: 'Runs of @OnChange() methods on this member, by outcome: succeeded or failed.',
+      labelNames: ['handler', 'outcome'],
+    });
     notices.on(({ concerns }) => {
-      for (const { sources, loop } of this.handlers) if (sources.some(concerns)) loop.wake();
+      for (const { sources, loop } of this.all) if (sources.some(concerns)) loop.wake();
     });
     runtime.register(async (session) => {
-      for (const handler of this.handlers) {
-        handler.position = undefined;
+      for (const { handler, loop } of this.all) {
+        handler.reset();
         // A method that ignores its signal must not delay the shutdown, so this waits only for the tasks.
-        void handler.loop.run(session.stopping);
+        void loop.run(session.stopping);
       }
       await this.tasks.drain(session, SHUTDOWN_GRACE_MS);
     });
   }
 
-  get failures(): Failure[] {
-    return this.handlers.flatMap(({ failure }) => failure ?? []);
-  }
-
   onModuleInit(): void {
-    for (const method of CHANGE_HANDLERS.find(this.discovery, ({ label }) => label).values()) {
-      const uses = usesOf(this.dataSource, method);
-      const handler: Handler = {
-        ...method,
-        uses,
-        sources: uses.map(({ entity }) => foldName(entity.tableName)),
-        loop: this.loops.create(() => this.step(handler)),
-        position: undefined,
-        failure: undefined,
-      };
-      this.handlers.push(handler);
-    }
+    for (const method of CHANGE_HANDLERS.find(this.discovery, ({ label }) => label).values())
+      this.register(method);
   }
 
   @OnDatabaseOpen()
   async verify({ signal }: HookContext): Promise<void> {
-    for (const use of this.handlers.flatMap(({ uses }) => uses))
-      await this.tables.require(use, signal);
+    for (const use of this.all.flatMap(({ uses }) => uses)) await this.tables.require(use, signal);
   }
 
-  private async step(handler: Handler): Promise<number> {
-    // The loop starts before `verify()` has run.
-    if (handler.position === undefined)
-      for (const use of handler.uses) await this.tables.require(use);
-    const untilRetryMs = (): number => (handler.failure?.retryAt ?? Infinity) - performance.now();
-    const { hasGap, hasReset, keys, head } = await this.log.read(
-      handler.sources,
-      handler.position,
-      1,
+  /**
+   * Waits until the methods for the tables `sources` have run for the changes up to `position`.
+   *
+   * @returns the methods that have failed, or `undefined` if `signal` aborts first
+   */
+  async waitFor(
+    sources: readonly string[],
+    position: Position,
+    signal: AbortSignal,
+  ): Promise<HandlerError[] | undefined> {
+    const concerned = this.all.filter((it) =>
+      it.sources.some((source) => sources.includes(source)),
     );
-    handler.position = head;
-    const isDue = hasGap || hasReset || keys.length > 0 || untilRetryMs() <= 0;
-    // The root context frees the method from the deadline of this step.
-    if (isDue && this.runtime.session !== undefined) await inRootContext(() => this.run(handler));
-    return Math.min(untilRetryMs(), POLL_INTERVAL_MS);
+    const pending = () => concerned.filter(({ handler }) => !handler.outcomeAt(position));
+    // A change of another table moves the log's head without a notice for these methods.
+    for (const { loop } of pending()) loop.wake();
+    while (pending().length > 0) {
+      if (signal.aborted) return undefined;
+      await pause(Infinity, this.progress.signal, signal);
+    }
+    return concerned.flatMap(({ label, handler }) => {
+      const error = handler.outcomeAt(position)?.error;
+      return error === undefined ? [] : [{ handler: label, error }];
+    });
   }
 
-  private async run(handler: Handler): Promise<void> {
-    const { label, call } = handler;
-    try {
-      await this.tasks.run([], (signal) =>
-        this.dataSource.withOptions({ maxStalenessMs: 0 }, () => call({ signal })),
-      );
-      handler.failure = undefined;
-    } catch (thrown) {
-      if (this.runtime.session === undefined) return;
-      const count = (handler.failure?.count ?? 0) + 1;
-      const error = describeFailure(thrown);
-      const retryAt = performance.now() + retryDelayMs(BACKOFF, count, Math.random());
-      handler.failure = { label, count, error, retryAt };
-      this.logger.error(`${label}() has failed, and is retried: ${error}`, stackOf(thrown));
-    }
+  private register(method: DecoratedMethod<OnChangeSettings, ChangeContext>): void {
+    const { label, options, call } = method;
+    const uses = usesOf(this.dataSource, method);
+    const sources = uses.map(({ entity }) => foldName(entity.tableName));
+    const handler = new ChangeHandler({
+      options,
+      read: async (after) => {
+        // The loop starts before `verify()` has run.
+        if (after === undefined) for (const use of uses) await this.tables.require(use);
+        return this.log.read(sources, after, 1);
+      },
+      call: (timeout) =>
+        this.tasks.run([timeout], (signal) =>
+          this.dataSource.withOptions({ maxStalenessMs: 0 }, () => call({ signal })),
+        ),
+      isStopping: () => this.runtime.session === undefined,
+      onSuccess: () => this.runs.inc({ handler: label, outcome: 'succeeded' }),
+      onFailure: (error) => {
+        this.runs.inc({ handler: label, outcome: 'failed' });
+        this.logger.error(
+          `${label}() has failed, and is retried: ${describeFailure(error)}`,
+          stackOf(error),
+        );
+      },
+      onProgress: () => {
+        this.progress.abort(null);
+        this.progress = sharedController();
+      },
+    });
+    const loop = this.loops.create(() => handler.step());
+    this.all.push({ label, options, uses, sources, handler, loop });
   }
 }

@@ -98,6 +98,11 @@ export class ChangeLog {
     };
   }
 
+  async head(): Promise<Position> {
+    const { epoch, revision } = await this.progressSince(undefined);
+    return { epoch, revision };
+  }
+
   async progressSince(position: Position | undefined): Promise<Progress> {
     const [row] = await this.database.query<{ json: string }>(SOURCES, parametersOf(position));
     return JSON.parse(row?.json ?? '');

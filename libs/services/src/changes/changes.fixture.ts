@@ -1,11 +1,14 @@
 /** An application with a watched table `devices`, and an unwatched table `log`. */
-import { expand } from '@microcluster/nest';
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { ClusterState, expand } from '@microcluster/nest';
+import { performance } from '@microcluster/nest/timers';
 import { TestCluster } from '@microcluster/testing';
-import { Injectable } from '@nestjs/common';
+import { Inject, Injectable } from '@nestjs/common';
 import { EntitySchema } from 'typeorm';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
+import { JobQueue } from '../queue/index.js';
 import { appModule, of, startMember } from '../services.fixture.js';
-import { ChangeFeed, ClusterChangesModule, watchTable } from './index.js';
+import { ChangeFeed, ClusterChangesModule, Reconcile, watchTable } from './index.js';
 
 export const Device = new EntitySchema({
   name: 'Device',
@@ -33,7 +36,7 @@ export const insertDevices = (first: number, last: number) =>
   `WITH RECURSIVE n (id) AS (SELECT ${first} UNION ALL SELECT id + 1 FROM n WHERE id < ${last})
     INSERT INTO devices (id) SELECT id FROM n`;
 
-/** A provider whose method `run` has `decorator`. It gets the decorator's argument and its own instance. */
+/** A provider whose method `run` has `decorator`. It gets the decorator's argument and its instance, with `db` and `cluster`. */
 export function provider(decorator, run, name = 'Handler') {
   class Handler {
     @decorator
@@ -42,6 +45,8 @@ export function provider(decorator, run, name = 'Handler') {
     }
   }
   Object.defineProperty(Handler, 'name', { value: name });
+  Inject(DqliteDataSource)(Handler.prototype, 'db');
+  Inject(ClusterState)(Handler.prototype, 'cluster');
   Injectable()(Handler);
   return Handler;
 }
@@ -90,3 +95,33 @@ export function watch({ get }, options = {}, entity = Device) {
 
 export const currentCursor = async (member) => (await watch(member)()).cursor;
 export const ids = ({ keys }) => keys?.map(({ id }) => id) ?? 'reset';
+
+export const NAME = 'reconcile:devices:Handler.run';
+
+/** Starts a member whose reconciler records each key, and then calls `handle`. */
+export async function reconciling(
+  handle = (_request, _instance) => undefined,
+  options = {},
+  { providers = [], ...application } = {},
+) {
+  const seen = [];
+  const handler = provider(Reconcile(Device, options), (request, instance) => {
+    seen.push(request.key.id);
+    return handle(request, instance);
+  });
+  const member = await start({ providers: [handler, ...providers], ...application });
+  const untilIdle = () => member.get(ChangeFeed).waitForReconcilers(Device, { timeoutMs: 60_000 });
+  return Object.assign(member, { seen, queue: member.get(JobQueue), untilIdle });
+}
+
+/** The migrations of an application that has devices before it watches them. */
+export const withDevices = (count) => ({
+  migrations: [CREATE_DEVICES, statements(insertDevices(1, count)), watchTable('devices')],
+});
+
+/** Moves the services' monotonic clock forward, until the test finishes. */
+export function advanceClock(ms) {
+  const now = performance.now.getMockImplementation?.() ?? performance.now;
+  const spy = vi.spyOn(performance, 'now').mockImplementation(() => now() + ms);
+  onTestFinished(() => spy.mockRestore());
+}

@@ -1,7 +1,5 @@
 /** Watches and handlers on real members that restart, die and are cut off. */
-import { DqliteDataSource } from '@microcluster/dqlite';
-import { ClusterState, expand } from '@microcluster/nest';
-import { Inject } from '@nestjs/common';
+import { expand } from '@microcluster/nest';
 import { expect, it } from 'vitest';
 import { captureLog, of } from '../services.fixture.js';
 import {
@@ -33,10 +31,6 @@ function recorders() {
       'Renderer',
     ),
   ];
-  for (const { prototype } of providers) {
-    Inject(DqliteDataSource)(prototype, 'db');
-    Inject(ClusterState)(prototype, 'cluster');
-  }
   return { providers, reconciled, files: () => [...rendered.values()] };
 }
 

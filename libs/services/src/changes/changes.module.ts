@@ -1,4 +1,4 @@
-import { MicroclusterModule, type FeatureOptions } from '@microcluster/nest';
+import { expand, MicroclusterModule, type FeatureOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
 import { QueueCoreModule } from '../queue/queue.module.js';
@@ -7,10 +7,15 @@ import { ChangeHandlers } from './change-handlers.js';
 import { ChangeLog, createLog } from './change-log.js';
 import { ChangeNotices } from './change-notices.js';
 import { ChangesOperations } from './changes.operations.js';
-import { CHANGE_HANDLERS, RECONCILERS } from './decorators.js';
+import { CHANGE_HANDLERS, EXTERNAL_KEYS, RECONCILERS } from './decorators.js';
+import { HandlerWaiter } from './handler-waiter.js';
+import { createReleases, MemberReleases, RELEASES_TABLE } from './member-releases.js';
+import { OrphanedKeys } from './orphaned-keys.js';
 import { createReconcilers, ReconcilerJobs, RECONCILERS_TABLE } from './reconciler-jobs.js';
 import { ReconcilerLoops } from './reconciler-loops.js';
+import { ReconcilerWaiter } from './reconciler-waiter.js';
 import { Reconcilers } from './reconcilers.js';
+import { SelfTriggers } from './self-triggers.js';
 import { LOG } from './triggers.js';
 import { checkSchema } from './watch-problems.js';
 import { beforeMigrations } from './watch-table.js';
@@ -18,15 +23,15 @@ import { WatchedTables } from './watched-tables.js';
 
 export const CHANGES_FEATURE: FeatureOptions = {
   name: 'changes',
-  migrations: [createLog, createReconcilers],
+  migrations: [createLog, createReconcilers, expand(createReleases)],
   // A restore begins a new epoch, in which no earlier position is valid.
-  excludeFromBackup: [LOG, RECONCILERS_TABLE],
-  exemptFromMemoryLimit: [RECONCILERS_TABLE],
+  excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
+  exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE],
   beforeMigrations,
   checkSchema,
 };
 
-const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token];
+const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];
 
 /** A static module, so that a library and the application can both call `forRoot()`. */
 @Module({
@@ -41,6 +46,11 @@ const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token];
     ReconcilerJobs,
     ReconcilerLoops,
     Reconcilers,
+    SelfTriggers,
+    OrphanedKeys,
+    MemberReleases,
+    HandlerWaiter,
+    ReconcilerWaiter,
     ChangesOperations,
   ],
   exports: [ChangeFeed, ...TOKENS],

@@ -1,41 +1,21 @@
 import { ClusterBus } from '@microcluster/nest';
 import { describe, expect, it, vi } from 'vitest';
-import { ClusterQueueModule, JobQueue } from '../queue/index.js';
+import { ClusterQueueModule } from '../queue/index.js';
 import { captureLog, deferred, untilAborted } from '../services.fixture.js';
 import { ChangeLog } from './change-log.js';
 import {
   CREATE_DEVICES,
   Device,
   insertDevices,
+  NAME,
   provider,
+  reconciling,
   start,
   statements,
+  withDevices,
 } from './changes.fixture.js';
 import { ClusterChangesModule, OnChange, Reconcile, watchTable } from './index.js';
 import { ReconcilerJobs } from './reconciler-jobs.js';
-
-const NAME = 'reconcile:devices:Handler.run';
-
-/** Starts a member whose reconciler records each key, and then calls `handle`. */
-async function reconciling(handle = (_request) => undefined, options = {}, application = {}) {
-  const seen = [];
-  const handler = provider(Reconcile(Device, options), (request) => {
-    seen.push(request.key.id);
-    return handle(request);
-  });
-  const member = await start({ providers: [handler], ...application });
-  const queue = member.get(JobQueue);
-  const untilIdle = async () => {
-    await expect.poll(() => member.sql('SELECT name FROM cluster_reconcilers')).toHaveLength(1);
-    await expect.poll(() => queue.summaries()).toMatchObject([{ waiting: 0, active: 0 }]);
-  };
-  return Object.assign(member, { seen, queue, untilIdle });
-}
-
-/** The migrations of an application that has devices before it watches them. */
-const withDevices = (count) => ({
-  migrations: [CREATE_DEVICES, statements(insertDevices(1, count)), watchTable('devices')],
-});
 
 describe('@Reconcile()', () => {
   it('runs for existing rows at the first start, and for each changed row', async () => {

@@ -2,12 +2,15 @@
 import { createHash } from 'node:crypto';
 import { DqliteDataSource, isDqliteError } from '@microcluster/dqlite';
 import type { SchemaUpdate, SqlExecutor } from '@microcluster/nest';
+import { inRootContext } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
 import { newJobId } from '../queue/job-id.js';
 import { upsertOf, type NewJob } from '../queue/job-inserts.js';
+import { BACKGROUND_PRIORITY } from '../queue/job-schema.js';
 import { QueueNotices } from '../queue/queue-notices.js';
-import { ChangeLog, PAGE_SIZE, type Position } from './change-log.js';
+import { UNLIMITED_ATTEMPTS } from '../queue/queue-options.js';
+import { ChangeLog, isAfter, PAGE_SIZE, type Position } from './change-log.js';
 import { keySql, parseKey, quoteName, type EntityKeys } from './row-keys.js';
 import { LOG } from './triggers.js';
 
@@ -18,6 +21,13 @@ export const createReconcilers: SchemaUpdate = async (sql) => {
     `CREATE TABLE ${RECONCILERS_TABLE} (name TEXT PRIMARY KEY NOT NULL, state TEXT NOT NULL)`,
   );
 };
+
+/** Makes every reconciler list all rows again, from the first one. */
+export const RESTART_LISTINGS = `UPDATE ${RECONCILERS_TABLE} SET state = json_set(state, '$.listedAt', NULL, '$.listedTo', NULL)`;
+
+/** The unfinished jobs, as `job`, whose names are in a JSON parameter. */
+export const UNFINISHED_JOBS = `cluster_jobs AS job INDEXED BY cluster_jobs_state
+  WHERE state IN ('delayed', 'waiting', 'blocked', 'suspect', 'active', 'successor') AND name IN (SELECT value FROM json_each(?))`;
 
 /** The start of the name of each reconciler of a table. */
 export function jobPrefix(source: string): string {
@@ -45,24 +55,29 @@ export interface Reconciler {
   readonly name: string;
   readonly table: EntityKeys;
   readonly resyncMs: number | undefined;
+  /** All reconcilers of the table, including this one. */
+  readonly group: readonly Pick<Reconciler, 'name' | 'resyncMs'>[];
+  /** The job names of the table's `@ExternalKeys()` methods, which run at the end of each listing. */
+  readonly keyListers: readonly string[];
 }
 
 /** The data of a job. */
 export interface KeyData {
   readonly key: string;
+  /** The log had no later entry for the row up to here. */
+  readonly revision?: number;
+  /** How many runs in a row have changed the row themselves. */
+  readonly repeats?: number;
 }
 
-export interface FailingRow {
-  readonly name: string;
-  readonly key: string;
-  readonly error: string;
-  readonly attempts: number;
-  /** How many rows of this reconciler keep failing. */
-  readonly count: number;
+interface StepResult {
+  /** When more is due, in milliseconds. */
+  readonly dueMs: number;
+  /** The jobs of all entries up to here exist. */
+  readonly position: Position | undefined;
+  readonly isListing: boolean;
 }
 
-/** Changed rows start before the rows of a listing. */
-const LISTED_PRIORITY = -1;
 /** A listing pauses while this many of its jobs are waiting, so that a large table is not copied into the queue. */
 const MAX_LISTED_JOBS = 5 * PAGE_SIZE;
 const LISTING_PAUSE_MS = 500;
@@ -72,17 +87,17 @@ const MAX_UNIQUE_KEY_LENGTH = 200;
 
 const READ = `SELECT ${NOW} AS now, (SELECT state FROM ${RECONCILERS_TABLE} WHERE name = ?) AS stored`;
 const HAS_BACKLOG = `SELECT 1 FROM cluster_jobs INDEXED BY cluster_jobs_state
-  WHERE state = 'waiting' AND name = ? AND priority = ${LISTED_PRIORITY} LIMIT 1 OFFSET ${MAX_LISTED_JOBS}`;
+  WHERE state = 'waiting' AND name = ? AND priority = ${BACKGROUND_PRIORITY} AND attempts = 0 LIMIT 1 OFFSET ${MAX_LISTED_JOBS}`;
+const REPEATING = `SELECT json_extract(data, '$.key') AS key FROM cluster_jobs INDEXED BY cluster_jobs_state
+  WHERE state = 'active' AND name IN (SELECT value FROM json_each(?)) AND json_extract(data, '$.repeats') > 0`;
 const COMPARE_AND_SET = `INSERT OR REPLACE INTO ${RECONCILERS_TABLE} (name, state)
   SELECT ?1, ?3 WHERE ?2 IS (SELECT state FROM ${RECONCILERS_TABLE} WHERE name = ?1)`;
-/** SQLite takes the other columns from the row that has the maximum. */
-const FAILING = `SELECT name, json_extract(data, '$.key') AS key, error, max(attempts) AS attempts, count(*) AS count
-  FROM cluster_jobs INDEXED BY cluster_jobs_state
-  WHERE state IN ('delayed', 'waiting', 'suspect', 'active') AND name IN (SELECT value FROM json_each(?))
-    AND attempts - (state = 'active') >= ? GROUP BY name`;
 
 @Injectable()
 export class ReconcilerJobs {
+  /** The steps that callers of {@link catchUp} share, by the reconciler's name. */
+  private readonly steps = new Map<string, Promise<StepResult>>();
+
   constructor(
     private readonly database: ServiceDatabase,
     private readonly log: ChangeLog,
@@ -91,7 +106,32 @@ export class ReconcilerJobs {
   ) {}
 
   /** Adds one page of each kind that is due. Any member may call this at any time. @returns when more is due, in ms */
-  async addDue({ name, table, resyncMs = Infinity }: Reconciler): Promise<number> {
+  async addDue(reconciler: Reconciler): Promise<number> {
+    return (await this.step(reconciler)).dueMs;
+  }
+
+  /** Resolves when the jobs of the log's entries up to `head` exist. */
+  async catchUp(reconciler: Reconciler, head: Position): Promise<StepResult> {
+    const { name } = reconciler;
+    const step = () => this.database.bounded(() => this.step(reconciler));
+    for (;;) {
+      const shared =
+        this.steps.get(name) ?? inRootContext(step).finally(() => this.steps.delete(name));
+      this.steps.set(name, shared);
+      const result = await shared;
+      if (result.position !== undefined && !isAfter(head, result.position)) return result;
+    }
+  }
+
+  /** Adds jobs for keys that have no row, at the priority of a listing. */
+  async addKeys(name: string, table: EntityKeys, keys: readonly string[]): Promise<void> {
+    const jobs = keys.map((key) => jobFor(name, table, { key }, 'listed'));
+    await this.database.execute(...upsertOf(jobs, this.database.latest));
+    this.notices.announce();
+  }
+
+  private async step(reconciler: Reconciler): Promise<StepResult> {
+    const { name, table, resyncMs = Infinity, group, keyListers } = reconciler;
     const [{ now = 0, stored = null } = {}] = await this.database.query<{
       now: number;
       stored: string | null;
@@ -107,31 +147,45 @@ export class ReconcilerJobs {
     if (listedTo === null && untilListingMs() <= 0) [listedAt, listedTo] = [now, ''];
     const isPaused =
       listedTo !== null && (await this.database.query(HAS_BACKLOG, [name])).length > 0;
-    let listed: string[] = [];
+    const { revision } = page.next;
+    const repeating =
+      group.length > 1 && page.keys.length > 0 ? await this.repeatingKeys(group) : [];
+    const jobs = page.keys.map((key) =>
+      jobFor(name, table, { key, revision }, repeating.includes(key) ? 'repeated' : 'changed'),
+    );
     if (listedTo !== null && !isPaused) {
-      listed = await this.list(table, listedTo);
+      const listed = await this.list(table, listedTo);
+      const changed = new Set(page.keys);
+      for (const key of listed)
+        if (!changed.has(key)) jobs.push(jobFor(name, table, { key, revision }, 'listed'));
       listedTo = listed[PAGE_SIZE - 1] ?? null;
+      if (listedTo === null) jobs.push(...keyListers.map((lister) => backgroundJob(lister, 'all')));
     }
 
     const isDue =
       page.hasGap ||
-      page.keys.length > 0 ||
-      page.next.revision - (old.position?.revision ?? 0) >= MAX_SKIPPED_ENTRIES ||
+      jobs.length > 0 ||
+      revision - (old.position?.revision ?? 0) >= MAX_SKIPPED_ENTRIES ||
       page.hasReset ||
       listedAt !== old.listedAt ||
       listedTo !== old.listedTo;
     const state: State = { position: page.next, listedAt, listedTo };
     // Another member is adding these jobs, and continues with the next ones.
-    if (isDue && !(await this.store(name, stored, state, page.keys, listed)))
-      return LISTING_PAUSE_MS;
-    if (page.next.revision < page.head.revision) return 0;
-    if (listedTo === null) return untilListingMs();
-    return isPaused ? LISTING_PAUSE_MS : 0;
+    if (isDue && !(await this.store(name, stored, state, jobs)))
+      return { dueMs: LISTING_PAUSE_MS, position: old.position, isListing: true };
+    const listingMs = listedTo === null ? untilListingMs() : isPaused ? LISTING_PAUSE_MS : 0;
+    return {
+      dueMs: revision < page.head.revision ? 0 : listingMs,
+      position: page.next,
+      isListing: listedTo !== null || listedAt === null,
+    };
   }
 
-  /** For each of the reconcilers that has rows with at least `attempts` failures in a row, the row with the most. */
-  failing(names: readonly string[], attempts: number): Promise<FailingRow[]> {
-    return this.database.query(FAILING, [JSON.stringify(names), attempts]);
+  /** The rows for which one of the reconcilers is running because of its own change. */
+  private async repeatingKeys(group: Reconciler['group']): Promise<string[]> {
+    const names = group.map(({ name }) => name);
+    const rows = await this.database.query<{ key: string }>(REPEATING, [JSON.stringify(names)]);
+    return rows.map(({ key }) => key);
   }
 
   private async list({ source, columns }: EntityKeys, after: string): Promise<string[]> {
@@ -150,13 +204,8 @@ export class ReconcilerJobs {
     name: string,
     expected: string | null,
     state: State,
-    changed: readonly string[],
-    listed: readonly string[],
+    jobs: readonly NewJob[],
   ): Promise<boolean> {
-    const isChanged = new Set(changed);
-    const jobs = [...new Set([...changed, ...listed])].map((key) =>
-      jobFor(name, key, isChanged.has(key)),
-    );
     const [sql, parameters] = upsertOf(jobs, this.database.latest);
     try {
       // A transaction would hold the write lock during its round trips.
@@ -181,16 +230,37 @@ function qualified(columns: readonly string[]): string {
   return columns.map((column) => `t.${quoteName(column)}`).join(', ');
 }
 
-/** A change ends the backoff of a row that has failed, and a listing does not. */
-function jobFor(name: string, key: string, isChanged: boolean): NewJob {
+/** A change ends the delay of a row's job. A listing does not, and neither does another reconciler's repeated change. */
+function jobFor(
+  name: string,
+  table: EntityKeys,
+  data: KeyData,
+  cause: 'changed' | 'repeated' | 'listed',
+): NewJob {
+  const identity = table.identityOf(data.key);
+  return {
+    ...backgroundJob(name, uniqueKeyOf(data.key)),
+    data: JSON.stringify(data),
+    // Each spelling of a key gets a run, but only one at a time.
+    ...(identity !== undefined && { concurrencyKey: `${name}:${uniqueKeyOf(identity)}` }),
+    ...(cause !== 'listed' && { priority: 0 }),
+    ...(cause === 'changed' && { onDuplicate: 'replace' }),
+  };
+}
+
+function backgroundJob(name: string, uniqueKey: string): NewJob {
   return {
     id: newJobId(),
     name,
-    data: JSON.stringify({ key } satisfies KeyData),
-    uniqueKey:
-      key.length > MAX_UNIQUE_KEY_LENGTH ? createHash('sha256').update(key).digest('hex') : key,
-    onDuplicate: isChanged ? 'replace' : 'rerun',
-    priority: isChanged ? 0 : LISTED_PRIORITY,
+    data: null,
+    uniqueKey,
+    onDuplicate: 'rerun',
+    priority: BACKGROUND_PRIORITY,
+    attempts: UNLIMITED_ATTEMPTS,
     delayMs: 0,
   };
+}
+
+export function uniqueKeyOf(key: string): string {
+  return key.length > MAX_UNIQUE_KEY_LENGTH ? createHash('sha256').update(key).digest('hex') : key;
 }

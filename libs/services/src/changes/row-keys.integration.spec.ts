@@ -5,7 +5,8 @@ import { EntitySchema, Table } from 'typeorm';
 import { expect, it } from 'vitest';
 import { appModule, of } from '../services.fixture.js';
 import { provider, watch } from './changes.fixture.js';
-import { ClusterChangesModule, Reconcile, watchTable } from './index.js';
+import { ChangeFeed, ClusterChangesModule, ExternalKeys, Reconcile, watchTable } from './index.js';
+import { RESTART_LISTINGS } from './reconciler-jobs.js';
 
 const TEXTS = [
   '',
@@ -85,10 +86,11 @@ it.each([
   ['dqlite', 'postgres'],
   ['dqlite', 'mysql'],
 ])('yields and reconciles every kind of key on %s, ported from %s', async (engine, portedFrom) => {
-  const tables = entities().map((it) => ({ ...it, reconciled: [] }));
-  const providers = tables.map(({ entity, reconciled }, at) =>
+  const tables = entities().map((it) => ({ ...it, reconciled: [], outside: [] }));
+  const providers = tables.flatMap(({ entity, reconciled, outside }, at) => [
     provider(Reconcile(entity), ({ key }) => void reconciled.push(key), `Handler${at}`),
-  );
+    provider(ExternalKeys(entity), () => outside, `Lister${at}`),
+  ]);
   const application = appModule(
     { imports: [ClusterChangesModule.forRoot()], providers },
     {
@@ -100,7 +102,7 @@ it.each([
   await using cluster = await TestCluster.create(application, { members: 1, daemon: { engine } });
   const member = of(cluster.member(1));
 
-  for (const { entity, rows, reconciled } of tables) {
+  for (const { entity, rows, reconciled, outside } of tables) {
     const repository = member.get(DqliteDataSource).getRepository(entity);
     const next = watch(member, {}, entity);
     await next();
@@ -111,5 +113,19 @@ it.each([
     expect(found).toHaveLength(rows.length);
     expect(keys).toEqual(found.map((row) => ({ ...row })));
     await expect.poll(() => reconciled).toEqual(expect.arrayContaining(keys));
+    outside.push(...keys);
+    await repository.clear();
   }
+
+  const settle = () =>
+    member.get(ChangeFeed).waitForReconcilers(
+      tables.map(({ entity }) => entity),
+      { timeoutMs: 60_000 },
+    );
+  await settle();
+  for (const { reconciled } of tables) reconciled.length = 0;
+  await member.sql(RESTART_LISTINGS);
+  expect(await settle()).toEqual({ failed: [], timedOut: false });
+  for (const { reconciled, outside } of tables)
+    expect(new Set(reconciled)).toEqual(new Set(outside));
 });

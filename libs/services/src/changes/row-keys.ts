@@ -32,18 +32,45 @@ export function parseKey(key: string): Parameter[] {
   });
 }
 
+/** Maps the literals that a collation treats as equal to the same text. */
+const NORMALIZERS: Readonly<Record<string, (literal: string) => string>> = {
+  NOCASE: foldName,
+  RTRIM: (literal) => `${literal.slice(0, -1).trimEnd()}'`,
+};
+
+type Column = EntityMetadata['primaryColumns'][number];
+
 /** Converts the logged keys of one table to an entity's properties. */
 export class EntityKeys {
   /** The table's name in the log. */
   readonly source: string;
 
-  /** @param columns the table's primary key, whose order can differ from the entity's */
+  /**
+   * @param columns the table's primary key, whose order can differ from the entity's
+   * @param collations those of `columns`, in upper case
+   */
   constructor(
     private readonly dataSource: DataSource,
     private readonly entity: EntityMetadata,
     readonly columns: readonly string[],
+    private readonly collations: readonly string[],
   ) {
     this.source = foldName(entity.tableName);
+  }
+
+  /** The entity's primary columns, in the order of {@link columns}. */
+  get primaryColumns(): Column[] {
+    const names = this.columns.map(foldName);
+    const positionOf = ({ databaseName }: Column): number => names.indexOf(foldName(databaseName));
+    return this.entity.primaryColumns.toSorted((a, b) => positionOf(a) - positionOf(b));
+  }
+
+  /** The same text for all keys that select one row. `undefined` if the table's keys have only one spelling. */
+  identityOf(key: string): string | undefined {
+    if (!this.collations.some((it) => it in NORMALIZERS)) return undefined;
+    return (key.match(LITERALS) ?? [])
+      .map((literal, at) => NORMALIZERS[this.collations[at] ?? '']?.(literal) ?? literal)
+      .join();
   }
 
   toEntityKey<Entity>(key: string): RowKey<Entity> {

@@ -7,6 +7,10 @@ import { EntityKeys, foldName } from './row-keys.js';
 import { readTables, type StoredTable } from './triggers.js';
 import { describeProblem, findProblems, type Use, type WatchProblem } from './watch-problems.js';
 
+/** The collations of a table's primary key. An `INTEGER PRIMARY KEY` has no index, and yields none. */
+const COLLATIONS = `SELECT upper(coll) AS collation FROM pragma_index_list(?) AS list, pragma_index_xinfo(list.name) AS part
+  WHERE origin = 'pk' AND part.key ORDER BY seqno`;
+
 @Injectable()
 export class WatchedTables {
   /** The doctor reports these tables even after they have lost all their triggers. */
@@ -24,7 +28,12 @@ export class WatchedTables {
     const problem = findProblems(tables, [use]).get(source);
     if (problem !== undefined) throw new ServiceError('MISUSE', describeProblem(problem));
     this.verified.set(source, use);
-    return new EntityKeys(this.dataSource, use.entity, tables.get(source)?.key ?? []);
+    const parts = await this.database.idempotent(
+      () => this.database.query<{ collation: string }>(COLLATIONS, [source]),
+      { signal },
+    );
+    const collations = parts.map(({ collation }) => collation);
+    return new EntityKeys(this.dataSource, use.entity, tables.get(source)?.key ?? [], collations);
   }
 
   async problems(): Promise<WatchProblem[]> {

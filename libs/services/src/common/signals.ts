@@ -62,3 +62,20 @@ export async function waitAtMost(
   work.then(end, end);
   await pause(ms, settled.signal, ...signals);
 }
+
+/** Runs `work` with a signal that aborts after `ms`, or with any of `signals`. */
+export async function withTimeout<T>(
+  ms: number,
+  signals: readonly (AbortSignal | undefined)[],
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const unlink = forwardAbort(controller, ...signals);
+  const timer = setTimeout(() => controller.abort(), ms);
+  try {
+    return await work(controller.signal);
+  } finally {
+    clearTimeout(timer);
+    unlink();
+  }
+}
