@@ -8,7 +8,7 @@ import type { DecoratedMethod } from '../common/decorated-methods.js';
 import { ServiceError } from '../common/service-error.js';
 import type { RunningJob } from '../queue/job-handler.js';
 import { JobRunner } from '../queue/job-runner.js';
-import { UNLIMITED_ATTEMPTS } from '../queue/queue-options.js';
+import { UNLIMITED_ATTEMPTS } from '../queue/job-schema.js';
 import {
   BACKOFF,
   EXTERNAL_KEYS,

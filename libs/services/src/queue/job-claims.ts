@@ -15,8 +15,9 @@ import {
   LAST_NUMBER,
   nextFinishOrder,
   READY_STATE,
+  UNLIMITED_ATTEMPTS,
 } from './job-schema.js';
-import { UNLIMITED_ATTEMPTS, type HandlerSettings } from './queue-options.js';
+import type { HandlerSettings } from './queue-options.js';
 
 /** The row of an active job. `id`, `number`, `lease` and `attempt` together identify the attempt. */
 export interface ActiveJob {

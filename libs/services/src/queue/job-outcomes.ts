@@ -16,8 +16,8 @@ import {
 import { CANCELED, retryDelayMs } from './job-handler.js';
 import { JobHistory } from './job-history.js';
 import { JobRunner } from './job-runner.js';
+import { UNLIMITED_ATTEMPTS } from './job-schema.js';
 import { QueueNotices } from './queue-notices.js';
-import { UNLIMITED_ATTEMPTS } from './queue-options.js';
 
 /** Completed jobs share a statement, unless their results could make it very large. */
 const MAX_SHARED_RESULT_LENGTH = 1_024;

@@ -23,12 +23,8 @@ import {
   UnrecoverableError,
   type RunningJob,
 } from './job-handler.js';
-import {
-  QUEUE_SETTINGS,
-  UNLIMITED_ATTEMPTS,
-  type HandlerSettings,
-  type QueueSettings,
-} from './queue-options.js';
+import { UNLIMITED_ATTEMPTS } from './job-schema.js';
+import { QUEUE_SETTINGS, type HandlerSettings, type QueueSettings } from './queue-options.js';
 
 export type Handler = DecoratedMethod<HandlerSettings, RunningJob>;
 

@@ -1,6 +1,5 @@
 /** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
-import { UNLIMITED_ATTEMPTS } from './queue-options.js';
 
 const createJobs: SchemaUpdate = async (sql) => {
   await sql.execute(`CREATE TABLE cluster_jobs (
@@ -97,6 +96,8 @@ export const READY_STATE = `iif(suspect IS NULL, 'waiting', 'suspect')`;
  */
 export const LAST_NUMBER = `(SELECT max(number) + 1 FROM cluster_jobs WHERE number >= job.number)`;
 
+/** The attempts of a reconciler's job, which is retried until it succeeds. */
+export const UNLIMITED_ATTEMPTS = Number.MAX_SAFE_INTEGER;
 /** Whether the row `job` belongs to a reconciler. See "Reconcilers' jobs" in DESIGN.md. */
 export const IS_RECONCILER_JOB = `job.max_attempts = ${UNLIMITED_ATTEMPTS}`;
 /** The priority of a reconciler's job whose row has not changed since its last attempt. */

@@ -4,7 +4,6 @@ import { Injectable } from '@nestjs/common';
 import { POLL_INTERVAL_MS } from '../common/background-loop.js';
 import { checkedNow, CLOCK_TOLERANCE_MS, ServiceDatabase } from '../common/service-database.js';
 import { IS_KEY_BUSY } from './concurrency-limits.js';
-import type { Backlog } from './job-backlog.js';
 import {
   BACKGROUND_PRIORITY,
   BATCH_SIZE,
@@ -45,6 +44,14 @@ const BLOCK = `UPDATE cluster_jobs AS job SET state = 'blocked'
   WHERE number IN (SELECT number FROM ${inStartOrder('waiting', '?')} LIMIT ${BATCH_SIZE})
     AND (concurrency_key = ? OR ${IS_KEY_BUSY})`;
 
+/** The part of the backlog that says which jobs must move. */
+interface DueJobs {
+  readonly nextDelayMs: number | null;
+  readonly hasDueSuccessors: 0 | 1;
+  readonly hasFutureDelays: 0 | 1;
+  readonly ready: readonly { readonly name: string; readonly blockingKey: string | null }[];
+}
+
 @Injectable()
 export class JobTransitions {
   private futureDelaysCheckedAt = -Infinity;
@@ -52,7 +59,7 @@ export class JobTransitions {
   constructor(private readonly database: ServiceDatabase) {}
 
   /** Moves one batch of each kind that is due. @returns the writes, or none if nothing is due */
-  advance({ nextDelayMs, hasDueSuccessors, hasFutureDelays, ready }: Backlog): Promise<unknown>[] {
+  advance({ nextDelayMs, hasDueSuccessors, hasFutureDelays, ready }: DueJobs): Promise<unknown>[] {
     const writes: Promise<unknown>[] = [];
     const now = [this.database.earliest];
     if (nextDelayMs !== null && nextDelayMs <= 0)

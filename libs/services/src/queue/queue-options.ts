@@ -91,8 +91,6 @@ export type QueueSettings = Required<ClusterQueueOptions>;
 export const QUEUE_SETTINGS = Symbol('queue settings');
 
 const TEN_YEARS_MS = 10 * 366 * 24 * 3_600_000;
-/** The attempts of a job that is retried until it succeeds. */
-export const UNLIMITED_ATTEMPTS = Number.MAX_SAFE_INTEGER;
 const attemptsSchema = integer(1, 1_000_000);
 
 export const jobNameSchema = nameSchema(200);
