@@ -83,7 +83,9 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
         { faults: faultNames('--throughout', values.throughout), durationMs, pauseMs: 0, seed },
       ],
     }),
-    ...(values['upgrade-to'] !== undefined && { upgradeTo: resolve(values['upgrade-to']) }),
+    ...(values['upgrade-to'] === undefined
+      ? { upgradesReconciler: true }
+      : { upgradeTo: resolve(values['upgrade-to']) }),
   };
 }
 

@@ -1,4 +1,5 @@
 /** One run: puts a cluster under load, injects the scheduled faults, and checks the histories. */
+import { join } from 'node:path';
 import { eventually } from '../support/eventually.js';
 import { checkElections } from './checkers/elections.js';
 import { checkMembership } from './checkers/membership.js';
@@ -16,6 +17,7 @@ import {
   rollingUpgrade,
   SKEW_CLOCKS,
   STEP_CLOCKS,
+  upgradeMembers,
 } from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
@@ -30,6 +32,7 @@ import { createWorkload, Session, type Workload, type WorkloadName } from './wor
 const RECOVERY_TIMEOUT_MS = 120_000;
 
 const OPERATIONS_PER_RESTORE = 20;
+const NEXT_RECONCILER = join(import.meta.dirname, 'cluster/next-reconciler.mjs');
 
 /** A seeded run begins with these steps, unless it excludes their faults. */
 const OPENING_STEPS = [
@@ -61,6 +64,8 @@ export interface RunOptions extends FaultClusterOptions {
   readonly leaderCuts?: number;
   /** A release to which every member is upgraded during the run. */
   readonly upgradeTo?: string;
+  /** Whether the workload `changes` continues, after the faults, through an upgrade that changes its reconciler. */
+  readonly upgradesReconciler?: boolean;
   /** Stops the run early. The history so far is still checked. */
   readonly signal?: AbortSignal;
 }
@@ -121,6 +126,14 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     await cluster.settled();
     await cluster.ready();
     await finalReads(cluster, workloads);
+    const reconciled = workloads.filter(({ name }) => name === 'changes');
+    if (options.upgradesReconciler && reconciled.length > 0 && options.signal?.aborted !== true) {
+      options.log('rolling upgrade of the reconciler');
+      await underLoad(new Clients(cluster.members, reconciled, random), () =>
+        upgradeMembers(cluster.members, cluster, NEXT_RECONCILER),
+      );
+      await finalReads(cluster, reconciled);
+    }
     const restorable = workloads.filter((workload) => workload.beforeBackup !== undefined);
     if (restorable.length > 0 && options.signal?.aborted !== true)
       await restoreUnderLoad(cluster, restorable, random, options.log);

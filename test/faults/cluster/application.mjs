@@ -12,7 +12,7 @@ import {
 } from '@microcluster/nest';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { ChangesController, ChangesModule } from './changes.mjs';
-import { codeOf, writeBallast } from './common.mjs';
+import { codeOf, VERSION, writeBallast } from './common.mjs';
 import { createLocalTables, LocalReadsController } from './local-reads.mjs';
 import { ServicesController, ServicesModule } from './services.mjs';
 
@@ -294,7 +294,7 @@ Module({
   imports: [
     MicroclusterModule.forRoot({
       stateDir: flags['state-dir'],
-      version: `${release}.0.0`,
+      version: `${VERSION}.0.0`,
       logger,
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       ...(readyTimeout !== undefined && { timeouts: { ready: Number(readyTimeout) } }),

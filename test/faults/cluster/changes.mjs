@@ -10,7 +10,7 @@ import {
   watchTable,
 } from '@microcluster/services/changes';
 import { EntitySchema, In } from 'typeorm';
-import { decorate, record } from './common.mjs';
+import { decorate, record, VERSION } from './common.mjs';
 
 const Row = new EntitySchema({
   name: 'watched',
@@ -21,14 +21,23 @@ const WRITES = {
   put: 'INSERT INTO watched VALUES (?1, ?2) ON CONFLICT DO UPDATE SET value = ?2',
   update: 'UPDATE watched SET value = ?2 WHERE id BETWEEN ?1 AND ?1 + 2',
   delete: 'DELETE FROM watched WHERE id = ?1 AND value <> ?2',
+  touchBroken: `WITH RECURSIVE n (id) AS (SELECT -1 UNION ALL SELECT id - 1 FROM n WHERE id > ?1)
+    REPLACE INTO watched SELECT id, ?2 FROM n`,
 };
-const UNFINISHED = `SELECT (SELECT count(*) FROM cluster_jobs WHERE name GLOB 'reconcile:*' AND state <> 'completed')
-  + (SELECT count(*) FROM cluster_reconcilers WHERE json_extract(state, '$.listedTo') IS NOT NULL) AS count`;
+const UNFINISHED = `SELECT (SELECT count(*) FROM cluster_jobs WHERE name GLOB 'reconcile:*' AND state <> 'completed' AND data ->> 'key' NOT GLOB '-*')
+  + (SELECT count(*) FROM cluster_reconcilers WHERE state ->> 'listedTo' IS NOT NULL OR state ->> 'listedAt' IS NULL)
+  + (SELECT count(*) FROM cluster_reconciler_releases WHERE is_new) AS count`;
 /** A client's watch is short, so that it soon resumes on another member. */
 const FOLLOW_MS = 300;
 const RETRY_MS = 200;
 /** Leaves time for a change between a run's read and its end. */
 const RECONCILE_MS = 30;
+const TIMEOUT_MS = 2_000;
+/** The share of the runs for healthy rows that throw, and that hang until their timeout. */
+const [FAILING_SHARE, HANGING_SHARE] = [0.1, 0.02];
+
+/** What the reconciler makes of a value. Each version has another result. */
+const resultOf = (value) => value * 10 + VERSION;
 
 class Changes {
   /** @type {Record<number, number>} */
@@ -44,11 +53,18 @@ class Changes {
   }
 
   /** @param {import('@microcluster/services/changes').ReconcileRequest} request */
-  async reconcile({ key, assertHeld }) {
+  async reconcile({ key, signal, assertHeld }) {
+    if (key.id < 0 || Math.random() < HANGING_SHARE)
+      await sleep(2 * TIMEOUT_MS, undefined, { signal });
+    if (Math.random() < FAILING_SHARE) throw new Error('The device has not responded');
     const seen = await this.dataSource.transaction(async (manager) => {
       await assertHeld();
-      const value = (await manager.findOneBy(Row, key))?.value ?? null;
-      return { id: key.id, value, at: Number(process.hrtime.bigint()) / 1e6 };
+      const row = await manager.findOneBy(Row, key);
+      return {
+        id: key.id,
+        value: row && resultOf(row.value),
+        at: Number(process.hrtime.bigint()) / 1e6,
+      };
     });
     record({ kind: 'reconciled', ...seen });
     await sleep(RECONCILE_MS);
@@ -94,7 +110,10 @@ class Changes {
   read() {
     return this.dataSource.withOptions({ consistency: 'linearizable' }, async () => {
       const [{ count }] = await this.dataSource.query(UNFINISHED);
-      return { kind: 'read', table: await this.rows({}), cache: this.cache, unfinished: count };
+      const table = await this.rows({});
+      const healthy = Object.entries(table).filter(([id]) => Number(id) >= 0);
+      const results = Object.fromEntries(healthy.map(([id, value]) => [id, resultOf(value)]));
+      return { kind: 'read', table, results, cache: this.cache, unfinished: count };
     });
   }
 
@@ -111,7 +130,7 @@ class Changes {
 }
 Inject(DqliteDataSource)(Changes, undefined, 0);
 Inject(ChangeFeed)(Changes, undefined, 1);
-decorate(Changes, 'reconcile', Reconcile(Row, { concurrency: 8 }));
+decorate(Changes, 'reconcile', Reconcile(Row, { concurrency: 8, timeoutMs: TIMEOUT_MS }));
 decorate(Changes, 'startCache', OnDatabaseOpen());
 
 export class ChangesController {

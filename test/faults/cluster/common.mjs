@@ -1,6 +1,9 @@
 /** What the parts of the application under test share. */
 import { appendFileSync } from 'node:fs';
 
+/** The application's major version. */
+export const VERSION = Number(process.env['FAULT_VERSION'] ?? process.env['FAULT_RELEASE'] ?? '1');
+
 /**
  * Appends to a file outside the database and the state directory. The write is synchronous, so it survives SIGKILL.
  *

@@ -7,7 +7,7 @@ export const executionRecordSchema = z.union([
   z.object({
     kind: z.literal('reconciled'),
     id: z.number(),
-    /** `null` if the row did not exist. */
+    /** The run's result, or `null` if the row did not exist. */
     value: z.number().nullable(),
     /** When the run held the write lock, in milliseconds on the machine's monotonic clock. */
     at: z.number(),

@@ -26,12 +26,22 @@ const resultSchema = z.discriminatedUnion('kind', [
     ids: z.array(z.number()),
     rows,
   }),
-  z.object({ kind: z.literal('read'), table: rows, cache: rows, unfinished: z.number() }),
+  z.object({
+    kind: z.literal('read'),
+    table: rows,
+    results: rows,
+    cache: rows,
+    unfinished: z.number(),
+  }),
 ]);
 type Result = z.output<typeof resultSchema>;
 
 /** Writes go to the newest rows. An older row keeps its value, so no later change repairs a missed one. */
 const ACTIVE_ROWS = 6;
+/** The rows with negative ids, for which every run hangs. They can fill all slots of three members. */
+const BROKEN_ROWS = 30;
+/** The share of the writes that change all broken rows, which ends their backoff. */
+const BROKEN_SHARE = 0.01;
 /** The row whose value shows that a copy has seen every earlier write. */
 const MARKER = 0;
 
@@ -78,6 +88,16 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
     const cache = random.pick(this.moving);
     if (!cache.isBusy && random.fraction() < 0.3) return this.follow(session, cache);
     this.marker = undefined;
+    if (random.fraction() < BROKEN_SHARE) {
+      const value = (this.lastValue += 1);
+      await this.send(session, {
+        kind: 'write',
+        statement: 'touchBroken',
+        id: -BROKEN_ROWS,
+        value,
+      });
+      return;
+    }
     const statement = random.pick([
       'update',
       'update',
@@ -102,18 +122,24 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
       if (cache.rows[MARKER] !== this.marker) await this.follow(session, cache);
     }
     // This order ensures that `unfinished` includes the jobs of all changes before the marker.
-    const hasMarker = reconciledRows(this.executions())[MARKER] === this.marker;
+    const reconciledMarker = reconciledRows(this.executions())[MARKER];
     const result = await this.send(session, { kind: 'read' });
     if (result?.kind !== 'read') throw new Error('the read failed');
-    if (!hasMarker || result.unfinished > 0) throw new Error('the reconciler has not finished');
+    if (reconciledMarker !== result.results[MARKER] || result.unfinished > 0)
+      throw new Error('the reconciler has not finished');
     const copies = {
       ...Object.fromEntries(caches.map((cache, at) => [`the client cache ${at + 1}`, cache.rows])),
       [`the cache of host ${session.member.host}`]: result.cache,
-      'the reconciled state': reconciledRows(this.executions()),
     };
     const behind = Object.entries(copies).find(([, copy]) => copy[MARKER] !== this.marker);
     if (behind !== undefined) throw new Error(`${behind[0]} has not seen the last write`);
-    this.comparisons.push({ table: result.table, copies });
+    this.comparisons.push(
+      { table: result.table, copies },
+      {
+        table: result.results,
+        copies: { 'the reconciled state': reconciledRows(this.executions()) },
+      },
+    );
   }
 
   check(): Verdict {

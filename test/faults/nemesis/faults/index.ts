@@ -10,7 +10,7 @@ import { ROLLING_RESTART } from './rolling.js';
 
 export { BOOT_WITH_WRONG_CLOCKS, SKEW_CLOCKS, STEP_CLOCKS } from './clocks.js';
 export { DELAY_REPLICATION, PARTITION_ALL } from './links.js';
-export { ROLLING_UPGRADE, rollingUpgrade } from './rolling.js';
+export { ROLLING_UPGRADE, rollingUpgrade, upgradeMembers } from './rolling.js';
 
 export const FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,

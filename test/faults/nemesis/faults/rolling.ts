@@ -41,16 +41,22 @@ export const ROLLING_RESTART = rolling('rolling-restart', async (members) => {
 
 /** @param program the new program of every member; it must accept the flags of this harness's application */
 export function rollingUpgrade(program: string): Fault {
-  return rolling(ROLLING_UPGRADE, async (members, cluster) => {
-    for (const member of members) {
-      await member.daemon.stop();
-      member.useProgram(program);
-      member.daemon.spawn();
-      await servesOrWaits(member);
-    }
-    for (const spare of cluster.spares) spare.useProgram(program);
-    for (const { daemon } of members) await daemon.control('waitready', '--timeout', '120');
-  });
+  return rolling(ROLLING_UPGRADE, (members, cluster) => upgradeMembers(members, cluster, program));
+}
+
+export async function upgradeMembers(
+  members: readonly Member[],
+  cluster: FaultCluster,
+  program: string,
+): Promise<void> {
+  for (const member of members) {
+    await member.daemon.stop();
+    member.useProgram(program);
+    member.daemon.spawn();
+    await servesOrWaits(member);
+  }
+  for (const spare of cluster.spares) spare.useProgram(program);
+  for (const { daemon } of members) await daemon.control('waitready', '--timeout', '120');
 }
 
 /** A member with a newer schema is not ready until all other members are upgraded. */
