@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import { MicroclusterModule } from '@microcluster/nest';
+import { ClusterState, MicroclusterModule } from '@microcluster/nest';
+import { Microcluster } from '@microcluster/nest/client';
+import { ChangeFeed } from '@microcluster/services/changes';
 import { JobQueue } from '@microcluster/services/queue';
 import { ClusterSchedule } from '@microcluster/services/schedule';
 import { inject, Test } from '@microcluster/testing';
@@ -60,6 +62,7 @@ await example('queue', async (app, { Users }) => {
 });
 
 const { Inventory } = await import('./dist/changes/inventory.js');
+const { Monitoring } = await import('./dist/changes/monitoring.js');
 const { DevicesController } = await import('./dist/changes/devices.controller.js');
 await example(
   'changes',
@@ -72,15 +75,21 @@ await example(
       }
     };
     const reset = await firstEvent({});
-    const devices = app.get(DataSource).getRepository(Device);
-    await devices.save({ id: 'd1', firmware: '2.0' });
-    await until(() => devices.existsBy({ installed: '2.0' }));
-    const inventory = await until(() => readFile('inventory.txt', 'utf8').catch(() => ''));
-    console.log(`inventory: ${inventory.trim()}`);
+    const { applied } = await app.get(Inventory).add('d1', '2.0');
+    await app.get(ChangeFeed).waitForReconcilers(Device, { timeoutMs: 60_000 });
+    const inventory = await readFile(`${app.get(ClusterState).paths.root}/inventory.txt`, 'utf8');
+    console.log(`inventory: ${inventory.trim()} on ${applied}`);
     const resumed = await firstEvent({ 'last-event-id': reset.id });
     console.log(`events: ${reset.data}, then ${resumed.data}`);
+    const { targets } = app.get(Monitoring);
+    targets.add('orphan');
+    const operator = new Microcluster(app.get(ClusterState).paths.root);
+    await operator.backUp('changes.mcb');
+    await operator.restore('changes.mcb');
+    await app.get(ChangeFeed).waitForReconcilers(Device, { timeoutMs: 60_000 });
+    console.log(`targets: ${[...targets]}`);
   },
-  { isPublic: true, providers: [Inventory], controllers: [DevicesController] },
+  { isPublic: true, providers: [Inventory, Monitoring], controllers: [DevicesController] },
 );
 
 await served('files', async (url) => {
