@@ -24,7 +24,7 @@ export interface ReconcilerResults {
 const POLL_MS = 25;
 
 /** The job's last attempt has thrown, and its row has not changed since. */
-const HAS_FAILED = `(error IS NOT NULL AND suspect IS NULL AND priority = ${BACKGROUND_PRIORITY})`;
+const HAS_FAILED = `(error IS NOT NULL AND suspect IS NULL AND (state = 'delayed' OR priority = ${BACKGROUND_PRIORITY}))`;
 /** A listing's successor waits for the job that has its key, and so for that job's retries. */
 const PENDING = `SELECT 1 FROM ${UNFINISHED_JOBS} AND NOT ${HAS_FAILED} AND NOT (state = 'successor'
   AND priority = ${BACKGROUND_PRIORITY} AND EXISTS (SELECT 1 FROM ${HOLDER} AND ${HAS_FAILED})) LIMIT 1`;
