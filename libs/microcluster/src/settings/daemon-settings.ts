@@ -84,7 +84,7 @@ export interface DaemonTimeouts {
   readonly stall?: number;
   /**
    * How long the database may take to become ready after a start, bootstrap or join, 1,000 to 3,600,000. Default
-   * 120,000. A restarting member with a management server then keeps waiting for a quorum instead of exiting.
+   * 120,000. A restarting member without a quorum then exits, unless it has a management server or a virtual address.
    */
   readonly ready?: number;
   /** The timeout for checking whether a member is alive, 50 to 3,600,000. Default 2,000. */

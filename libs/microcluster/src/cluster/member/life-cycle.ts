@@ -54,7 +54,7 @@ type Transitions = {
 const accepted: Transitions = {
   start: ['not-initialised'],
   uninitialised: ['starting'],
-  delay: ['starting'],
+  delay: ['starting', 'waiting'],
   wait: ['starting', 'waiting'],
   opened: ['starting', 'waiting'],
   reset: ['starting', 'waiting', 'ready'],

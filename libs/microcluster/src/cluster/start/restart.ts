@@ -70,7 +70,9 @@ export async function restartMember(
 ): Promise<'member' | 'removed'> {
   const { identity, logger, state } = deps;
   try {
-    await new StepRun(deps).run(restartSteps(deps, signal, waiting));
+    const move = new MemberMove(deps);
+    await new StepRun(deps).run(listenerSteps(deps, move, signal));
+    await retryWithoutQuorum(deps, databaseSteps(deps, move, signal, waiting), signal);
     return 'member';
   } catch (error) {
     if (!isRemovalError(error)) throw error;
@@ -84,8 +86,7 @@ export async function restartMember(
 }
 
 /** No step needs an undo. A failed start closes everything, and leaves the disk as the next start expects it. */
-function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting): readonly Step[] {
-  const move = new MemberMove(deps);
+function listenerSteps(deps: RestartDeps, move: MemberMove, signal: AbortSignal): readonly Step[] {
   return [
     { done: 'restart:identified', run: () => identify(deps, signal) },
     {
@@ -95,6 +96,16 @@ function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting):
       },
     },
     { done: 'restart:listening', run: () => deps.runtime.openListener() },
+  ];
+}
+
+function databaseSteps(
+  deps: RestartDeps,
+  move: MemberMove,
+  signal: AbortSignal,
+  waiting: Waiting,
+): readonly Step[] {
+  return [
     {
       done: 'restart:database-opened',
       run: () =>
@@ -108,6 +119,29 @@ function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting):
     { done: 'restart:row-found', run: () => requireOwnRow(deps, signal) },
     { done: 'restart:schema-passed', run: () => passGate(deps, signal, waiting) },
   ];
+}
+
+/** An exit would close the management server and drop the virtual address, which matter most without a quorum. */
+function waitsForQuorum({ management, args }: RestartDeps): boolean {
+  return management.isEnabled || args.virtualAddress !== undefined;
+}
+
+/** A member that must not exit runs the steps again if it loses the quorum after it has found one. */
+async function retryWithoutQuorum(
+  deps: RestartDeps,
+  steps: readonly Step[],
+  signal: AbortSignal,
+): Promise<void> {
+  for (;;) {
+    try {
+      return await new StepRun(deps).run(steps);
+    } catch (error) {
+      if (signal.aborted || !waitsForQuorum(deps) || !isQuorumError(error)) throw error;
+    }
+    await reportOverdue(deps, signal);
+    await deps.runtime.closeDatabase();
+    signal.throwIfAborted();
+  }
 }
 
 /** Reads this member's identity from the state directory. */
@@ -135,12 +169,11 @@ async function openDatabase(
   move: MemberMove,
   signal: AbortSignal,
 ): Promise<void> {
-  const { runtime, management } = deps;
+  const { runtime } = deps;
   let overdue: Promise<void> | undefined;
-  // An exit would close the management server, which the operator needs most while the quorum is missing.
   const plan: OpenPlan = {
     kind: 'restart',
-    ...(management.isEnabled && { onReadyTimeout: () => (overdue = reportOverdue(deps, signal)) }),
+    ...(waitsForQuorum(deps) && { onReadyTimeout: () => (overdue = reportOverdue(deps, signal)) }),
   };
   try {
     await runtime.openDatabase(plan, signal);
@@ -311,6 +344,13 @@ async function passGate(
     await announced;
   }
   if (isSmall || endsWait) await notify();
+}
+
+/** A statement of the start gets these errors only after its deadline, so a retry needs no pause. */
+function isQuorumError(error: unknown): boolean {
+  return [...causesOf(error)].some((cause) =>
+    isDqliteError(cause, 'NO_LEADER', 'TIMEOUT', 'OUTCOME_UNKNOWN'),
+  );
 }
 
 function isRemovalError(error: unknown): boolean {

@@ -1,4 +1,5 @@
 /** Reports a daemon's state to the service manager, from startup to shutdown. */
+import { setInterval } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { LifeCycleState } from '../../cluster/member/life-cycle.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
@@ -20,7 +21,7 @@ export interface Supervised {
   readonly health: Pick<Health, 'live'>;
   readonly args: Pick<
     ParsedDaemonArgs,
-    'timeouts' | 'drainConnectionsTimeout' | 'updateTrialTimeout'
+    'timeouts' | 'drainConnectionsTimeout' | 'updateTrialTimeout' | 'virtualAddress'
   >;
   readonly servers: { readonly additional: readonly Pick<DeclaredServer, 'drainTimeoutMs'>[] };
 }
@@ -47,6 +48,9 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
     notify();
   });
   formation?.onChange(notify);
+  if (args.virtualAddress === undefined) return;
+  // Any step of a start can wait for a quorum, and the service manager's timeout would then drop the address.
+  setInterval(() => state.name === 'starting' && notify(), args.timeouts.ready).unref();
 }
 
 /**
