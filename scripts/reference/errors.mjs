@@ -22,12 +22,12 @@ const UNCAUGHT = [
   ],
   [
     '`CONSTRAINT` for a duplicate value; `UNEXPECTED_ROW_COUNT`',
-    '409 `Conflict`',
+    '409 `Conflict`, but 500 on a public server',
     'the request and the message',
   ],
   [
     'Any other `CONSTRAINT`; `INVALID_PARAMETER`',
-    '400 `Bad Request`',
+    '400 `Bad Request`, but 500 on a public server',
     'the request and the message',
   ],
   [
@@ -80,7 +80,9 @@ The application's exception filters handle the errors that its handlers, guards,
 
 ${table(['Error', 'The client gets', 'The log records'], UNCAUGHT)}
 
-The same rules apply if a framework or database error is the \`cause\` of another error. Its code is always in the \`X-Microcluster-Error\` header or, with \`@RawResponse()\`, in the \`errorCode\` field of the body. [Security](../explanation/security.md) explains which clients are trusted. Endpoints under \`/core\` respond with the full message, as the protocol requires.
+On a public server, a value that the database rejects counts as a bug, as in plain Nest, unless you [add a filter](../how-to/add-an-endpoint.md#handle-and-report-errors).
+
+The same rules apply if a framework or database error is the \`cause\` of another error. Its code is in the \`X-Microcluster-Error\` header or, with \`@RawResponse()\` and on a public server, in the \`errorCode\` field of the body. A public server omits the code of a bug. [Security](../explanation/security.md) explains which clients are trusted. Endpoints under \`/core\` respond with the full message, as the protocol requires.
 
 ## Errors of the framework
 
