@@ -40,7 +40,7 @@ function describeDatabaseError(error: Error): UncaughtErrorReport {
   const report = describeError(error);
   const { status, code = '' } = report;
   if (INVALID_VALUE_CODES.has(code)) return { ...report, visibleTo: 'none' };
-  const isOutage = status === 503 || code === 'OUTCOME_UNKNOWN';
+  const isOutage = status === 503 || status === 507 || code === 'OUTCOME_UNKNOWN';
   return isOutage
     ? { ...report, visibleTo: 'trusted' }
     : { ...report, status: 500, visibleTo: 'none' };

@@ -110,6 +110,14 @@ describe('a framework error', () => {
       'Insufficient Storage',
     ],
     [
+      "on the leader's full disk",
+      failedQuery(new DqliteError('DISK_FULL', { address: members })),
+      507,
+      'DISK_FULL',
+      `The write does not fit on the disk of the leader at ${members}; free space there, or change fewer rows in one transaction`,
+      'Insufficient Storage',
+    ],
+    [
       'that the application has wrapped',
       new Error('outer', { cause: new MicroclusterError('NOT_READY', {}) }),
       503,
