@@ -41,9 +41,15 @@ export interface FeatureOptions {
     manager: EntityManager,
     classes: readonly Type[],
   ) => Promise<ReadonlyMap<string, string>>;
+  /**
+   * Returns notes that `microcluster migration generate` prints with a new migration.
+   *
+   * @param manager has the application's entities, and a scratch database with the result of the earlier migrations
+   */
+  readonly migrationNotes?: (manager: EntityManager) => Promise<readonly string[]>;
 }
 
-type FeatureHook = 'beforeMigrations' | 'checkSchema';
+type FeatureHook = 'beforeMigrations' | 'checkSchema' | 'migrationNotes';
 
 /** A validated feature, with the defaults filled in. */
 export type Feature = {
@@ -77,6 +83,7 @@ const optionsSchema = z.strictObject({
     .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
     .optional(),
   checkSchema: z.custom<Feature['checkSchema']>(isFunction, 'must be a function').optional(),
+  migrationNotes: z.custom<Feature['migrationNotes']>(isFunction, 'must be a function').optional(),
 });
 
 /** @throws TypeError that lists every invalid option */

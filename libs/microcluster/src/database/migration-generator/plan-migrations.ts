@@ -4,7 +4,7 @@ import { QueryFailedError, type DataSource, type EntityMetadata, type QueryRunne
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
 import { trackMigration } from '../migration-checks/track-migration.js';
-import { featureProblems } from '../schema/feature-problems.js';
+import { featureNotes, featureProblems } from '../schema/feature-problems.js';
 import type { SchemaTarget } from '../schema/migrations.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
@@ -60,7 +60,7 @@ export interface MigrationPlan {
   readonly blockers: readonly string[];
   readonly migrations: readonly PlannedMigration[];
   readonly warnings: readonly string[];
-  /** The limits of a comparison that has found no difference. */
+  /** The limits of a comparison that has found no difference, or the features' notes on the `migrations`. */
   readonly notes: readonly string[];
   readonly undeclared: readonly string[];
 }
@@ -87,7 +87,7 @@ export function planMigrations(
     const all = without(dataSource.entityMetadatas, ofFeatures);
     const entities = all.filter((it) => replay.isOwn(it.tableName));
     const taken = await describeTakenNames(runner, without(all, entities));
-    const planner = new Planner(runner, entities, replay, () => featureProblems(runner, release));
+    const planner = new Planner(runner, entities, replay, release);
     return {
       existing: release.external.map((it) => ({ name: it.name, kind: kindOf(it) })),
       falseClaims: replay.falseClaims,
@@ -103,12 +103,12 @@ class Planner {
     private readonly runner: QueryRunner,
     private readonly entities: readonly EntityMetadata[],
     private readonly replay: Replay,
-    private readonly checkFeatures: () => Promise<ReadonlyMap<string, string>>,
+    private readonly release: SchemaTarget,
   ) {}
 
   /** @param taken describes the entities whose table belongs to another owner */
   async plan(request: PlanRequest, taken: readonly string[]): Promise<Comparison> {
-    const { runner, entities } = this;
+    const { runner, entities, release } = this;
     const { history } = this.replay;
     const renames = await this.rename(request.rename ?? []);
     const [stored, declared] = await this.readSchemas();
@@ -129,7 +129,7 @@ class Planner {
     ];
     const isNeeded = differences.length > 0 || request.acceptDrop?.[0] !== undefined;
     const doubts = describeAssumedFormats(formats, false);
-    const ofFeatures = await this.checkFeatures();
+    const ofFeatures = await featureProblems(runner, release);
     const plan = {
       problems: [...faults, ...(await brokenTriggers(runner, stored)), ...ofFeatures.values()],
       differences,
@@ -154,10 +154,11 @@ class Planner {
     };
     if (!isNeeded || plan.blockers.length > 0) return plan;
 
+    const notes = await featureNotes(runner, release);
     const transition = transitionSchema(stored, target, declared, obsolete);
     const trials = await runTrials(runner, [stored, transition, target]).catch(describeFailedTrial);
     if (typeof trials === 'string') return { ...plan, blockers: [trials] };
-    const caused = [...(await this.checkFeatures())]
+    const caused = [...(await featureProblems(runner, release))]
       .filter(([subject]) => !ofFeatures.has(subject))
       .map(([, problem]) => `The migration would cause this problem: ${problem}`);
     if (caused.length > 0) return { ...plan, blockers: caused };
@@ -188,6 +189,7 @@ class Planner {
     ];
     return {
       ...plan,
+      notes,
       migrations: [
         { ...first, changes, declarations: { ...first.declarations, ...stated } },
         ...rest,

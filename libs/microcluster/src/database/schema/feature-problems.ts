@@ -1,4 +1,4 @@
-/** Runs the features' option `checkSchema`. */
+/** Runs the features' options `checkSchema` and `migrationNotes`. */
 import type { QueryRunner } from 'typeorm';
 import type { SchemaTarget } from './migrations.js';
 
@@ -13,4 +13,14 @@ export async function featureProblems(
       problems.set(`${name} ${table}`, problem);
   }
   return problems;
+}
+
+export async function featureNotes(
+  { manager }: QueryRunner,
+  { features = [] }: SchemaTarget,
+): Promise<string[]> {
+  const notes: string[] = [];
+  for (const { migrationNotes } of features)
+    notes.push(...((await migrationNotes?.(manager)) ?? []));
+  return notes;
 }
