@@ -121,7 +121,7 @@ it('rejects an upgrade whose handler has no watched table, before it migrates', 
   const migrations = [CREATE_DEVICES, statements('DROP TABLE log')];
 
   await expect(restart(1, { providers: recorders().providers, migrations })).rejects.toThrow(
-    /nothing was changed.*expand\(watchTable\('devices'\)\)/,
+    /nothing was changed.*expand\(watchTable\('devices', { columns/,
   );
 
   const { sql } = await restart(1, old);

@@ -16,6 +16,7 @@ import { ReconcilerLoops } from './reconciler-loops.js';
 import { ReconcilerWaiter } from './reconciler-waiter.js';
 import { Reconcilers } from './reconcilers.js';
 import { SelfTriggers } from './self-triggers.js';
+import { migrationNotes } from './suggested-watch.js';
 import { LOG } from './triggers.js';
 import { checkSchema } from './watch-problems.js';
 import { beforeMigrations } from './watch-table.js';
@@ -29,6 +30,7 @@ export const CHANGES_FEATURE: FeatureOptions = {
   exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE],
   beforeMigrations,
   checkSchema,
+  migrationNotes,
 };
 
 const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];

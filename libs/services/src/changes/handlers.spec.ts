@@ -241,7 +241,7 @@ describe.each([
   it('with the line to add if the table is not watched', async () => {
     captureLog();
     await expect(start({ providers, migrations: [CREATE_DEVICES] })).rejects.toThrow(
-      /Handler.run\(\) needs the changes .* to the migrations: expand\(watchTable\('devices'\)\),/,
+      /Handler.run\(\) needs the changes .* to the migrations: expand\(watchTable\('devices', { columns: \['firmware', 'status'\] }\)\),/,
     );
     expect(runs).toEqual([]);
   });

@@ -4,6 +4,7 @@ import type { DataSource, EntityManager, EntityMetadata } from 'typeorm';
 import { ServiceError } from '../common/service-error.js';
 import { CHANGE_HANDLERS, RECONCILERS, type Entity } from './decorators.js';
 import { foldName, quoteName } from './row-keys.js';
+import { describeNewWatch } from './suggested-watch.js';
 import {
   faultyTriggers,
   readTables,
@@ -85,13 +86,13 @@ function problemOf(table: StoredTable | undefined, use: Use | undefined): WatchP
       repair: 'Use the entities of its tables instead',
     };
   }
-  if (table === undefined || Object.keys(table.triggers).length === 0) {
+  if (use !== undefined && Object.keys(table?.triggers ?? {}).length === 0) {
     return {
-      problem: `${use?.user} needs the changes of the table ${quoteName(name)}, which is not watched`,
-      repair: `${table ? 'Append' : 'Add the migration that creates the table, and then append'} this line to the migrations: expand(${describeCall(name)}),`,
+      problem: `${use.user} needs the changes of the table ${quoteName(name)}, which is not watched`,
+      repair: describeNewWatch(use.entity.dataSource, name, table),
     };
   }
-  return triggerProblem(table) ?? (use && keyProblem(table, use.entity));
+  return table && (triggerProblem(table) ?? (use && keyProblem(table, use.entity)));
 }
 
 function triggerProblem(table: StoredTable): WatchProblem | undefined {

@@ -1,4 +1,5 @@
 /** Watched tables in handwritten and generated migrations. */
+import { EntitySchema } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import {
   Project,
@@ -235,17 +236,144 @@ describe('the option columns', () => {
   });
 });
 
+/** Appends the line at the end of `message` to the migrations. @returns its columns */
+function paste(project: Project, message: string): string[] {
+  const [, name, list] = /expand\(watchTable\('(\w+)', { columns: (.*) }\)\),$/.exec(message);
+  const columns = JSON.parse(list.replaceAll("'", '"'));
+  project.migrations.push(expand(watchTable(name, { columns })));
+  return columns;
+}
+
+const AUTOMATIC = {
+  updatedAt: { type: 'datetime', updateDate: true },
+  version: { type: 'integer', version: true, default: 1 },
+} as const;
+
+describe('the suggested line', () => {
+  const place = new EntitySchema({ name: 'Place', columns: { city: TEXT, ...AUTOMATIC } });
+  const owners = (relation) => [
+    table('devices', {}, { relations: { owner: { target: 'owners', ...relation } } }),
+    table('owners'),
+  ];
+
+  it.each([
+    [
+      'database names, and the delete date',
+      [
+        table('devices', {
+          a: { ...TEXT, name: 'a_name' },
+          ...AUTOMATIC,
+          gone: { type: 'datetime', nullable: true, deleteDate: true },
+        }),
+      ],
+      ['a_name', 'gone'],
+    ],
+    ['the key if no other column counts', [table('devices', AUTOMATIC)], ['id']],
+    [
+      'no generated or virtual column',
+      devices({
+        upper: { ...TEXT, asExpression: 'upper(a)', generatedType: 'VIRTUAL' },
+        one: { type: 'integer', virtualProperty: true, query: () => 'SELECT 1' },
+      }),
+      ['a', 'b'],
+    ],
+    [
+      'embedded columns',
+      [table('devices', {}, { embeddeds: { place: { schema: place } } })],
+      ['placeCity'],
+    ],
+    ['a join column', owners({ type: 'many-to-one' }), ['ownerId']],
+    [
+      'the key of a join table',
+      owners({ type: 'many-to-many', joinTable: { name: 'links' } }),
+      ['devicesId', 'ownersId'],
+      'links',
+    ],
+  ])('has %s', async (_, entities, expected, name = 'devices') => {
+    using project = Object.assign(await watched(), {
+      migrations: [],
+      classes: [provider(OnChange(name), () => undefined)],
+    });
+    const { problems } = await project.generate(entities);
+
+    expect(paste(project, problems[0])).toEqual(expected);
+    expect(await project.faults(entities)).toEqual([]);
+  });
+
+  it('has the columns of all entities that share the table', async () => {
+    class Device {}
+    class Router extends Device {}
+    class Sensor extends Device {}
+    const child = (target, columns) => ({
+      name: target.name,
+      target,
+      type: 'entity-child',
+      columns,
+    });
+    const inheritance = { pattern: 'STI', column: { name: 'kind', type: 'text' } };
+    const entities = [
+      table('devices', {}, { name: 'Device', target: Device, inheritance }),
+      child(Router, { ports: TEXT }),
+      child(Sensor, { unit: TEXT }),
+    ];
+    using project = Object.assign(await watched(), {
+      migrations: [],
+      classes: [provider(OnChange(Router), () => undefined)],
+    });
+    const { problems } = await project.generate(entities);
+
+    expect(paste(project, problems[0]).toSorted()).toEqual(['kind', 'ports', 'unit']);
+    expect(await project.faults(entities)).toEqual([]);
+  });
+});
+
+describe('the generator', () => {
+  it('mentions the new columns that a watch omits, and the check still passes', async () => {
+    using project = await watched({ columns: ['a'] });
+    const next = devices({ c: TEXT, d: TEXT, ...AUTOMATIC });
+
+    const { notes } = await project.generate(next);
+
+    expect(notes).toEqual([expect.stringContaining('the new column "c" and "d".')]);
+    expect(await project.plan(next)).toMatchObject({ problems: [], differences: [], notes: [] });
+    expect(paste(project, notes[0])).toEqual(['a', 'c', 'd']);
+    expect(await project.faults(next)).toEqual([]);
+    await project.logged();
+    expect(await project.logged('UPDATE devices SET d = 1')).toEqual(['1']);
+  });
+
+  it.each([
+    ['a watch without columns', undefined, devices({ c: TEXT })],
+    ['an update date and a version', { columns: ['a'] }, devices(AUTOMATIC)],
+    [
+      'a renamed column',
+      { columns: ['a'] },
+      [table('devices', { a: TEXT, c: TEXT })],
+      { rename: ['devices.b=c'] },
+    ],
+  ])('has no note for %s', async (_, options, next, request = {}) => {
+    using project = await watched(options);
+
+    expect((await project.generate(next, request)).notes).toEqual([]);
+  });
+});
+
 describe('bad input', () => {
   it("fails the check if a handler's table is new or not watched", async () => {
     using project = Object.assign(await watched(), { migrations: [] });
-    const line = "this line to the migrations: expand(watchTable('devices')),";
+    const steps =
+      "Add these imports: import { expand } from '@microcluster/nest'; import { watchTable } from '@microcluster/services/changes'; " +
+      "Leave out the columns that a handler writes, and append this line to the migrations: expand(watchTable('devices', { columns: ['a', 'b'] })),";
 
     const { problems } = await project.generate(devices());
 
-    expect(problems).toEqual([
-      expect.stringContaining(`creates the table, and then append ${line}`),
+    expect(problems).toEqual([expect.stringContaining(`creates the table. ${steps}`)]);
+    expect(await project.faults(devices())).toEqual([
+      expect.stringContaining(`is not watched. ${steps}`),
     ]);
-    expect(await project.faults(devices())).toEqual([expect.stringContaining(`Append ${line}`)]);
+    expect((await project.plan(devices({ c: TEXT }))).problems).toEqual([
+      expect.stringMatching(/creates the entity's new columns.*\['a', 'b', 'c'\]/),
+    ]);
   });
 
   it.each([
