@@ -30,6 +30,7 @@ import {
   type BackupDownload,
 } from '../protocol/backup-status.js';
 import { encodeValue } from '../protocol/parse-body.js';
+import { Features } from '../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { s3UrlOf } from '../settings/s3-settings.js';
 import { MemberIdentity } from '../state/member-identity.js';
@@ -48,6 +49,7 @@ export class BackupEndpoints {
     private readonly schema: SchemaGate,
     private readonly state: StateDirectory,
     private readonly scheduled: ScheduledBackups,
+    private readonly features: Features,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -175,6 +177,7 @@ export class BackupEndpoints {
       this.versions(),
       (engine, targets) => schema.applyOn(engine, signal, { upTo: () => targets }),
       signal,
+      this.features.all,
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
     this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables });

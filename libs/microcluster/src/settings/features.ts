@@ -31,6 +31,11 @@ export interface FeatureOptions {
    */
   readonly beforeMigrations?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
+   * Runs in the transaction of a restore, before it drops any table. The function that it returns runs after the backup
+   * is loaded and migrated. Both use one connection, so a temporary table can carry rows from one to the other.
+   */
+  readonly beforeRestore?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
+  /**
    * Returns the problems that fail `microcluster migration check` and the dry run of an upgrade, by table. The
    * generator rejects a migration that causes one.
    *
@@ -49,7 +54,7 @@ export interface FeatureOptions {
   readonly migrationNotes?: (manager: EntityManager) => Promise<readonly string[]>;
 }
 
-type FeatureHook = 'beforeMigrations' | 'checkSchema' | 'migrationNotes';
+type FeatureHook = 'beforeMigrations' | 'beforeRestore' | 'checkSchema' | 'migrationNotes';
 
 /** A validated feature, with the defaults filled in. */
 export type Feature = {
@@ -82,6 +87,7 @@ const optionsSchema = z.strictObject({
   beforeMigrations: z
     .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
     .optional(),
+  beforeRestore: z.custom<Feature['beforeRestore']>(isFunction, 'must be a function').optional(),
   checkSchema: z.custom<Feature['checkSchema']>(isFunction, 'must be a function').optional(),
   migrationNotes: z.custom<Feature['migrationNotes']>(isFunction, 'must be a function').optional(),
 });

@@ -26,6 +26,7 @@ import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import { readSchemaVersions, recordSchemaVersion } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { Feature } from '../../settings/features.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
@@ -57,6 +58,7 @@ export interface RestoreOutcome extends WrittenContents {
  * query ever sees the older schema.
  *
  * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
+ * @param declared this member's features, for their option `beforeRestore`
  * @throws MicroclusterError if the file is corrupt (400), does not fit this release (409), or would leave the database
  * inconsistent; any error from `update`. The database is unchanged in all these cases.
  */
@@ -67,6 +69,7 @@ export async function restoreBackup(
   versions: ReleaseVersions,
   update: (engine: SqlEngine, targets: OwnerVersions) => Promise<unknown>,
   signal: AbortSignal,
+  declared: readonly Feature[] = [],
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
   const backup = await inspectBackup(file, source, sql.name, signal);
@@ -74,6 +77,10 @@ export async function restoreBackup(
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const executor = executorOn(connection, options);
     const plan = await planRestore(connection, backup, versions, options);
+    const afterward: (() => Promise<void>)[] = [];
+    for (const { beforeRestore } of declared) {
+      if (beforeRestore) afterward.unshift(await beforeRestore(executor));
+    }
     const migrateFrom = async (version: number): Promise<void> => {
       await setApplicationVersion(executor, version);
       await update(engineInTransaction(sql, connection), plan.targets);
@@ -90,6 +97,7 @@ export async function restoreBackup(
     await migrateFrom(header.schema.external);
     await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
+    for (const hook of afterward) await hook();
     await requireIntegrity(connection, options);
     return { ...written, header, droppedTables: plan.droppedTables };
   });
