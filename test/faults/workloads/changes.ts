@@ -65,7 +65,6 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
   private lastValue = 0;
   /** The marker's value, while it is the last write. */
   private marker: number | undefined;
-  private isBackedUp = false;
 
   constructor(
     clock: Clock,
@@ -79,10 +78,8 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
     if (this.parked.cursor === undefined) throw new Error('the watch has not started');
   }
 
-  /** A restore would remove a new row, and a reset cannot tell a reconciler of that. */
-  beforeBackup(): void {
-    this.isBackedUp = true;
-  }
+  /** A restore needs no preparation: the reconciler must also run for the rows that it removes. */
+  beforeBackup(): void {}
 
   async act(session: Session, random: Random): Promise<void> {
     const cache = random.pick(this.moving);
@@ -98,13 +95,8 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
       });
       return;
     }
-    const statement = random.pick([
-      'update',
-      'update',
-      'delete',
-      ...(this.isBackedUp ? [] : ['put', 'put', 'put']),
-    ]);
-    const oldest = this.isBackedUp ? 1 : this.newestId - ACTIVE_ROWS + 1;
+    const statement = random.pick(['update', 'update', 'delete', 'put', 'put', 'put']);
+    const oldest = this.newestId - ACTIVE_ROWS + 1;
     const id = statement === 'put' ? (this.newestId += 1) : random.integer(oldest, this.newestId);
     await this.send(session, { kind: 'write', statement, id, value: (this.lastValue += 1) });
   }

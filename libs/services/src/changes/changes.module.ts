@@ -15,6 +15,7 @@ import { createReconcilers, ReconcilerJobs, RECONCILERS_TABLE } from './reconcil
 import { ReconcilerLoops } from './reconciler-loops.js';
 import { ReconcilerWaiter } from './reconciler-waiter.js';
 import { Reconcilers } from './reconcilers.js';
+import { beforeRestore } from './restored-keys.js';
 import { SelfTriggers } from './self-triggers.js';
 import { migrationNotes } from './suggested-watch.js';
 import { LOG } from './triggers.js';
@@ -29,6 +30,7 @@ export const CHANGES_FEATURE: FeatureOptions = {
   excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
   exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE],
   beforeMigrations,
+  beforeRestore,
   checkSchema,
   migrationNotes,
 };
