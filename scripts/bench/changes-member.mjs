@@ -1,4 +1,4 @@
-/** A member with a watch on the table `watched`, and a reconciler on each of the tables `small` and `large`. */
+/** A member with a watch on the table `watched`, and a reconciler on each table in `sizes`. */
 import { Module } from '@nestjs/common';
 import { ClusterState, MicroclusterModule, runDaemon } from '@microcluster/nest';
 import {
@@ -12,7 +12,7 @@ import { randomRow, underLoad } from './load.mjs';
 import { now } from './queue-load.mjs';
 import { serveCalls } from './remote-calls.mjs';
 
-const { stateDir, sizes } = JSON.parse(process.argv[2]);
+const { stateDir, sizes, concurrency = 200 } = JSON.parse(process.argv[2]);
 const TABLES = { unwatched: 0, watched: 0, ...sizes };
 const columns = {
   id: { type: 'integer', primary: true, generated: 'increment' },
@@ -34,7 +34,7 @@ const notice = () => void noticed?.push(now());
 class Reconcilers {}
 for (const name of Object.keys(sizes)) {
   Reconcilers.prototype[name] = notice;
-  Reconcile(name, { concurrency: 200 })(Reconcilers.prototype, name);
+  Reconcile(name, { concurrency })(Reconcilers.prototype, name);
 }
 
 class ApplicationModule {}

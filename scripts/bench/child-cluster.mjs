@@ -1,4 +1,4 @@
-/** Forms a cluster of three processes that serve calls. */
+/** Forms a cluster of processes that serve calls. */
 import { join } from 'node:path';
 import { Member } from '../demo/member.mjs';
 import { freeAddresses } from '../demo/ports.mjs';
@@ -10,11 +10,11 @@ import { startChild } from './remote-calls.mjs';
  * @param {string} directory an existing directory
  * @param {URL} program gets `stateDir` and its settings
  * @param {(at: number) => object} settingsOf
- * @param {string} [node] the Node binary
+ * @param {{node?: string, size?: number}} [options] the Node binary, and the number of members
  * @returns {Promise<{members: Member[], children: ReturnType<typeof startChild>[], close: () => Promise<void>}>}
  */
-export async function startChildCluster(directory, program, settingsOf, node) {
-  const members = (await freeAddresses(3)).map((address, at) => {
+export async function startChildCluster(directory, program, settingsOf, { node, size = 3 } = {}) {
+  const members = (await freeAddresses(size)).map((address, at) => {
     const name = `m${at + 1}`;
     return new Member({ name, address, root, stateDir: join(directory, name), env: process.env });
   });

@@ -50,7 +50,7 @@ export async function startDaemonCluster(directory) {
   }
 }
 
-/** Bootstraps the first of three running daemons, joins the others, and waits until all are voters. */
+/** Bootstraps the first of the running daemons, joins the others, and waits until three are voters. */
 export async function formCluster(members) {
   const [first, ...joiners] = members;
   await first.control('init', first.name, first.address, '--bootstrap');
@@ -58,8 +58,8 @@ export async function formCluster(members) {
     const token = (await first.control('tokens', 'add', joiner.name)).trim();
     await joiner.join(token);
   }
-  await waitFor('all three members are voters', ROLES_TIMEOUT_MS, async () => {
+  await waitFor('three members are voters', ROLES_TIMEOUT_MS, async () => {
     const table = await first.overSocket('GET', '/core/1.0/cluster');
-    return table.every((row) => row.role === 'voter') ? true : undefined;
+    return table.filter((row) => row.role === 'voter').length >= 3 ? true : undefined;
   });
 }

@@ -31,12 +31,9 @@ export const PROCESSES = 3;
  */
 export async function startClusterQueue(directory, queues, node, options) {
   const settingsOf = (at) => ({ options, handlers: handlersOf(queues, at) });
-  const { members, children, ...cluster } = await startChildCluster(
-    directory,
-    MEMBER,
-    settingsOf,
+  const { members, children, ...cluster } = await startChildCluster(directory, MEMBER, settingsOf, {
     node,
-  );
+  });
   let database;
   const close = async () => {
     await database?.close();
