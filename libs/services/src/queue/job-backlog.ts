@@ -15,6 +15,10 @@ export interface ReadyQueue {
   /** The numbers of its first waiting job, and of its oldest blocked job that can start. */
   readonly waiting: number | null;
   readonly blocked: number | null;
+  /** How many waiting and blocked jobs could start now, as far as the read has counted. */
+  readonly startable: number;
+  /** How many handlers of the name run in the cluster. */
+  readonly running: number;
   /** The concurrency key that keeps the first waiting job from starting. */
   readonly blockingKey: string | null;
   /** Its first suspect whose key is free. `running` counts the handlers of the name in the cluster. */
@@ -28,6 +32,8 @@ export interface ReadyQueue {
 
 export interface Backlog {
   readonly ready: readonly ReadyQueue[];
+  /** The highest number of any job. */
+  readonly newest: number;
   /** The time until the next delay ends. Zero or negative if one has ended. */
   readonly nextDelayMs: number | null;
   /** The ids of the active jobs that were canceled. */
@@ -43,23 +49,36 @@ export interface Backlog {
 
 const NOW = checkedNow('?1');
 
+/** The names in `?2`. If `?3` asks for counts, also all others that have jobs. It skips from name to name in the index. */
+const NAMES = `WITH RECURSIVE found (state, name) AS (
+    SELECT column1, '' FROM (VALUES ('waiting'), ('blocked'), ('suspect')) WHERE ?3 > 0 UNION ALL
+    SELECT state, (SELECT min(name) FROM cluster_jobs INDEXED BY cluster_jobs_state WHERE state = found.state AND name > found.name)
+      FROM found WHERE name IS NOT NULL)
+  SELECT value FROM json_each(?2) UNION SELECT name FROM found WHERE name > ''`;
+
+const HAS_BLOCKED = `EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'blocked' AND name = value)`;
+const STARTABLE_BLOCKED = `cluster_jobs AS job WHERE number IN (${firstBlockedJobs('value')}) AND ${IS_STARTABLE}`;
+
 const READY = `SELECT json_group_array(json_object(
     'name', value,
     'waiting', (SELECT number FROM ${inStartOrder('waiting', 'value')}),
-    'blocked', iif(EXISTS (SELECT 1 FROM cluster_jobs WHERE state = 'blocked' AND name = value),
-      (SELECT min(number) FROM cluster_jobs AS job WHERE number IN (${firstBlockedJobs('value')}) AND ${IS_STARTABLE}), NULL),
+    'blocked', iif(${HAS_BLOCKED}, (SELECT min(number) FROM ${STARTABLE_BLOCKED}), NULL),
+    'startable', (SELECT total(can_start) FROM (SELECT ${IS_STARTABLE} AS can_start FROM ${inStartOrder('waiting', 'value')} LIMIT ?3 + 0))
+      + iif(?3 > 0 AND ${HAS_BLOCKED}, (SELECT count(*) FROM ${STARTABLE_BLOCKED}), 0),
+    'running', ${runningCount('value')},
     'blockingKey', (SELECT iif(${IS_STARTABLE}, NULL, concurrency_key) FROM ${inStartOrder('waiting', 'value')}),
     'suspect', json((
       SELECT json_object('number', number, 'crashes', suspect,
           'isLastAttempt', attempts + 1 >= coalesce(max_attempts, 1), 'running', ${runningCount('value')})
         FROM ${inStartOrder('suspect', 'value', `NOT ${IS_KEY_BUSY}`)}))))
-  FROM json_each(?2)
+  FROM (${NAMES})
   WHERE value NOT IN (SELECT name FROM cluster_paused_queues)
     AND EXISTS (SELECT 1 FROM cluster_jobs WHERE state IN ('waiting', 'blocked', 'suspect') AND name = value)`;
 
 /** The driver scans the column list of a long query on every call, so the outer list is short. */
 const BACKLOG = `SELECT json FROM (SELECT json_object(
   'ready', json((${READY})),
+  'newest', (SELECT coalesce(max(number), 0) FROM cluster_jobs),
   'nextDelayMs', (SELECT min(run_at) FROM ${DELAYED_JOBS}) - ${NOW},
   'canceled', json((SELECT json_group_array(id) FROM cluster_jobs INDEXED BY cluster_jobs_canceled
     WHERE state = 'active' AND canceled IS NOT NULL)),
@@ -74,11 +93,15 @@ const BACKLOG = `SELECT json FROM (SELECT json_object(
 export class JobBacklog {
   constructor(private readonly database: ServiceDatabase) {}
 
-  /** @param names the names that this member has handlers for */
-  async read(names: readonly string[]): Promise<Backlog> {
+  /**
+   * @param names the names that this member has handlers for
+   * @param maxCount how many waiting jobs of a name to count. Unless it is 0, the result includes all other names.
+   */
+  async read(names: readonly string[], maxCount = 0): Promise<Backlog> {
     const [row] = await this.database.query<{ json: string }>(BACKLOG, [
       this.database.earliest,
       JSON.stringify(names),
+      maxCount,
     ]);
     return JSON.parse(row?.json ?? '');
   }

@@ -1,6 +1,7 @@
 /** Adds, inspects and manages jobs. */
 import { Inject, Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
+import { POLL_INTERVAL_MS } from '../common/background-loop.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { nameSchema, parse } from '../common/validation.js';
@@ -72,7 +73,7 @@ export class JobQueue {
     const { manager, ...settings } = parse(addOptionsSchema, options, 'options of add()');
     const job = this.newJob(parseName(name), data, settings);
     const duplicates = await this.inserts.insert([job], manager);
-    this.announce(manager);
+    this.announceAdded([job], manager);
     return toAddedJob(job, duplicates);
   }
 
@@ -104,7 +105,7 @@ export class JobQueue {
       );
     });
     const duplicates = await this.inserts.insert(newJobs, manager);
-    this.announce(manager);
+    this.announceAdded(newJobs, manager);
     return newJobs.map((job) => toAddedJob(job, duplicates));
   }
 
@@ -234,13 +235,25 @@ export class JobQueue {
     return { id: newJobId(), name, data: json, ...settings };
   }
 
-  private announce(manager?: EntityManager): void {
-    this.afterCommit(() => this.notices.announce(), manager);
+  private announce(): void {
+    this.afterCommit(() => this.notices.announce());
   }
 
+  /** A delay that ends before the next poll must not depend on this member, which may crash meanwhile. */
+  private announceAdded(jobs: readonly NewJob[], manager?: EntityManager): void {
+    const isDueSoon = jobs.some(({ delayMs }) => delayMs > 0 && delayMs < POLL_INTERVAL_MS);
+    this.afterCommit(() => {
+      this.notices.announce();
+      if (isDueSoon) this.notices.announceToAll();
+    }, manager);
+  }
+
+  /** Any worker may be running a job that was canceled. */
   private announceEnded(ids?: readonly string[]): void {
-    this.announce();
-    this.afterCommit(() => this.notices.announceEnded(ids));
+    this.afterCommit(() => {
+      this.notices.announceToAll();
+      this.notices.announceEnded(ids);
+    });
   }
 
   private afterCommit(announce: () => void, manager?: EntityManager): void {

@@ -1,4 +1,4 @@
-/** Wakes the workers and the waiters of all members when jobs have changed. A lost notice only delays them. */
+/** Wakes workers and waiters when jobs have changed. A lost notice only delays them. */
 import { ClusterBus } from '@microcluster/nest';
 import { inRootContext, nextTurn } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
@@ -7,14 +7,29 @@ import { ServiceRuntime } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { JobTable } from './job-table.js';
 
+/** Carries a {@link WakeNotice}, or nothing if it is for all workers. Release 0.2.0 wakes its worker for both. */
 const TOPIC = 'services.queue-changed';
+const IDLE = 'services.queue-idle';
 const ENDED = 'services.jobs-ended';
 /** A longer list is left out of the notice. */
 const MAX_IDS = 10_000;
 
+interface WakeNotice {
+  /** The name of the jobs that are waiting. */
+  readonly name: string;
+  /** Whether all other members get this notice too. */
+  readonly isBroadcast: boolean;
+}
+
+interface IdleNotice {
+  readonly name: string;
+  readonly freeSlots: number;
+}
+
 @Injectable()
 export class QueueNotices {
   private isScheduled = false;
+  private readonly localListeners: (() => void)[] = [];
   private readonly uncommitted: (() => void)[] = [];
   private readonly afterCommit: BackgroundLoop;
 
@@ -22,15 +37,25 @@ export class QueueNotices {
     private readonly bus: ClusterBus,
     private readonly leases: LeaseNotices,
     private readonly table: JobTable,
-    runtime: ServiceRuntime,
+    private readonly runtime: ServiceRuntime,
     loops: BackgroundLoops,
   ) {
     this.afterCommit = loops.create(() => this.announceCommitted());
     runtime.register(({ closing }) => this.afterCommit.run(closing));
   }
 
-  /** Calls in one turn of the event loop share a message. */
+  /** Says that jobs may be ready. This member's worker starts them, or wakes as many others as they need. */
   announce(): void {
+    if (this.runtime.session === undefined) this.announceToAll();
+    else for (const listener of this.localListeners) listener();
+  }
+
+  onAnnounced(listener: () => void): void {
+    this.localListeners.push(listener);
+  }
+
+  /** Makes every worker read the backlog. Calls in one turn of the event loop share a message. */
+  announceToAll(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
     void inRootContext(async () => {
@@ -46,8 +71,27 @@ export class QueueNotices {
     this.afterCommit.wake();
   }
 
-  onChange(listener: () => void): void {
-    this.bus.on(TOPIC, listener);
+  onAnnouncedToAll(listener: () => void): void {
+    this.bus.on<WakeNotice | null>(TOPIC, (notice) => notice === null && listener());
+  }
+
+  /** Wakes the workers of other members for the jobs of one name. */
+  wake(name: string, members: readonly string[] | 'all'): void {
+    const notice: WakeNotice = { name, isBroadcast: members === 'all' };
+    if (members === 'all') this.bus.emit(TOPIC, notice, { to: 'others' });
+    else for (const member of members) this.bus.emit(TOPIC, notice, { to: { member } });
+  }
+
+  onWoken(listener: (notice: WakeNotice, from: string) => void): void {
+    this.bus.on<WakeNotice | null>(TOPIC, (notice, { from }) => notice && listener(notice, from));
+  }
+
+  reportIdle(member: string, notice: IdleNotice): void {
+    this.bus.emit(IDLE, notice, { to: { member } });
+  }
+
+  onIdle(listener: (notice: IdleNotice, from: string) => void): void {
+    this.bus.on<IdleNotice>(IDLE, (notice, { from }) => listener(notice, from));
   }
 
   /** @param ids jobs that may have finished or been deleted. Default: any job. */

@@ -17,13 +17,14 @@ import { Leases } from '../leases/leases.js';
 import { Attempt } from './attempt.js';
 import { decideClaims } from './decide-claims.js';
 import { JobBacklog, type Backlog } from './job-backlog.js';
-import { JobClaims } from './job-claims.js';
+import { JobClaims, type Claim } from './job-claims.js';
 import { JobOutcomes } from './job-outcomes.js';
 import { JobRunner } from './job-runner.js';
 import { JobTransitions } from './job-transitions.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 import { RunningJobs } from './running-jobs.js';
+import { WorkerWakeups } from './worker-wakeups.js';
 
 /** An idle worker keeps its lease this long, so that a steady trickle of jobs does not acquire one each. */
 const IDLE_LEASE_MS = 2_000;
@@ -54,6 +55,7 @@ export class QueueWorker {
     private readonly runner: JobRunner,
     private readonly leases: Leases,
     private readonly notices: QueueNotices,
+    private readonly wakeups: WorkerWakeups,
     private readonly database: ServiceDatabase,
     private readonly cluster: ClusterState,
     private readonly runtime: ServiceRuntime,
@@ -61,7 +63,12 @@ export class QueueWorker {
   ) {
     this.loop = loops.create(() => this.step());
     const wake = () => this.loop.wakeAfter(this.reactionMs());
-    notices.onChange(() => runner.handlers.size > 0 && wake());
+    notices.onAnnounced(() => this.loop.wake());
+    notices.onAnnouncedToAll(() => runner.handlers.size > 0 && wake());
+    notices.onWoken(({ name, isBroadcast }) => {
+      // A full worker reads the backlog anyway when one of its jobs ends.
+      if (wakeups.freeSlots(name) > 0) this.loop.wakeAfter(isBroadcast ? this.reactionMs() : 0);
+    });
     // A member without handlers still recovers jobs, because the crashed member may have been the only worker.
     notices.onMemberLost(wake);
     runtime.register((session) => this.work(session));
@@ -78,12 +85,13 @@ export class QueueWorker {
       .bounded(() => this.handBack(), session.closed, CLEANUP_TIMEOUT_MS)
       .catch(() => undefined);
     this.running.clear();
+    if (this.wakeups.isPending) this.notices.announceToAll();
   }
 
   private async step(): Promise<number> {
     const sentAt = performance.now();
     const [backlog] = await allOrFirstError([
-      this.backlog.read(this.runner.names),
+      this.backlog.read(this.runner.names, this.wakeups.beginRead()),
       this.startClaimed(),
     ]);
     this.readMs = performance.now() - sentAt;
@@ -92,23 +100,30 @@ export class QueueWorker {
     if (backlog.hasWaiters && this.recorded.length > 0) this.notices.announceEnded(this.recorded);
     // Short jobs finish now, so that this step records their outcomes and claims the next jobs.
     await nextTurn();
+    const claims = this.planClaims(backlog);
+    const wakeupMs = claims ? this.wakeups.wakeOthers(backlog, claims, 2 * this.claimMs()) : 0;
     const [recorded, hasAdvanced, hasClaimed] = await allOrFirstError([
       this.running.record(),
       this.advance(backlog),
-      this.claim(backlog),
+      this.claim(claims ?? []),
     ]);
     this.recorded = recorded.map(({ job }) => job.id);
     if (recorded.length > 0) this.lastBusyAt = performance.now();
     if (recorded.length > 0 || hasAdvanced || hasClaimed) return 0;
+    if (this.runtime.session !== undefined) this.wakeups.reportIdle();
     const nextCheckMs =
       this.running.unrecorded.length > 0 ? BUSY_POLL_MS : await this.releaseIfIdle();
     const dueMs = (backlog.nextDelayMs ?? Infinity) + this.reactionMs();
-    return Math.min(dueMs, nextCheckMs, POLL_INTERVAL_MS);
+    return Math.min(dueMs, wakeupMs, nextCheckMs, POLL_INTERVAL_MS);
   }
 
   /** How long to wait before reacting to something that all workers learn at the same time. */
   private reactionMs(): number {
-    return contentionDelayMs(this.cluster, Math.max(MIN_CLAIM_MS, READS_PER_CLAIM * this.readMs));
+    return contentionDelayMs(this.cluster, this.claimMs());
+  }
+
+  private claimMs(): number {
+    return Math.max(MIN_CLAIM_MS, READS_PER_CLAIM * this.readMs);
   }
 
   /**
@@ -140,7 +155,7 @@ export class QueueWorker {
     if (this.lease?.isHeld && this.lease.token < firstToken) {
       this.lease.end('has ended, because a restore has replaced the jobs');
       void this.leases.release(this.lease);
-      this.notices.announce();
+      this.notices.announceToAll();
       this.notices.announceEnded();
     }
   }
@@ -152,26 +167,32 @@ export class QueueWorker {
     if (writes.length === 0) return false;
     await allOrFirstError(writes);
     this.notices.announce();
+    if (backlog.hasAbandoned) this.notices.announceToAll();
     return true;
   }
 
-  /** @returns whether the backlog has changed */
-  private async claim({ ready, hasSuspects }: Backlog): Promise<boolean> {
-    const { unrecorded } = this.running;
-    const running = unrecorded.filter(({ outcome }) => outcome === undefined);
-    // A suspect or another name may be next for a key or a slot that this step frees. The next backlog shows that.
-    const isOutdated = unrecorded.some(
-      ({ job, outcome }) =>
-        outcome !== undefined && (hasSuspects || (job.concurrencyKey !== null && ready.length > 1)),
-    );
-    if (this.runtime.session === undefined || isOutdated) return false;
+  /** @returns `undefined` if only the next backlog can tell what to claim */
+  private planClaims({ ready, hasSuspects }: Backlog): Claim[] | undefined {
+    if (this.runtime.session === undefined) return [];
     const candidates = ready.flatMap((queue) => {
       const handler = this.runner.handlers.get(queue.name);
       return handler
         ? [{ ...queue, handler: handler.options, freeSlots: this.running.freeSlots(handler) }]
         : [];
     });
-    const claims = decideClaims(candidates, running, performance.now());
+    const { unrecorded } = this.running;
+    // A suspect or another name may be next for a key or a slot that this step frees. The next backlog shows that.
+    const isOutdated = unrecorded.some(
+      ({ job, outcome }) =>
+        outcome !== undefined &&
+        (hasSuspects || (job.concurrencyKey !== null && candidates.length > 1)),
+    );
+    const running = unrecorded.filter(({ outcome }) => outcome === undefined);
+    return isOutdated ? undefined : decideClaims(candidates, running, performance.now());
+  }
+
+  /** @returns whether the backlog has changed */
+  private async claim(claims: readonly Claim[]): Promise<boolean> {
     if (claims.length === 0) return false;
     if (this.lease?.isHeld !== true)
       this.lease = await this.leases.acquireAnonymous('queue', this.settings.leaseTtlMs);
@@ -201,7 +222,7 @@ export class QueueWorker {
     await this.running.record();
     if (this.lease === undefined) return;
     await this.claims.handBack(this.lease.token, 'shutdown');
-    this.notices.announce();
+    this.notices.announceToAll();
     this.notices.announceEnded();
   }
 }

@@ -26,6 +26,7 @@ import {
 import { QueueWorker } from './queue-worker.js';
 import { QueueOperations } from './queue.operations.js';
 import { RunningJobs } from './running-jobs.js';
+import { WorkerWakeups } from './worker-wakeups.js';
 
 /** Holds the options of `ClusterQueueModule.forRoot()`. */
 const CONFIGURED = Symbol('configured queue settings');
@@ -46,6 +47,7 @@ const CONFIGURED = Symbol('configured queue settings');
     RunningJobs,
     JobRunner,
     QueueNotices,
+    WorkerWakeups,
     QueueWorker,
     JobQueue,
     QueueOperations,
