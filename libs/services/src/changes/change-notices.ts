@@ -1,5 +1,6 @@
 /** Wakes the readers of the log on all members after this member has written to it. A lost notice only delays them. */
 import { ClusterBus, ClusterState, LocalWrites } from '@microcluster/nest';
+import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { BackgroundLoops } from '../common/background-loop.js';
 import { SMALL_CLUSTER } from '../common/contention.js';
@@ -8,21 +9,36 @@ import { pause } from '../common/signals.js';
 import { ChangeLog, isAfter, type Position, type Progress } from './change-log.js';
 
 const TOPIC = 'services.changes';
-/** A read of the head that has covered several writes is followed by a pause of 1 ms for each, up to this limit. */
+/** A notice that covers several changes is followed by a pause. It grows with their number, and if the leader is slow. */
+const PAUSE_MS_PER_ENTRY = 5;
+const READS_PER_PAUSE = 10;
 const MAX_PAUSE_MS = 50;
+
+/** Release 0.2.0 sends only the progress. */
+interface Message extends Progress {
+  readonly pauseMs?: number;
+  readonly reconcilers?: readonly string[];
+}
 
 export interface Notice {
   /** Whether the table may have changed. */
   readonly concerns: (source: string) => boolean;
   /** Whether this member has sent it. */
   readonly isOwn: boolean;
+  /** The reconcilers whose jobs the sender adds. */
+  readonly reconcilers: readonly string[];
+  /** How long the sender waits before its next notice. */
+  readonly pauseMs: number;
 }
 
 @Injectable()
 export class ChangeNotices {
+  /** The reconcilers whose jobs this member adds after its own notices. */
+  readonly reconcilers = new Set<string>();
   /** Some member has announced every entry up to here. */
   private announced: Position | undefined;
   private unreadWrites = 0;
+  private pausedUntil = 0;
 
   constructor(
     private readonly bus: ClusterBus,
@@ -32,9 +48,11 @@ export class ChangeNotices {
     runtime: ServiceRuntime,
     loops: BackgroundLoops,
   ) {
-    bus.on<Progress>(TOPIC, (progress) => {
-      if (this.announced === undefined || isAfter(progress, this.announced))
-        this.announced = progress;
+    bus.on<Message>(TOPIC, ({ pauseMs = 0, ...progress }) => {
+      if (this.announced !== undefined && !isAfter(progress, this.announced)) return;
+      this.announced = progress;
+      // Pause longer than the sender, so that under load one member announces the writes of all.
+      this.pausedUntil = performance.now() + 2 * pauseMs;
     });
     runtime.register(async ({ closing }) => {
       const loop = loops.create(() => this.announce(closing));
@@ -48,25 +66,44 @@ export class ChangeNotices {
   }
 
   on(listener: (notice: Notice) => void): void {
-    this.bus.on<Progress>(TOPIC, ({ sources }, { from }) =>
+    this.bus.on<Message>(TOPIC, ({ sources, reconcilers = [], pauseMs = 0 }, { from }) =>
       listener({
         concerns: (source) => sources?.includes(source) ?? true,
         isOwn: from === this.cluster.name,
+        reconcilers,
+        pauseMs,
       }),
     );
-    this.bus.on('gap', () => listener({ concerns: () => true, isOwn: false }));
+    this.bus.on('gap', () =>
+      listener({ concerns: () => true, isOwn: false, reconcilers: [], pauseMs: 0 }),
+    );
   }
 
   private async announce(closing: AbortSignal): Promise<number> {
     const writes = this.unreadWrites;
     if (writes === 0) return Infinity;
-    const progress = await this.log.progressSince(this.announced);
+    const sentAt = performance.now();
+    if (sentAt < this.pausedUntil) {
+      await pause(this.pausedUntil - sentAt, closing);
+      return 0;
+    }
+    const since = this.announced;
+    const progress = await this.log.progressSince(since);
     this.unreadWrites -= writes;
     this.announced = progress;
-    if (progress.sources?.length !== 0) this.bus.emit(TOPIC, progress);
-    // Every member reads the log after a notice, so a larger cluster gets fewer of them.
-    const factor = Math.max(1, this.cluster.trustedMembers.length / SMALL_CLUSTER);
-    if (writes > 1) await pause(Math.min(writes, MAX_PAUSE_MS) * factor, closing);
+    const entries = since && progress.sources ? progress.revision - since.revision : 0;
+    const isBusy = writes > 1 && entries > 1;
+    const pauseMs = isBusy ? this.pauseMs(entries, performance.now() - sentAt) : 0;
+    const message: Message = { ...progress, pauseMs, reconcilers: [...this.reconcilers] };
+    if (progress.sources?.length !== 0) this.bus.emit(TOPIC, message);
+    // Other writes cause a pause of only 1 ms each, because a change may be next.
+    if (writes > 1) await pause(Math.max(pauseMs, Math.min(writes, MAX_PAUSE_MS)), closing);
     return Infinity;
+  }
+
+  private pauseMs(entries: number, readMs: number): number {
+    // Every member with a watch reads the log after a notice, so a larger cluster gets fewer of them.
+    const factor = Math.max(1, this.cluster.trustedMembers.length / SMALL_CLUSTER);
+    return Math.min(entries * PAUSE_MS_PER_ENTRY + readMs * READS_PER_PAUSE, MAX_PAUSE_MS * factor);
   }
 }
