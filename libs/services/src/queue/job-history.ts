@@ -3,6 +3,7 @@ import { ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { contentionDelayMs } from '../common/contention.js';
 import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
@@ -49,7 +50,9 @@ export class JobHistory {
     const key = `${state} ${name}`;
     if (this.passes.has(key)) return;
     const keep = state === 'completed' ? this.settings.keepCompleted : this.settings.keepFailed;
-    const dueAt = performance.now() + Math.max(MIN_PAUSE_MS, keep * PAUSE_MS_PER_JOB);
+    const pauseMs = Math.max(MIN_PAUSE_MS, keep * PAUSE_MS_PER_JOB);
+    // Any member's pass also deletes the jobs of the others.
+    const dueAt = performance.now() + pauseMs + contentionDelayMs(this.cluster, pauseMs);
     this.passes.set(key, { name, state, keep, dueAt });
     this.loop.wake();
   }
