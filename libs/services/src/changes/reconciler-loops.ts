@@ -17,7 +17,7 @@ const BYSTANDER_DELAY_MS = 250;
 
 interface Running {
   readonly source: string;
-  readonly name: string | undefined;
+  readonly name: string;
   readonly loop: BackgroundLoop;
   /** Wakes the loop for its next check. */
   timer?: ReturnType<typeof setTimeout>;
@@ -37,7 +37,7 @@ export class ReconcilerLoops {
       for (const it of this.running) if (notice.concerns(it.source)) this.react(it, notice);
     });
     runtime.register(async ({ stopping }) => {
-      for (const { name } of this.running) if (name !== undefined) notices.reconcilers.add(name);
+      for (const { name } of this.running) notices.reconcilers.add(name);
       await Promise.all(this.running.map(({ loop }) => loop.run(stopping)));
       notices.reconcilers.clear();
       for (const { timer } of this.running) clearTimeout(timer);
@@ -49,7 +49,7 @@ export class ReconcilerLoops {
    *
    * @param name identifies the reconciler. Members that have it leave the work to the one that announces the changes.
    */
-  add(source: string, addDue: Step, name?: string): void {
+  add(source: string, name: string, addDue: Step): void {
     const loop = this.loops.create(async () => {
       // A notice that arrives during the step may bring this check forward.
       schedule(running, POLL_INTERVAL_MS);
@@ -64,7 +64,7 @@ export class ReconcilerLoops {
   private react(running: Running, { isOwn, reconcilers, pauseMs }: Notice): void {
     const delayMs = BYSTANDER_DELAY_MS + this.spreadMs();
     if (isOwn) running.loop.wake();
-    else if (!reconcilers.some((it) => it === running.name)) running.loop.wakeAfter(delayMs);
+    else if (!reconcilers.includes(running.name)) running.loop.wakeAfter(delayMs);
     // The sender also adds the jobs of all earlier changes, so each of its notices postpones this member's check.
     else schedule(running, 2 * pauseMs + delayMs);
   }

@@ -62,7 +62,7 @@ export class Reconcilers implements OnModuleInit {
       const reconciler = this.register('reconciler', method, (job) =>
         this.reconcile(reconciler, method, job),
       );
-      this.loops.add(reconciler.source, async () =>
+      this.loops.add(reconciler.source, reconciler.name, async () =>
         this.jobs.addDue(await this.reconcilerOf(reconciler)),
       );
     }
