@@ -13,6 +13,8 @@ const TOPIC = 'services.changes';
 const PAUSE_MS_PER_ENTRY = 5;
 const READS_PER_PAUSE = 10;
 const MAX_PAUSE_MS = 50;
+/** How much longer than twice its pause the other members wait for an announcer, which may have crashed. */
+const TAKEOVER_MS = 250;
 
 /** Release 0.2.0 sends only the progress. */
 interface Message extends Progress {
@@ -38,6 +40,9 @@ export class ChangeNotices {
   /** Some member has announced every entry up to here. */
   private announced: Position | undefined;
   private unreadWrites = 0;
+  /** Whether this member announces the writes of all members, as one does under load. */
+  private isAnnouncer = false;
+  /** Until then, another member does. On the monotonic clock. */
   private pausedUntil = 0;
 
   constructor(
@@ -48,20 +53,17 @@ export class ChangeNotices {
     runtime: ServiceRuntime,
     loops: BackgroundLoops,
   ) {
-    bus.on<Message>(TOPIC, ({ pauseMs = 0, ...progress }) => {
-      if (this.announced !== undefined && !isAfter(progress, this.announced)) return;
-      this.announced = progress;
-      // Pause longer than the sender, so that under load one member announces the writes of all.
-      this.pausedUntil = performance.now() + 2 * pauseMs;
-    });
     runtime.register(async ({ closing }) => {
       const loop = loops.create(() => this.announce(closing));
-      const unsubscribe = writes.onWrite(() => {
-        this.unreadWrites += 1;
-        loop.wake();
-      });
+      const subscriptions = [
+        bus.on<Message>(TOPIC, (message, { from }) => this.follow(message, from) && loop.wake()),
+        writes.onWrite(() => {
+          this.unreadWrites += 1;
+          loop.wake();
+        }),
+      ];
       await loop.run(closing);
-      unsubscribe();
+      for (const unsubscribe of subscriptions) unsubscribe();
     });
   }
 
@@ -79,26 +81,40 @@ export class ChangeNotices {
     );
   }
 
+  /** Leaves the announcing to the member that has read furthest. @returns whether that member has stopped announcing */
+  private follow({ pauseMs = 0, ...progress }: Message, from: string): boolean {
+    const { announced, isAnnouncer, cluster } = this;
+    if (from === cluster.name || (announced && isAfter(announced, progress))) return false;
+    if (isAnnouncer && announced && !isAfter(progress, announced) && cluster.name < from)
+      return false;
+    this.announced = progress;
+    if (pauseMs > 0) this.isAnnouncer = false;
+    else if (progress.sources?.length !== 0) return false;
+    this.pausedUntil = pauseMs > 0 ? performance.now() + TAKEOVER_MS + 2 * pauseMs : 0;
+    return pauseMs === 0;
+  }
+
   private async announce(closing: AbortSignal): Promise<number> {
-    const writes = this.unreadWrites;
-    if (writes === 0) return Infinity;
+    const { unreadWrites: writes, announced: since, isAnnouncer: wasAnnouncer } = this;
+    if (writes === 0 && !wasAnnouncer) return Infinity;
     const sentAt = performance.now();
-    if (sentAt < this.pausedUntil) {
-      await pause(this.pausedUntil - sentAt, closing);
-      return 0;
-    }
-    const since = this.announced;
+    if (sentAt < this.pausedUntil) return this.pausedUntil - sentAt;
     const progress = await this.log.progressSince(since);
     this.unreadWrites -= writes;
+    // Another member has announced these entries meanwhile.
+    if (this.announced !== since && this.announced && !isAfter(progress, this.announced)) return 0;
     this.announced = progress;
     const entries = since && progress.sources ? progress.revision - since.revision : 0;
-    const isBusy = writes > 1 && entries > 1;
-    const pauseMs = isBusy ? this.pauseMs(entries, performance.now() - sentAt) : 0;
+    this.isAnnouncer = entries > (wasAnnouncer ? 0 : 1);
+    if (this.isAnnouncer) this.pausedUntil = 0;
+    const pauseMs = this.isAnnouncer ? this.pauseMs(entries, performance.now() - sentAt) : 0;
     const message: Message = { ...progress, pauseMs, reconcilers: [...this.reconcilers] };
-    if (progress.sources?.length !== 0) this.bus.emit(TOPIC, message);
+    // An announcer's last notice names no table, and ends the pause of the others.
+    if (progress.sources?.length !== 0 || wasAnnouncer) this.bus.emit(TOPIC, message);
     // Other writes cause a pause of only 1 ms each, because a change may be next.
-    if (writes > 1) await pause(Math.max(pauseMs, Math.min(writes, MAX_PAUSE_MS)), closing);
-    return Infinity;
+    if (writes > 1 || pauseMs > 0)
+      await pause(Math.max(pauseMs, Math.min(writes, MAX_PAUSE_MS)), closing);
+    return this.isAnnouncer ? 0 : Infinity;
   }
 
   private pauseMs(entries: number, readMs: number): number {

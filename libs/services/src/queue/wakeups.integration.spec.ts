@@ -2,6 +2,7 @@
 import { ClusterBus } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { ChangeLog } from '../changes/change-log.js';
 import { Device, provider, release } from '../changes/changes.fixture.js';
 import { ClusterChangesModule, Reconcile } from '../changes/index.js';
 import { ReconcilerJobs } from '../changes/reconciler-jobs.js';
@@ -185,4 +186,44 @@ it('reconciles a row whose writer lacks the reconciler, or fails to add the job'
   vi.spyOn(second.get(ReconcilerJobs), 'addDue').mockResolvedValue(Infinity);
   await second.sql('INSERT INTO devices (id) VALUES (2)');
   await expect.poll(() => seen).toContain(2);
+});
+
+it('lets one member add the jobs for the writers of all members, and another if it falls silent', async () => {
+  const ROWS_PER_MEMBER = 60;
+  const seen = new Set();
+  const reconciler = provider(
+    Reconcile(Device, { concurrency: 200 }),
+    ({ key }) => void seen.add(key.id),
+  );
+  const { cluster } = await start(6, () => [reconciler]);
+  const members = cluster.members.map(of);
+  const rows = members.length * ROWS_PER_MEMBER;
+  let batches = 0;
+  for (const { db } of members)
+    db.logger.logQuery = (text) => (batches += Number(text.includes('INTO cluster_reconcilers')));
+
+  await Promise.all(
+    members.map(async ({ sql }) => {
+      for (let row = 0; row < ROWS_PER_MEMBER; row += 1)
+        await sql('INSERT INTO devices DEFAULT VALUES');
+    }),
+  );
+
+  await expect.poll(() => seen.size).toBe(rows);
+  expect(batches).toBeLessThan(rows / 3);
+  const [first, second] = members;
+  const heard = deferred();
+  second
+    .get(ClusterBus)
+    .on('services.changes', ({ pauseMs }) => pauseMs === 123 && heard.resolve());
+  first
+    .get(ClusterBus)
+    .emit('services.changes', {
+      ...(await first.get(ChangeLog).head()),
+      sources: [],
+      pauseMs: 123,
+    });
+  await heard;
+  await second.sql('INSERT INTO devices DEFAULT VALUES');
+  await expect.poll(() => seen.size).toBe(rows + 1);
 });
