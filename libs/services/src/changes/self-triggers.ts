@@ -19,7 +19,8 @@ const IS_CHANGED = `SELECT ${DATABASE_EPOCH_SQL} AS epoch, (SELECT max(revision)
   EXISTS (SELECT 1 FROM ${LOG} WHERE revision > ? AND source = ? AND row_key = ?) AS isChanged`;
 /** The next change of the row replaces both the count and the delay. */
 const DELAY_SUCCESSOR = `UPDATE cluster_jobs
-  SET data = json_set(data, '$.repeats', ?4), run_at = iif(?5 = 0, run_at, ${checkedNow('?1')} + ?5), delayed_at = ${checkedNow('?1')}
+  SET data = json_set(data, '$.repeats', ?4), run_at = iif(?5 = 0, run_at, ${checkedNow('?1')} + ?5),
+      delayed_at = iif(?5 = 0, delayed_at, ${checkedNow('?1')})
   WHERE next_key = ${nextKey('?2', '?3')}`;
 
 @Injectable()

@@ -216,13 +216,11 @@ it('lets one member add the jobs for the writers of all members, and another if 
   second
     .get(ClusterBus)
     .on('services.changes', ({ pauseMs }) => pauseMs === 123 && heard.resolve());
-  first
-    .get(ClusterBus)
-    .emit('services.changes', {
-      ...(await first.get(ChangeLog).head()),
-      sources: [],
-      pauseMs: 123,
-    });
+  first.get(ClusterBus).emit('services.changes', {
+    ...(await first.get(ChangeLog).head()),
+    sources: [],
+    pauseMs: 123,
+  });
   await heard;
   await second.sql('INSERT INTO devices DEFAULT VALUES');
   await expect.poll(() => seen.size).toBe(rows + 1);
