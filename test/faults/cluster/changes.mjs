@@ -24,9 +24,11 @@ const WRITES = {
   touchBroken: `WITH RECURSIVE n (id) AS (SELECT -1 UNION ALL SELECT id - 1 FROM n WHERE id > ?1)
     REPLACE INTO watched SELECT id, ?2 FROM n`,
 };
-const UNFINISHED = `SELECT (SELECT count(*) FROM cluster_jobs WHERE name GLOB 'reconcile:*' AND state <> 'completed' AND data ->> 'key' NOT GLOB '-*')
-  + (SELECT count(*) FROM cluster_reconcilers WHERE state ->> 'listedTo' IS NOT NULL OR state ->> 'listedAt' IS NULL)
-  + (SELECT count(*) FROM cluster_reconciler_releases WHERE is_new) AS count`;
+/** Describes the reconciler's remaining work, except for the broken rows. */
+const UNFINISHED = `SELECT format('row %s is %s after %d attempts, due in %d s: %s', data ->> 'key', state, attempts, run_at / 1000 - unixepoch(), error) AS work
+    FROM cluster_jobs WHERE name GLOB 'reconcile:*' AND state <> 'completed' AND data ->> 'key' NOT GLOB '-*'
+  UNION ALL SELECT 'a listing is due' FROM cluster_reconcilers WHERE state ->> 'listedTo' IS NOT NULL OR state ->> 'listedAt' IS NULL
+  UNION ALL SELECT member || ' has a new release' FROM cluster_reconciler_releases WHERE is_new LIMIT 10`;
 /** A client's watch is short, so that it soon resumes on another member. */
 const FOLLOW_MS = 300;
 const RETRY_MS = 200;
@@ -109,11 +111,11 @@ class Changes {
 
   read() {
     return this.dataSource.withOptions({ consistency: 'linearizable' }, async () => {
-      const [{ count }] = await this.dataSource.query(UNFINISHED);
+      const unfinished = (await this.dataSource.query(UNFINISHED)).map(({ work }) => work);
       const table = await this.rows({});
       const healthy = Object.entries(table).filter(([id]) => Number(id) >= 0);
       const results = Object.fromEntries(healthy.map(([id, value]) => [id, resultOf(value)]));
-      return { kind: 'read', table, results, cache: this.cache, unfinished: count };
+      return { kind: 'read', table, results, cache: this.cache, unfinished };
     });
   }
 

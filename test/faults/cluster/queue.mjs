@@ -105,7 +105,7 @@ export class QueueCalls {
   read() {
     return this.linearizable(async () => {
       const unfinished = (await this.queue.summaries())
-        .filter(({ name }) => name !== MARKER.name)
+        .filter(({ name }) => name !== MARKER.name && !name.startsWith('reconcile:'))
         .reduce((sum, it) => sum + it.delayed + it.waiting + it.active, 0);
       // The history keeps the result of every poll.
       const steps =

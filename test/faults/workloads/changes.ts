@@ -31,7 +31,7 @@ const resultSchema = z.discriminatedUnion('kind', [
     table: rows,
     results: rows,
     cache: rows,
-    unfinished: z.number(),
+    unfinished: z.array(z.string()),
   }),
 ]);
 type Result = z.output<typeof resultSchema>;
@@ -117,8 +117,10 @@ export class ChangesWorkload extends RecordedWorkload<ChangesCall, Result> {
     const reconciledMarker = reconciledRows(this.executions())[MARKER];
     const result = await this.send(session, { kind: 'read' });
     if (result?.kind !== 'read') throw new Error('the read failed');
-    if (reconciledMarker !== result.results[MARKER] || result.unfinished > 0)
-      throw new Error('the reconciler has not finished');
+    if (result.unfinished.length > 0)
+      throw new Error(`the reconciler has not finished: ${result.unfinished.join('; ')}`);
+    if (reconciledMarker !== result.results[MARKER])
+      throw new Error('the reconciler has not seen the last write');
     const copies = {
       ...Object.fromEntries(caches.map((cache, at) => [`the client cache ${at + 1}`, cache.rows])),
       [`the cache of host ${session.member.host}`]: result.cache,
