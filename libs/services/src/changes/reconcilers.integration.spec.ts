@@ -239,6 +239,23 @@ describe('a row that changes during its runs', () => {
     expect(runs).toBeLessThan(100);
   });
 
+  it('runs again if its next job was stored while the clock was ahead', async () => {
+    const member = await reconciling(async ({ key }, instance) => {
+      if (member.seen.length > 1) return;
+      await touch(instance, key.id);
+      await vi.waitUntil(async () => (await member.queue.summaries())[0].waiting > 0, 30_000);
+      await member.sql(
+        `UPDATE cluster_jobs SET run_at = run_at + 1e9, delayed_at = delayed_at + 1e9 WHERE state = 'successor'`,
+      );
+    });
+    await member.untilIdle();
+
+    await member.sql(insertDevices(1, 1));
+
+    expect(await member.untilIdle()).toEqual(IDLE);
+    expect(member.seen).toEqual([1, 1]);
+  });
+
   it('is not counted if the handler writes nothing', async () => {
     const runs = [];
     const member = await reconciling(() => runs[runs.push(deferred()) - 1]);
