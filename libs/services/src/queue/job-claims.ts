@@ -122,14 +122,17 @@ const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyK
   WHERE state = 'active' AND lease = ? AND ${IS_OF_EPOCH} AND id NOT IN (SELECT value FROM json_each(?))
   ORDER BY priority DESC, number`;
 
+/** After a crash, a job keeps its place and its priority, because it is probably not the cause. */
+const HAS_THROWN = `kind = 'retried' AND isCrash IS NULL`;
+
 /**
  * A retry follows the jobs that are already waiting. A canceled job accepts no other outcome: it stays active, and its
  * worker finds it again.
  */
 const END = `UPDATE cluster_jobs AS job
   SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
-      number = iif(kind = 'retried', ${LAST_NUMBER} + position, job.number),
-      priority = iif(kind = 'retried' AND ${IS_RECONCILER_JOB}, ${BACKGROUND_PRIORITY}, priority),
+      number = iif(${HAS_THROWN}, ${LAST_NUMBER} + position, job.number),
+      priority = iif(${HAS_THROWN} AND ${IS_RECONCILER_JOB}, ${BACKGROUND_PRIORITY}, priority),
       finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${checkedNow('?1')} + retryInMs, run_at),
       delayed_at = ${checkedNow('?1')}, fallback_at = NULL,
       finish_order = ${nextFinishOrder(`iif(kind = 'completed', kind, 'failed')`)},
