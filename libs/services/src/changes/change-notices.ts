@@ -96,7 +96,7 @@ export class ChangeNotices {
 
   private async announce(closing: AbortSignal): Promise<number> {
     const { unreadWrites: writes, announced: since, isAnnouncer: wasAnnouncer } = this;
-    if (writes === 0 && !wasAnnouncer) return Infinity;
+    if (writes === 0 && !wasAnnouncer) return since ? Infinity : this.skipEarlierEntries();
     const sentAt = performance.now();
     if (sentAt < this.pausedUntil) return this.pausedUntil - sentAt;
     const progress = await this.log.progressSince(since);
@@ -115,6 +115,13 @@ export class ChangeNotices {
     if (writes > 1 || pauseMs > 0)
       await pause(Math.max(pauseMs, Math.min(writes, MAX_PAUSE_MS)), closing);
     return this.isAnnouncer ? 0 : Infinity;
+  }
+
+  /** Without a position, the member's first write to any table would wake the readers on all members. */
+  private async skipEarlierEntries(): Promise<number> {
+    const head = await this.log.head();
+    if (this.unreadWrites === 0) this.announced ??= head;
+    return 0;
   }
 
   private pauseMs(entries: number, readMs: number): number {
