@@ -5,6 +5,7 @@ import type { SchemaUpdate, SqlExecutor } from '@microcluster/nest';
 import { inRootContext } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { waitAtMost } from '../common/signals.js';
 import { newJobId } from '../queue/job-id.js';
 import { upsertOf, type NewJob } from '../queue/job-inserts.js';
 import { BACKGROUND_PRIORITY, UNLIMITED_ATTEMPTS } from '../queue/job-schema.js';
@@ -109,14 +110,20 @@ export class ReconcilerJobs {
     return (await this.step(reconciler)).dueMs;
   }
 
-  /** Resolves when the jobs of the log's entries up to `head` exist. */
-  async catchUp(reconciler: Reconciler, head: Position): Promise<StepResult> {
+  /** Resolves when the jobs of the log's entries up to `head` exist, or with `undefined` when `deadline` aborts. */
+  async catchUp(
+    reconciler: Reconciler,
+    head: Position,
+    deadline: AbortSignal,
+  ): Promise<StepResult | undefined> {
     const { name } = reconciler;
     const step = () => this.database.bounded(() => this.step(reconciler));
     for (;;) {
       const shared =
         this.steps.get(name) ?? inRootContext(step).finally(() => this.steps.delete(name));
       this.steps.set(name, shared);
+      await waitAtMost(Infinity, shared, deadline);
+      if (deadline.aborted) return undefined;
       const result = await shared;
       if (result.position !== undefined && !isAfter(head, result.position)) return result;
     }

@@ -54,7 +54,7 @@ export class ReconcilerWaiter {
     const names = JSON.stringify(methods.map(({ name }) => name));
     let isIdle = false;
     while (!isIdle && !deadline.aborted) {
-      isIdle = await this.database.idempotent(() => this.isIdle(methods, names));
+      isIdle = await this.database.idempotent(() => this.isIdle(methods, names, deadline));
       if (!isIdle) await pause(POLL_MS, deadline);
     }
     const rows = await this.database.idempotent(() =>
@@ -72,12 +72,17 @@ export class ReconcilerWaiter {
     return { failed, timedOut: !isIdle };
   }
 
-  private async isIdle(methods: readonly RegisteredMethod[], names: string): Promise<boolean> {
+  private async isIdle(
+    methods: readonly RegisteredMethod[],
+    names: string,
+    deadline: AbortSignal,
+  ): Promise<boolean> {
     await this.releases.update();
     const head = await this.log.head();
     for (const method of methods.filter(({ kind }) => kind === 'reconciler')) {
       const reconciler = await this.reconcilers.reconcilerOf(method);
-      if ((await this.jobs.catchUp(reconciler, head)).isListing) return false;
+      const result = await this.jobs.catchUp(reconciler, head, deadline);
+      if (result === undefined || result.isListing) return false;
     }
     if ((await this.database.query(PENDING, [names])).length > 0) return false;
     // A run that has just ended may have changed a row.

@@ -4,7 +4,7 @@ import { DATABASE_EPOCH_SQL, LocalWrites } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
-import { aborted } from '../common/signals.js';
+import { aborted, withTimeout } from '../common/signals.js';
 import { retryDelayMs } from '../queue/job-handler.js';
 import { nextKey } from '../queue/job-schema.js';
 import type { Position } from './change-log.js';
@@ -14,6 +14,9 @@ import { LOG } from './triggers.js';
 
 /** This many runs in a row may change their row without a delay, because a handler can advance through several states. */
 export const UNDELAYED_REPEATS = 10;
+
+/** How long a finished run waits for the jobs of its own change. */
+const CATCH_UP_TIMEOUT_MS = 10_000;
 
 const IS_CHANGED = `SELECT ${DATABASE_EPOCH_SQL} AS epoch, (SELECT max(revision) FROM ${LOG}) AS revision,
   EXISTS (SELECT 1 FROM ${LOG} WHERE revision > ? AND source = ? AND row_key = ?) AS isChanged`;
@@ -77,8 +80,10 @@ export class SelfTriggers {
     this.revision = head?.revision ?? 0;
     if (!head?.isChanged) return;
     // Add the jobs of all the table's reconcilers during this run, so that its change ends none of their delays.
-    await Promise.all(
-      reconciler.group.map((it) => this.jobs.catchUp({ ...reconciler, ...it }, head)),
+    await withTimeout(CATCH_UP_TIMEOUT_MS, [], (deadline) =>
+      Promise.all(
+        reconciler.group.map((it) => this.jobs.catchUp({ ...reconciler, ...it }, head, deadline)),
+      ),
     );
     const excess = repeats + 1 - UNDELAYED_REPEATS;
     await this.database.execute(DELAY_SUCCESSOR, [

@@ -159,7 +159,7 @@ export class JobQueue {
     return this.table.get(parseId(id));
   }
 
-  /** The jobs of one name, newest first. */
+  /** The jobs of one name, newest first. A retry after an error counts as new. */
   async list(name: string, options: ListJobsOptions = {}): Promise<JobInfo[]> {
     const { state, limit } = parse(listOptionsSchema, options, 'options of list()');
     return this.table.list(parseName(name), state, limit);
