@@ -1,12 +1,6 @@
-/**
- * Decides whether this member collects the samples of all others, or copies them from a collector. It does no I/O.
- *
- * In a small cluster, all members collect. In a larger one, the first members by name do. Each further one takes over if
- * no collector has probed it for a while, and waits longer than those before it.
- */
+/** Decides whether this member collects the samples of all others, or copies them from a collector. It does no I/O. */
+import { isOnDuty } from '@microcluster/nest/timers';
 
-const SMALL_CLUSTER = 7;
-const ALWAYS_COLLECTING = 2;
 /** How long a member waits before it takes over, for each member before it. */
 const TAKEOVER_SLOTS_PER_POSITION = 2;
 /** A collector that has not probed this member for more slots is no longer asked. */
@@ -37,9 +31,8 @@ export class Collectors {
     for (const [name, round] of this.probedAt) {
       if (this.round - round > RECENT_SLOTS) this.probedAt.delete(name);
     }
-    const isOverdue = this.silentRounds > position * TAKEOVER_SLOTS_PER_POSITION;
-    const collects =
-      members <= SMALL_CLUSTER || (isOpen && (position < ALWAYS_COLLECTING || isOverdue));
+    const silentIntervals = this.silentRounds / TAKEOVER_SLOTS_PER_POSITION;
+    const collects = isOnDuty({ position, members, isReady: isOpen, silentIntervals });
     return collects ? undefined : [...this.probedAt.keys()].sort();
   }
 }

@@ -9,7 +9,7 @@ import {
   OnDatabaseOpen,
   OnPreInit,
 } from '@microcluster/nest';
-import { anySignal, inRootContext, sleep } from '@microcluster/nest/timers';
+import { anySignal, inRootContext, scaledMs, sleep } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import { Collectors } from './collectors.js';
 import { HistoryBuffer, type Batch } from './history-buffer.js';
@@ -24,7 +24,6 @@ import { Timeline } from './timeline.js';
 const ROUND_START_MS = SLOT_MS / 2 + 100;
 /** Ends the probes within their slot. */
 const REQUEST_TIMEOUT_MS = 2_000;
-const SLOW_REQUEST_MS_PER_MEMBER = 400;
 /** While no console shows its history, a member that is not a collector copies only in every so many rounds. */
 const UNWATCHED_ROUNDS = 6;
 
@@ -235,8 +234,8 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   }
 
   private slowRequestSignal(): AbortSignal {
-    const timeoutMs = SLOW_REQUEST_MS_PER_MEMBER * this.cluster.trustedMembers.length;
-    return this.requestSignal(Math.max(REQUEST_TIMEOUT_MS, timeoutMs));
+    const members = this.cluster.trustedMembers.length;
+    return this.requestSignal(scaledMs(REQUEST_TIMEOUT_MS, 400, members));
   }
 
   private requestSignal(timeoutMs: number = REQUEST_TIMEOUT_MS): AbortSignal {

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
-import { isSmallCluster } from '../small-cluster.js';
+import { isSmallCluster } from '../cluster-size.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
 import type { ClusterView, LeaderSession } from './leader-session.js';

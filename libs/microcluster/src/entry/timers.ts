@@ -1,8 +1,10 @@
 /**
  * `@microcluster/nest/timers`: timers for a library's background work. They ignore an application's fake timers, and
- * do not inherit the transaction or the trace of the request that starts them.
+ * do not inherit the transaction or the trace of the request that starts them. The rules for the cluster's size keep
+ * that work from overloading a large cluster.
  */
 export { anySignal } from '@microcluster/dqlite/internal/any-signal';
+export { excessContenders, isOnDuty, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 export { inRootContext } from '@microcluster/dqlite/internal/root-context';
 export {
   clearTimeout,

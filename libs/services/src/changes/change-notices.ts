@@ -1,9 +1,8 @@
 /** Wakes the readers of the log on all members after this member has written to it. A lost notice only delays them. */
 import { ClusterBus, ClusterState, LocalWrites } from '@microcluster/nest';
-import { performance } from '@microcluster/nest/timers';
+import { performance, scaledMs } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { BackgroundLoops } from '../common/background-loop.js';
-import { SMALL_CLUSTER } from '../common/contention.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { pause } from '../common/signals.js';
 import { ChangeLog, isAfter, type Position, type Progress } from './change-log.js';
@@ -126,7 +125,7 @@ export class ChangeNotices {
 
   private pauseMs(entries: number, readMs: number): number {
     // Every member with a watch reads the log after a notice, so a larger cluster gets fewer of them.
-    const factor = Math.max(1, this.cluster.trustedMembers.length / SMALL_CLUSTER);
-    return Math.min(entries * PAUSE_MS_PER_ENTRY + readMs * READS_PER_PAUSE, MAX_PAUSE_MS * factor);
+    const maxMs = scaledMs(MAX_PAUSE_MS, MAX_PAUSE_MS / 3, this.cluster.trustedMembers.length);
+    return Math.min(entries * PAUSE_MS_PER_ENTRY + readMs * READS_PER_PAUSE, maxMs);
   }
 }

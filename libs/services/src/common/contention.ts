@@ -1,8 +1,7 @@
 /** Spreads the members' attempts at work that only one of them can get, such as a job or a planned run. */
 import type { ClusterState } from '@microcluster/nest';
+import { excessContenders } from '@microcluster/nest/timers';
 
-/** Up to this many members, it costs little if all of them react to the same event. */
-export const SMALL_CLUSTER = 3;
 /** Far more than a write takes, even at a busy leader. */
 const DEFERRED_ATTEMPT_MS = 1_000;
 
@@ -13,7 +12,7 @@ type Cluster = Pick<ClusterState, 'trustedMembers'>;
  * therefore does not grow with the cluster, and few members begin an attempt before the first has succeeded.
  */
 export function contentionDelayMs({ trustedMembers }: Cluster, attemptMs: number): number {
-  return Math.random() * Math.max(0, trustedMembers.length - SMALL_CLUSTER) * attemptMs;
+  return Math.random() * excessContenders(trustedMembers.length) * attemptMs;
 }
 
 /**

@@ -1,11 +1,10 @@
 /** Acquires, renews and releases the leases of this process. */
 import { randomUUID } from 'node:crypto';
 import { ClusterState } from '@microcluster/nest';
-import { inRootContext, performance } from '@microcluster/nest/timers';
+import { excessContenders, inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
-import { SMALL_CLUSTER } from '../common/contention.js';
 import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
@@ -85,10 +84,10 @@ export class Leases implements OnApplicationShutdown {
   /** Ends the lease. Never rejects, and waits only briefly: a lease that cannot be released expires. */
   release(lease: Lease): Promise<void> {
     lease.end('was released');
-    // No member waits for an anonymous lease. In a small cluster the notice is cheap, and it connects the bus, whose
+    // No member waits for an anonymous lease. With few members the notice is cheap, and it connects the bus, whose
     // `gap` then reveals a crash of this member before the next poll.
     const isSilent =
-      this.anonymous.has(lease) && this.cluster.trustedMembers.length > SMALL_CLUSTER;
+      this.anonymous.has(lease) && excessContenders(this.cluster.trustedMembers.length) > 0;
     return this.removeInBackground(lease.key, async () => {
       await this.table.remove(lease.token);
       return !isSilent;

@@ -2,7 +2,7 @@
 import { anySignal } from '../../any-signal.js';
 import { DqliteError, toError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
-import { isSmallCluster } from '../../small-cluster.js';
+import { isSmallCluster } from '../../cluster-size.js';
 import { performance, sleep } from '../../timers.js';
 import type { Dial, NodeRole } from '../../values.js';
 import type { DqliteConnection } from '../connection/connection.js';

@@ -4,6 +4,7 @@
  * All members search at once, and each new connection costs a TLS handshake just when the voters need their CPU time for
  * the election. The schedule therefore limits new connections to a rate that does not grow with the cluster.
  */
+import { scaledMs } from '../../cluster-size.js';
 import type { NodeInfo } from '../../values.js';
 
 export type Candidate = Pick<NodeInfo, 'address' | 'role'>;
@@ -32,10 +33,10 @@ export interface PollTiming {
 
 export function timingFor({ length: members }: readonly Candidate[]): PollTiming {
   return {
-    redialMs: 40 * members,
-    staggerMs: Math.max(250, 20 * members),
-    attemptTimeoutMs: Math.max(2_000, 200 * members),
-    maxAgeMs: Math.max(60_000, 10_000 * members),
+    redialMs: scaledMs(0, 40, members),
+    staggerMs: scaledMs(250, 20, members),
+    attemptTimeoutMs: scaledMs(2_000, 200, members),
+    maxAgeMs: scaledMs(60_000, 10_000, members),
   };
 }
 
@@ -85,7 +86,7 @@ export class PollSchedule {
     const { min, max } = TURN_PAUSE_MS_PER_MEMBER;
     const longPauseMs = Math.min((now - this.since) * TURN_FRACTION, max * candidates.length);
     const previous = this.#turnAt ?? (hasResponse ? this.since : -Infinity);
-    if (now - previous < Math.max(min * candidates.length, longPauseMs)) return [];
+    if (now - previous < scaledMs(longPauseMs, min, candidates.length)) return [];
     this.#turnAt = now;
     const polled = this.#polledNonVoters;
     const others = candidates.filter(({ role }) => role !== 'voter').map(({ address }) => address);

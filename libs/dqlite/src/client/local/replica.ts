@@ -1,6 +1,6 @@
 /** What a member knows about its own copy of the databases (docs/internals/local-reads.md). Its clients share it. */
 import { inRootContext } from '../../root-context.js';
-import { isSmallCluster } from '../../small-cluster.js';
+import { isSmallCluster } from '../../cluster-size.js';
 import { performance } from '../../timers.js';
 import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';

@@ -10,7 +10,7 @@ import { isDqliteError } from '../../errors/index.js';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
-import { isSmallCluster } from '../../small-cluster.js';
+import { isSmallCluster } from '../../cluster-size.js';
 import { timeLimit } from '../../time-limit.js';
 import { performance, sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';

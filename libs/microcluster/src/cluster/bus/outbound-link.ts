@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { isSmallCluster } from '@microcluster/dqlite/internal';
+import { isSmallCluster, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -20,8 +20,6 @@ const WINDOW_BYTES = 1024 * 1024;
 /** The assumed memory overhead of a queued message, so that tiny messages are bounded too. */
 const BYTES_PER_ENTRY = 1024;
 const CONNECT_TIMEOUT_MS = 5_000;
-/** A member may get connections from all others at once. Giving up on a slow handshake would only repeat its cost. */
-const CONNECT_TIMEOUT_MS_PER_MEMBER = 400;
 const CLOSE_TIMEOUT_MS = 1_000;
 /** After this many pings without a message, keeping a connection has cost as much as a new TLS handshake. */
 const QUIET_INTERVALS = 30;
@@ -166,7 +164,8 @@ export class OutboundLink {
   }
 
   private async open(): Promise<WebSocket | 'unreachable' | 'unsupported'> {
-    const timeoutMs = Math.max(CONNECT_TIMEOUT_MS, CONNECT_TIMEOUT_MS_PER_MEMBER * this.members);
+    // A member may get connections from all others at once. Giving up on a slow handshake would only repeat its cost.
+    const timeoutMs = scaledMs(CONNECT_TIMEOUT_MS, 400, this.members);
     const signal = anySignal(this.closing.signal, timeLimit(timeoutMs));
     let socket: WebSocket | undefined;
     let status: number | undefined;

@@ -1,7 +1,7 @@
 /** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { isSmallCluster } from '@microcluster/dqlite/internal';
+import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';

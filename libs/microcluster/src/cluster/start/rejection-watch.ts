@@ -1,5 +1,6 @@
 /** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
 import { randomInt } from 'node:crypto';
+import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -14,8 +15,6 @@ import { REMOVAL_EVIDENCE_PATH, removalEvidenceSchema } from './removal-evidence
  */
 const REQUIRED_CHECKS = 3;
 const PAUSE = 2_000;
-/** Until a peer rejects this member, the pause is at least this long for each peer. */
-const PAUSE_PER_PEER = 300;
 
 export interface RejectionWatchDeps {
   readonly peers: Pick<Peers, 'others' | 'callEach'>;
@@ -32,8 +31,8 @@ export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSigna
   const { peers } = deps;
   let turn = randomInt(peers.others().length + 1);
   for (let agreed = 0; agreed < REQUIRED_CHECKS;) {
-    const scaledMs = agreed === 0 ? PAUSE_PER_PEER * peers.others().length : 0;
-    await pause(Math.max(PAUSE, scaledMs), undefined, { signal });
+    const pauseMs = agreed === 0 ? scaledMs(PAUSE, 300, peers.others().length) : PAUSE;
+    await pause(pauseMs, undefined, { signal });
     const witness = peers.others().filter((_, at, all) => at === turn % all.length);
     const [verdict] = await verdictsOf(deps, witness, signal);
     if (verdict === 'unclear') turn += 1;

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isDqliteError } from '@microcluster/dqlite';
-import { isSmallCluster } from '@microcluster/dqlite/internal';
+import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { MemberRow } from '../../database/tables/members-table.js';

@@ -1,6 +1,6 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
-import { isSmallCluster } from '@microcluster/dqlite/internal';
+import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';

@@ -2,6 +2,7 @@
 import { totalmem } from 'node:os';
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
@@ -36,8 +37,6 @@ import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
-/** A query that times out closes its connection, and a busy leader would get new ones from all members. */
-const DATABASE_TIMEOUT_MS_PER_MEMBER = 400;
 
 type Sizes = Pick<MemberReport, 'database_size' | 'database_free' | 'rejected_write_size'>;
 
@@ -221,8 +220,8 @@ export class ReportBuilder {
   }
 
   private queryLimit(): AbortSignal {
-    const scaledMs = DATABASE_TIMEOUT_MS_PER_MEMBER * this.deps.trust.list().length;
-    const limit = timeLimit(Math.max(DATABASE_TIMEOUT_MS, scaledMs));
+    // A query that times out closes its connection, and a busy leader would get new ones from all members.
+    const limit = timeLimit(scaledMs(DATABASE_TIMEOUT_MS, 400, this.deps.trust.list().length));
     return anySignal(this.deps.daemon.signal, limit);
   }
 

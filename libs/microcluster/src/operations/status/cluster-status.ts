@@ -1,4 +1,5 @@
 /** Keeps the latest diagnosis of the cluster, and decides when it has to be renewed. */
+import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -80,7 +81,7 @@ export class ClusterStatus {
     const presence = await this.survey.checkPresence(purpose === 'background');
     const signature = signatureOf(presence);
     const { minMs, msPerMember } = MAX_AGE[purpose];
-    const maxAgeMs = Math.max(minMs, msPerMember * presence.members.length);
+    const maxAgeMs = scaledMs(minMs, msPerMember, presence.members.length);
     const { latest } = this;
     const isValid =
       latest?.signature === signature &&

@@ -1,19 +1,11 @@
-/**
- * Decides whether this member diagnoses the cluster in the background. A diagnosis asks every member, so if all members
- * did, the work would grow with the square of their number.
- *
- * In a small cluster, all members do. In a larger one, the first members by name do. Each further one takes over if no
- * such diagnosis has reached it for a while, and waits longer than those before it.
- */
-import { isSmallCluster } from '@microcluster/dqlite/internal';
+/** Decides whether and how often this member diagnoses the cluster in the background. A diagnosis asks every member. */
+import { isOnDuty, isSmallCluster, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 
-const ALWAYS_ON_DUTY = 2;
-const INTERVAL = { minMs: 10_000, msPerMember: 600 };
 /** A slow diagnosis shows that the leader is busy, and the reports of all members add to its load. */
 const REST_FACTOR = 10;
 
@@ -31,7 +23,7 @@ export class DiagnosisDuty {
 
   /** The time between two diagnoses in the background. */
   get intervalMs(): number {
-    return Math.max(INTERVAL.minMs, INTERVAL.msPerMember * this.trust.list().length);
+    return scaledMs(10_000, 600, this.trust.list().length);
   }
 
   /** How long a member on duty only checks the members' presence, after a diagnosis that took `durationMs`. */
@@ -41,12 +33,12 @@ export class DiagnosisDuty {
 
   get isOnDuty(): boolean {
     const members = this.trust.list();
-    const position = members.findIndex(({ name }) => name === this.identity.name);
-    if (isSmallCluster(members.length)) return true;
-    // All members may be starting, and need their CPU time.
-    if (this.life.name !== 'ready') return false;
-    const silenceMs = performance.now() - this.askedAt;
-    return position < ALWAYS_ON_DUTY || silenceMs > position * this.intervalMs;
+    return isOnDuty({
+      position: members.findIndex(({ name }) => name === this.identity.name),
+      members: members.length,
+      isReady: this.life.name === 'ready',
+      silentIntervals: (performance.now() - this.askedAt) / this.intervalMs,
+    });
   }
 
   /** Call this when another member's background diagnosis asks this member. */
