@@ -9,7 +9,6 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Failpoints } from '../member/failpoints.js';
-import { paced } from '../peers/pacer.js';
 import { answersOf, type PeerAnswer, type Peers } from '../peers/peers.js';
 import {
   ANNOUNCEMENT_TIMEOUT_MS,
@@ -106,17 +105,14 @@ export class CertificateRotation {
     wire: WireKeyPair,
   ): Promise<PeerAnswer<unknown>[]> {
     const body = encodeValue(keyPairSchema, wire);
-    return answersOf(
-      this.deps.peers.others(),
-      paced(async (member) => {
-        const client = await recipients.client(member);
-        await client.request('PUT', announcementPath(name), {
-          body,
-          notification: true,
-          timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, this.deps.args.timeouts.request),
-        });
-      }),
-    );
+    return answersOf(this.deps.peers.others(), async (member) => {
+      const client = await recipients.client(member);
+      await client.request('PUT', announcementPath(name), {
+        body,
+        notification: true,
+        timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, this.deps.args.timeouts.request),
+      });
+    });
   }
 
   private requireConsent(replies: readonly PeerAnswer<unknown>[]): void {

@@ -13,7 +13,6 @@ import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
-import { paced } from '../peers/pacer.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import { ANNOUNCEMENT_TIMEOUT_MS, firstRejection, requireMajority } from './announcement.js';
@@ -126,15 +125,12 @@ export class IdentityRotation {
   private async announce(certificate: string): Promise<void> {
     const { identity, peers, args } = this.deps;
     this.trustTemporarily(identity.name, certificate);
-    const replies = await peers.callEach(
-      peers.others(),
-      paced((client) =>
-        client.request('PUT', `/core/internal/truststore/${encodeURIComponent(identity.name)}`, {
-          body: { certificate },
-          notification: true,
-          timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request),
-        }),
-      ),
+    const replies = await peers.callEach(peers.others(), (client) =>
+      client.request('PUT', `/core/internal/truststore/${encodeURIComponent(identity.name)}`, {
+        body: { certificate },
+        notification: true,
+        timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request),
+      }),
     );
     requireMajority(replies);
     const rejection = firstRejection(replies);

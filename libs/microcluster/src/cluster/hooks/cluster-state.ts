@@ -216,7 +216,7 @@ export class ClusterState {
   askOthers<T>(
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return this.deps.peers.callEach(this.deps.peers.others(), call);
+    return this.deps.peers.callEach(this.deps.peers.others(), call, { atOnce: true });
   }
 
   private requestSignal(): AbortSignal {

@@ -51,7 +51,7 @@ export async function isRunningElsewhere(
   return !sameAddress(from, to) && (await probe(deps, name, from, signal)) === '';
 }
 
-/** Sends the check to `members` concurrently. Members that a recovery has excluded are left out. */
+/** Sends the check to `members`. Members that a recovery has excluded are left out. */
 export async function collectFindings(
   { args, peers }: CheckDeps,
   members: readonly TrustedMember[],

@@ -1,6 +1,7 @@
 /** Tests a member's connections to a peer, which is a real server. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
+import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   startRecordingServer,
@@ -87,4 +88,24 @@ it('closes its connections when the application shuts down', async () => {
   await call();
   await ended(server.connections[1]);
   expect(server.connections).toHaveLength(2);
+});
+
+it.each([
+  [{}, 8],
+  [{ atOnce: true }, 20],
+])('with the options %j, begins %i of 20 calls before the first ends', async (options, count) => {
+  const many = Array.from({ length: 20 }, (_, at) => ({ ...members[0], name: `n${at}` }));
+  let begun = 0;
+  const replies = await peers.callEach(
+    many,
+    async () => {
+      begun += 1;
+      await nextTurn();
+      return begun;
+    },
+    options,
+  );
+
+  expect(replies[0]).toMatchObject({ answer: count });
+  expect(replies.map(({ member }) => member)).toEqual(many);
 });

@@ -19,6 +19,7 @@ import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbo
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterTime } from '../clock/decide-time.js';
 import { readClock } from '../clock/read-clock.js';
+import { askPaced } from './pacer.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
 
 /** The result of a call to one member. */
@@ -127,17 +128,18 @@ export class Peers implements OnApplicationShutdown {
   }
 
   /**
-   * Calls `members` concurrently and waits for all of them.
+   * Calls `members` eight at a time, and waits for all of them. Start each timeout inside `call`.
    *
+   * @param atOnce calls all at once. Use it only if the calls share a deadline, which could pass while they are queued.
    * @returns one result or error for each member, in the given order
    */
   async callEach<T>(
     members: readonly TrustedMember[],
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
+    { atOnce = false } = {},
   ): Promise<PeerAnswer<T>[]> {
-    return answersOf(members, (member) =>
-      this.with(member.address, (client) => call(client, member)),
-    );
+    const ask = (member: TrustedMember) => this.with(member.address, (it) => call(it, member));
+    return atOnce ? Promise.all(members.map((it) => answerOf(it, ask))) : answersOf(members, ask);
   }
 
   /** Notifies `members`, by default all other members. Each failure is logged, and none fails the call. */
@@ -158,17 +160,17 @@ export class Peers implements OnApplicationShutdown {
   }
 }
 
-/** Runs `call` for all `members` concurrently. @returns one result or error for each member, in the given order */
+/** Like {@link Peers.callEach}, for calls that need their own clients. */
 export function answersOf<T>(
   members: readonly TrustedMember[],
   call: (member: TrustedMember) => Promise<T>,
 ): Promise<PeerAnswer<T>[]> {
-  return Promise.all(
-    members.map((member) =>
-      call(member).then(
-        (answer) => ({ member, answer }),
-        (error: unknown) => ({ member, error }),
-      ),
-    ),
+  return askPaced(members, (member) => answerOf(member, call));
+}
+
+function answerOf<T>(member: TrustedMember, call: (member: TrustedMember) => Promise<T>) {
+  return call(member).then(
+    (answer) => ({ member, answer }),
+    (error: unknown) => ({ member, error }),
   );
 }

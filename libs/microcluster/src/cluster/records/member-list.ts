@@ -1,4 +1,4 @@
-/** Lists the members with their status, probing all of them concurrently (protocol.md, "Data types"). */
+/** Lists the members with their status (protocol.md, "Data types"). */
 import { performance } from '@microcluster/dqlite/internal/timers';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
@@ -8,6 +8,7 @@ import type { ClusterMember } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { DatabaseStatus } from '../member/life-cycle.js';
+import { paced } from '../peers/pacer.js';
 import type { Peers } from '../peers/peers.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import type { ClusterRecords } from './cluster-records.js';
@@ -33,7 +34,8 @@ export class MemberList {
 
   /**
    * Returns all members, ordered by name. The table read and the probes run concurrently, so the call takes little more
-   * than the probe timeout, however many members are offline. Without a leader, it returns the rows that it read last.
+   * than the probe timeout, plus 0.5 s for every eight members that do not respond. Without a leader, it returns the rows
+   * that it read last.
    *
    * @throws MicroclusterError 503 with the status message while the database is closed; the database's error if it has
    * no leader and no rows are cached
@@ -48,9 +50,10 @@ export class MemberList {
       );
     }
     const probes = new Map<string, ReturnType<MemberList['probe']>>();
-    const probe = ({ name, address }: MemberRow) => {
-      const running = probes.get(address) ?? this.probe(name, address);
-      probes.set(address, running);
+    const ask = paced(({ name, address }: MemberRow) => this.probe(name, address));
+    const probe = (row: MemberRow) => {
+      const running = probes.get(row.address) ?? ask(row);
+      probes.set(row.address, running);
       return running;
     };
     const statusOfRow = (row: MemberRow) => {

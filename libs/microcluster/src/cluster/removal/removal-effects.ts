@@ -101,12 +101,12 @@ export class NetworkEffects implements RemovalEffects {
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);
-    const timeout = anySignal(signal, timeLimit(args.timeouts.request));
+    const timeout = () => anySignal(signal, timeLimit(args.timeouts.request));
     const replies = await peers.callEach(rest, (client, { name: peer }) =>
       client.runHook(
         'post-remove',
         { force },
-        { target: peer, notification: true, signal: timeout },
+        { target: peer, notification: true, signal: timeout() },
       ),
     );
     for (const reply of replies) {

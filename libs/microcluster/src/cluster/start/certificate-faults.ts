@@ -8,10 +8,11 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { dateFaults } from '../certificates/expiry.js';
 import { requireUsable } from '../certificates/handshake-check.js';
 import { presentedCertificates } from '../certificates/presented-certificates.js';
-import { PeerTurns } from '../peers/peer-turns.js';
 import type { Peers } from '../peers/peers.js';
 
 const BETWEEN_MEMBERS: ReadonlySet<string> = new Set(['server', 'cluster']);
+/** All members may be waiting for a quorum at once, and a few peers show a fault as well as all. */
+const PROBED_PEERS = 6;
 
 export interface CertificateFaultsDeps {
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
@@ -55,8 +56,7 @@ async function brokenTrust(
   { state, peers, probeMs }: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
-  // All members may be waiting for a quorum at once, and a few peers show the fault as well as all.
-  const replies = await peers.callEach(new PeerTurns().next(undefined, peers.others()), (client) =>
+  const replies = await peers.callEach(peers.others().slice(0, PROBED_PEERS), (client) =>
     client.ready({ signal, timeoutMs: probeMs }),
   );
   const fault = (isCause: (error: unknown) => boolean, verb: string, rest: string): string[] => {

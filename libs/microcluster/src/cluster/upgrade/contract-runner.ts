@@ -2,7 +2,6 @@
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { OwnerVersions, SchemaState } from '../../database/schema/schema-state.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { paced } from '../peers/pacer.js';
 import type { Peers } from '../peers/peers.js';
 import { RECHECK_MS } from './await-upgrade.js';
 import { dueContracts, pendingVersions } from './plan-upgrade.js';
@@ -97,7 +96,7 @@ export class ContractRunner {
     );
     const answers = await peers.callEach(
       peers.others().filter(({ name }) => !ahead.some((member) => member.name === name)),
-      paced((client) => client.ready({ timeoutMs: args.timeouts.probe, signal })),
+      (client) => client.ready({ timeoutMs: args.timeouts.probe, signal }),
     );
     return answers.every((answer) => !('error' in answer));
   }

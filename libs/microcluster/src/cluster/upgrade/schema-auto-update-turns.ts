@@ -10,6 +10,7 @@ import type { EventLogger } from '../../errors/log-events.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile } from '../../state/state-file.js';
+import { askPaced } from '../peers/pacer.js';
 import type { Peers } from '../peers/peers.js';
 
 /** How long one turn, or one member that is not ready, delays this member. */
@@ -73,7 +74,7 @@ export class UpdateTurns {
       const own = rows.find(({ name }) => name === identity.name);
       if (own === undefined || !(await this.needsUpgrade(own, rows))) return false;
       const others = rows.filter((row) => row !== own);
-      const states = await Promise.all(others.map((row) => stateOf(row, signal)));
+      const states = await askPaced(others, (row) => stateOf(row, signal));
       // No upgraded member becomes ready before the last one has restarted, so no turn would end.
       if (states.includes('waiting')) return true;
 

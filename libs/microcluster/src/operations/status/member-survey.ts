@@ -3,6 +3,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
+import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { askPaced } from '../../cluster/peers/pacer.js';
@@ -90,7 +91,9 @@ export class MemberSurvey {
   /** Returns those of the named members that respond to this one. */
   async reach(names: readonly string[], options: RequestOptions): Promise<string[]> {
     const members = this.peers.others().filter(({ name }) => names.includes(name));
-    const answers = await this.peers.callEach(members, (client) => client.serverInfo(options));
+    const ask = (client: MicroclusterClient) => client.serverInfo(options);
+    // These members are probably offline, and the report that lists them has a deadline.
+    const answers = await this.peers.callEach(members, ask, { atOnce: true });
     return answers.filter((answer) => !('error' in answer)).map(({ member }) => member.name);
   }
 
