@@ -2,7 +2,6 @@
 import { anySignal } from '../../any-signal.js';
 import { DqliteError, toError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
-import { isSmallCluster } from '../../cluster-size.js';
 import { performance, sleep } from '../../timers.js';
 import type { Dial, NodeRole } from '../../values.js';
 import type { DqliteConnection } from '../connection/connection.js';
@@ -237,10 +236,8 @@ export class LeaderSearch {
     this.#failure = undefined;
     this.#failedRoundAt = -Infinity;
     this.#stop();
-    // A busy leader makes all members poll the other voters again, which in a large cluster must cost no handshakes.
-    this.#idle.keepOnly(
-      isSmallCluster(candidates.length) ? [connection.address] : votersOf(candidates),
-    );
+    // A busy leader makes all members poll the other voters again, which must cost no handshakes.
+    this.#idle.keepOnly(votersOf(candidates));
     const waiters = [...this.#waiters];
     const owner = waiters.find((waiter) => waiter.needsConnection && waiter.joinedAt <= askedAt);
     for (const waiter of waiters)

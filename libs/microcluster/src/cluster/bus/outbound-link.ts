@@ -144,8 +144,7 @@ export class OutboundLink {
         continue;
       }
       // Attempts to reach a member that is offline must not delay the other links.
-      const pacer =
-        this.state === 'connecting' && !isSmallCluster(this.members) ? this.deps.pacer : undefined;
+      const pacer = this.state === 'connecting' ? this.deps.pacer : undefined;
       const opened = await (pacer?.run(() => this.open()) ?? this.open());
       if (typeof opened === 'string') {
         this.state = opened;

@@ -1,7 +1,6 @@
 /** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -42,7 +41,7 @@ const PAUSE_MS = 1_000;
 const PAUSE_AFTER_CHANGE_MS = 200;
 /** After a failed bootstrap or join, the pause doubles up to this many milliseconds. */
 const LONGEST_PAUSE_MS = 30_000;
-/** About this many members of a large cluster contact the founders per round, because each hello costs a TLS handshake. */
+/** About this many members contact the founders per round, because each hello costs a TLS handshake. */
 const HELLOS_PER_ROUND = 5;
 
 export interface FormationDeps {
@@ -273,7 +272,6 @@ export class Formation {
     const members = this.deps.trust.list().length;
     this.memberRounds += 1;
     return (
-      isSmallCluster(members) ||
       this.deps.status.waiting !== undefined ||
       this.memberRounds % Math.ceil(members / HELLOS_PER_ROUND) === 0
     );

@@ -64,8 +64,6 @@ export interface HeartbeatDeps {
    * Called when the cluster runs a newer schema than this member. Must return immediately (protocol.md, "Heartbeats").
    */
   readonly onNewerSchema?: (newest: SchemaVersions) => void;
-  /** Called on followers after each accepted heartbeat. */
-  readonly onReceived?: () => void;
   /** Receives the events that an operator should act on. */
   readonly logger: Pick<EventLogger, 'warn'>;
   /** The timeout for each member's response, in milliseconds. Default: the interval, but at least 2,000. */
@@ -259,7 +257,6 @@ export class HeartbeatService {
     await this.replaceTrust(decision.trust);
     this.last = this.monotonicMs();
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
-    deps.onReceived?.();
   }
 
   /** Returns a list with the member's name if it responded, or an empty list. */

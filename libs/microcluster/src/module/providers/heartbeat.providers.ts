@@ -1,6 +1,5 @@
 /** Providers for heartbeats and for the periodic work that follows each round. */
 import type { Provider } from '@nestjs/common';
-import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
@@ -72,9 +71,8 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
       clock: ClusterClock,
-      observer: ClusterObserver,
     },
-    ({ args, identity, peers, runtime, hooks, updates, observer, trust, records, clock }) =>
+    ({ args, identity, peers, runtime, hooks, updates, trust, records, clock }) =>
       new HeartbeatService({
         trust,
         records,
@@ -86,8 +84,6 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         clock,
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
-        // Each poll reads the member table, so a large cluster polls only after each role check.
-        onReceived: () => isSmallCluster(trust.list().length) && observer.poll(),
       }),
   ),
   provide(

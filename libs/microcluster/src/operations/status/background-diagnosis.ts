@@ -19,6 +19,8 @@ import { StatusMemory } from './status-memory.js';
 
 /** The delay after a cluster event, as a fraction of the interval. Events come in groups, such as those of a failover. */
 const EVENT_DELAY_FRACTION = 1 / 10;
+/** A slow diagnosis shows that the leader is busy, so for this many times its duration, only presence is checked. */
+const REST_FACTOR = 10;
 
 /** Does nothing without a management server. */
 @Injectable()
@@ -75,6 +77,6 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     if (startedAt < this.restsUntil) return void (await this.survey.checkPresence(true));
     await this.status.current('background');
     const endedAt = performance.now();
-    this.restsUntil = endedAt + this.duty.restAfter(endedAt - startedAt);
+    this.restsUntil = endedAt + REST_FACTOR * (endedAt - startedAt);
   }
 }

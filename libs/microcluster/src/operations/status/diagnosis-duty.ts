@@ -1,13 +1,10 @@
 /** Decides whether and how often this member diagnoses the cluster in the background. A diagnosis asks every member. */
-import { isOnDuty, isSmallCluster, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
+import { isOnDuty, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
-
-/** A slow diagnosis shows that the leader is busy, and the reports of all members add to its load. */
-const REST_FACTOR = 10;
 
 @Injectable()
 export class DiagnosisDuty {
@@ -24,11 +21,6 @@ export class DiagnosisDuty {
   /** The time between two diagnoses in the background. */
   get intervalMs(): number {
     return scaledMs(10_000, 600, this.trust.list().length);
-  }
-
-  /** How long a member on duty only checks the members' presence, after a diagnosis that took `durationMs`. */
-  restAfter(durationMs: number): number {
-    return isSmallCluster(this.trust.list().length) ? 0 : REST_FACTOR * durationMs;
   }
 
   get isOnDuty(): boolean {
