@@ -72,6 +72,8 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
           await waiting(member, MEMBERS - at - 1);
         }
         await client.progress(20);
+        // In a large cluster, a waiting member learns of the others' upgrades only with its next check.
+        if (process.env['MICROCLUSTER_TEST_SIZE_THRESHOLD']) await waiting(first, 1);
 
         const needs = Object.fromEntries(
           members.map(({ name }) => [name, name === last.name ? 'NEEDS UPGRADE' : 'UPGRADING']),

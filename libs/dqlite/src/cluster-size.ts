@@ -5,14 +5,16 @@ const SMALL_CLUSTER = 7;
 /** Up to this size, it costs little if every member attempts the same write. */
 const FREE_CONTENDERS = 3;
 const ALWAYS_ON_DUTY = 2;
+/** Our tests lower both thresholds with this variable, which daemons and database processes inherit. */
+const TEST_THRESHOLD = Number(process.env['MICROCLUSTER_TEST_SIZE_THRESHOLD']) || Infinity;
 
 export function isSmallCluster(members: number): boolean {
-  return members <= SMALL_CLUSTER;
+  return members <= Math.min(SMALL_CLUSTER, TEST_THRESHOLD);
 }
 
 /** By how many members the cluster is too large for all of them to attempt the same write at once. */
 export function excessContenders(members: number): number {
-  return Math.max(0, members - FREE_CONTENDERS);
+  return Math.max(0, members - Math.min(FREE_CONTENDERS, TEST_THRESHOLD));
 }
 
 /** A timeout or an interval that grows with the cluster. */
