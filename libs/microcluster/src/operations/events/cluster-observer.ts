@@ -32,7 +32,7 @@ export interface ObserverDeps {
 }
 
 /**
- * Heartbeat rounds, trust store changes and hooks call {@link poll} when something may have changed. Events come only
+ * Role checks, trust store changes and hooks call {@link poll} when something may have changed. Events come only
  * from comparing polls, so an extra call reports nothing and a missed call only delays an event. Polls never overlap,
  * so an older result cannot follow a newer one.
  */
