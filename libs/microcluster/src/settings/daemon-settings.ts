@@ -303,8 +303,18 @@ export interface DynamicSettings {
    */
   readonly networkLatencyMs?: number;
   /**
+   * How many members vote: 3, 5 or 7, of which 1, 2 or 3 can fail at once. A change takes effect when all members have
+   * it. Default: the environment variable `MICROCLUSTER_VOTERS`, or else 3.
+   */
+  readonly voters?: number;
+  /**
+   * Whether this member only votes and stores the data, and runs none of the application's work. Default: the
+   * environment variable `MICROCLUSTER_WITNESS`, or else `false`.
+   */
+  readonly witness?: boolean;
+  /**
    * This member's failure domain, a whole number from 0. Roles are spread across domains, whose members may fail
-   * together. Default 0.
+   * together. Default: the environment variable `MICROCLUSTER_FAILURE_DOMAIN`, or else 0.
    */
   readonly failureDomain?: number;
   /**

@@ -22,6 +22,7 @@ import {
   type ParsedFormation,
 } from './formation-settings.js';
 import { findIgnoredSettings, type IgnoredSetting } from './ignored-settings.js';
+import { DEFAULT_VOTERS, layoutSettings, VOTER_COUNTS } from './layout-settings.js';
 import {
   managementOptions,
   parseManagement,
@@ -155,6 +156,8 @@ const settings = z.object({
   /** `undefined` if neither the options nor the environment select an engine. */
   engine: z.enum(['dqlite', 'sqlite'], { error: "must be 'dqlite' or 'sqlite'" }).optional(),
   networkLatencyMs: milliseconds(1, 60_000).default(200),
+  voters: z.literal(VOTER_COUNTS, { error: 'must be 3, 5 or 7' }).default(DEFAULT_VOTERS),
+  witness: flag.default(false),
   failureDomain: z
     .number({ error: 'must be a whole number from 0' })
     .int({ error: 'must be a whole number from 0' })
@@ -251,6 +254,7 @@ export function parseDaemonArgs(
     stateDir: args.stateDir ?? environment['STATE_DIR'],
     socketGroup: args.socketGroup ?? (environment['SOCKET_GROUP'] || undefined),
     engine: args.engine ?? engineIn(environment),
+    ...layoutSettings(args, environment),
   });
   // A value may break several rules of its field. Only the first is reported.
   const problems = new Map<string, string>();

@@ -42,6 +42,7 @@ export function parseInvocation(
     const values = command.opts<DaemonFlags['values']>();
     const settings = Object.values(STANDARD_FLAGS)
       .flat()
+      .filter((flag) => !isOverridden(flag, program))
       .flatMap((flag) => settingOf(flag, command, invocation.environment) ?? []);
     const level = values['debug'] ? 'debug' : values['verbose'] && 'verbose';
     if (level !== undefined) settings.push({ option: 'logs.level', value: level, source: 'flag' });
@@ -83,11 +84,19 @@ export function commandOf(program: DaemonProgram, invocation: Invocation): Comma
     .option('-v, --verbose', 'log what the daemon does')
     .option('-d, --debug', 'log everything');
   for (const [heading, flags] of Object.entries(STANDARD_FLAGS)) {
-    for (const { syntax, description, variable } of flags) {
+    for (const flag of flags) {
+      if (isOverridden(flag, program)) continue;
+      const { syntax, description, variable } = flag;
       command.addOption(new Option(syntax, `${description} [env: ${variable}]`).helpGroup(heading));
     }
   }
   return command;
+}
+
+/** A program keeps its own flag if a later release adds a standard flag of that name. */
+function isOverridden({ syntax }: StandardFlag, { options = {} }: DaemonProgram): boolean {
+  const name = new Option(syntax).attributeName();
+  return Object.keys(options).some((own) => new Option(own).attributeName() === name);
 }
 
 /** An empty value counts as absent, so that a script can pass an unset variable. */

@@ -1,6 +1,7 @@
 /** The flags that every daemon can have, with their environment variables and the options that they set. */
 import { Address } from '../../protocol/address.js';
 import { parseDuration } from '../../protocol/operator-input/typed-duration.js';
+import { parseFailureDomain, parseVoters } from '../../settings/layout-settings.js';
 
 export interface StandardFlag {
   /** In Commander's syntax, such as `--state-dir <dir>`. */
@@ -44,6 +45,28 @@ export const STANDARD_FLAGS: Readonly<Record<string, readonly StandardFlag[]>> =
       description: 'ip:port to listen on, if it differs from --address',
       variable: 'MICROCLUSTER_LISTEN_ADDRESS',
       option: 'listenAddress',
+    },
+  ],
+  'Cluster layout:': [
+    {
+      syntax: '--voters <number>',
+      description: 'how many members vote: 3 (the default), 5 or 7',
+      variable: 'MICROCLUSTER_VOTERS',
+      option: 'voters',
+      parse: parseVoters,
+    },
+    {
+      syntax: '--failure-domain <number>',
+      description: "the number of this member's rack or site (default: 0)",
+      variable: 'MICROCLUSTER_FAILURE_DOMAIN',
+      option: 'failureDomain',
+      parse: parseFailureDomain,
+    },
+    {
+      syntax: '--witness',
+      description: "vote and store the data, but run none of the application's work",
+      variable: 'MICROCLUSTER_WITNESS',
+      option: 'witness',
     },
   ],
   'Unattended formation:': [

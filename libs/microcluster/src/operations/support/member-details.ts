@@ -36,6 +36,8 @@ export function describeSettings(args: ParsedDaemonArgs): MemberDetails['setting
   return {
     heartbeatIntervalMs: args.heartbeatIntervalMs,
     networkLatencyMs: args.networkLatencyMs,
+    voters: args.voters,
+    witness: args.witness,
     failureDomain: String(args.failureDomain),
     drainConnectionsTimeout: args.drainConnectionsTimeout,
     maxUntrustedConnections: args.maxUntrustedConnections,
