@@ -21,7 +21,7 @@ import { timeoutNow, type RaftPeer } from './raft-messages.js';
 /**
  * How long each voter waits for the previous candidate to win. If that candidate loses, the wait ends early. With a
  * lower value, two candidates split the vote on a busy machine. With a higher one, failover is slower if the first
- * candidate is down too.
+ * candidate hangs.
  */
 const TURN_MS = 3_000;
 /** The delay between two attempts grows from the first value to the second. */
@@ -108,12 +108,20 @@ export class LeaderMonitor {
     // Other voters may have lost an election while an earlier check waited for this leader.
     if (this.#suspected?.leader !== leader.id) this.#suspected = { leader: leader.id, vote };
     const first = this.#suspected.vote;
-    const turn = candidatesFor(leader, members).indexOf(address);
-    if (turn < 0) return;
+    const candidates = candidatesFor(leader, members);
+    if (!candidates.includes(address)) return;
     // The leader of a large cluster pauses if it is busy with handshakes, and each probe would add one.
     const isInContact =
       this.#detector.isConnected(leader.address) && !this.#detector.isSilent(leader.address);
     if (isInContact && !isSmallCluster(members.length)) return;
+    const earlier = candidates.slice(0, candidates.indexOf(address));
+    let turn = earlier.length;
+    // Skip the turns of candidates that have failed with the leader. Three voters would have no majority then.
+    for (const other of candidates.length > 2 ? earlier : []) {
+      void this.#probe({ address: other }).then((result) => {
+        if (result === 'refused' || result === 'unreachable') turn -= 1;
+      });
+    }
     let probe = await this.#probe(leader);
     const startedAt = performance.now();
     let before = await readVote(directory);
@@ -148,7 +156,7 @@ export class LeaderMonitor {
     return readView(await this.#node.openEngine(signal), signal);
   }
 
-  async #probe({ address }: RaftPeer): Promise<Probe> {
+  async #probe({ address }: Pick<RaftPeer, 'address'>): Promise<Probe> {
     const signal = this.#timeout(RESPONSE_MS);
     let stream: Duplex;
     try {
