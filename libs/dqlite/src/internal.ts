@@ -95,7 +95,7 @@ export * from './client/sql/sql-tree.js';
 export { statementHead } from './client/sql/statement-head.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
-export { SMALLEST_REPLICATED_CLUSTER } from './app/roles/assume.js';
+export { SMALLEST_REPLICATED_CLUSTER, voterCountFor } from './app/roles/index.js';
 export { RoundLoop } from './app/round-loop.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';

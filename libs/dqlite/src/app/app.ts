@@ -23,11 +23,12 @@ import { Readiness } from './readiness.js';
 import { resumeAdoption } from './recovery/index.js';
 import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
-import { isLeaving, mayStopVoting } from './roles/index.js';
+import { decideTransfer, isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
 import { startNode } from './start-node.js';
 import { untilPromotionIsKnown } from './transfer.js';
+import { resignAsWitness } from './witness.js';
 
 /** Options for calls that wait. */
 export interface AppWaitOptions {
@@ -51,6 +52,7 @@ export class DqliteApp {
   readonly #dial: Dial;
   readonly #readiness = new Readiness();
   readonly #loop: RoundLoop;
+  readonly #witnessLoop: RoundLoop;
   readonly #replica: Replica;
   readonly #replicaLoop: RoundLoop;
   readonly #clients: Set<DqliteClient>;
@@ -85,12 +87,19 @@ export class DqliteApp {
       joining: plan.joining,
       onReady: ({ role }) => {
         this.#replicaLoop.wake();
+        this.#witnessLoop.wake();
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
       onRemoved: () => this.#stopAfterRemoval(),
     });
     this.#loop = new RoundLoop({ round: (signal) => rounds.run(signal), retryDelayMs, onError });
+    this.#witnessLoop = new RoundLoop({
+      round: async (signal) =>
+        context.options.witness ? resignAsWitness(context, dial, this.#loop, signal) : undefined,
+      retryDelayMs,
+      onError,
+    });
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
       if (status !== 'failed') return;
       const { address } = context;
@@ -286,15 +295,14 @@ export class DqliteApp {
     this.refresh();
   }
 
-  /** Transfers leadership to voter `id`, or to any other voter. */
+  /** Transfers leadership to voter `id`, or to the online voter with the lowest weight. */
   async transfer(id?: bigint, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, async (timeout) => {
-      const members = id === undefined ? [] : await this.members(timeout);
-      const successor = members.find((member) => member.id === id && member.role === 'voter');
+      const successor = await this.#successor(id, timeout);
       if (successor !== undefined) await untilPromotionIsKnown(this.#context, successor, timeout);
       const resumeClients = await this.#context.holdClients(timeout);
       try {
-        await this.#request(timeout, (session) => session.transfer(id ?? 0n));
+        await this.#request(timeout, (session) => session.transfer(id ?? successor?.id ?? 0n));
       } finally {
         await resumeClients();
       }
@@ -323,7 +331,7 @@ export class DqliteApp {
   }: AppWaitOptions & { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#checkOpen();
     const timeout = anySignal(timeLimit(timeoutMs), signal);
-    const resume = await this.#loop.pause();
+    const resume = await this.#pause();
     try {
       await handOver(this.#context, timeout);
     } catch (error) {
@@ -363,7 +371,7 @@ export class DqliteApp {
 
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
-    await this.#loop.stop();
+    await Promise.all([this.#witnessLoop.stop(), this.#loop.stop()]);
     this.#context.search.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
     this.#replica.close();
@@ -414,12 +422,28 @@ export class DqliteApp {
     work: (signal: AbortSignal) => Promise<void>,
   ): Promise<void> {
     this.#checkOpen();
-    const resume = await this.#loop.pause();
+    const resume = await this.#pause();
     try {
       await work(signal ?? timeLimit(CHANGE_TIMEOUT_MS));
     } finally {
       resume();
     }
+  }
+
+  /** Pauses both loops that change the cluster, until the returned function is called. */
+  async #pause(): Promise<() => void> {
+    const resumes = await Promise.all([this.#witnessLoop.pause(), this.#loop.pause()]);
+    return () => resumes.forEach((resume) => resume());
+  }
+
+  async #successor(id: bigint | undefined, signal: AbortSignal): Promise<NodeInfo | undefined> {
+    if (id !== undefined) {
+      return (await this.members(signal)).find((it) => it.id === id && it.role === 'voter');
+    }
+    const { leader, members } = await this.#request(signal, (session) =>
+      session.states(({ role, address }) => role === 'voter' && address !== session.address),
+    );
+    return decideTransfer(members, leader.id)[0];
   }
 
   #checkOpen(): void {

@@ -1,12 +1,13 @@
 /** The dependencies that a member's cluster operations share. */
 import type { LeaderConnector } from '../client/index.js';
 import type { LeaderSearch } from '../client/leader/leader-search.js';
+import type { NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
 import { withLeaderSession, type LeaderSession } from './leader-session.js';
 import type { MemberStore } from './member-store.js';
 import type { AppEvent, ResolvedOptions } from './options.js';
 import type { Prober } from './probe.js';
-import type { MemberState, RoleStep } from './roles/index.js';
+import type { MemberState, RoleStep, RoleTargets } from './roles/index.js';
 
 export interface MemberContext {
   /** This node's id. */
@@ -36,6 +37,16 @@ export function callLeader<T>(
   searchTimeoutMs = 30_000,
 ): Promise<T> {
   return withLeaderSession({ connector, prober, signal, searchTimeoutMs }, work);
+}
+
+/** The target number of members in each role. */
+export async function targetsFor(
+  { options }: MemberContext,
+  members: readonly NodeInfo[],
+  signal: AbortSignal,
+): Promise<RoleTargets> {
+  const voters = (await options.currentVoters?.(members, signal)) ?? options.voters;
+  return { voters, standBys: options.standBys };
 }
 
 /** Applies a role change, and emits an event for it. */

@@ -2,7 +2,7 @@
 import { DqliteError } from '../errors/index.js';
 import type { NodeHost, NodeTransport } from '../node-host.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
-import { LEAVING_WEIGHT } from './roles/index.js';
+import { LEAVING_WEIGHT, WITNESS_WEIGHT } from './roles/index.js';
 
 /** A round of the background loop, as passed to {@link DqliteAppOptions.onRound}. */
 export interface AppRound {
@@ -50,9 +50,19 @@ export interface DqliteAppOptions {
   readonly transport?: NodeTransport;
   /**
    * The target number of voters, which must be odd and at least 3. Default 3. More voters tolerate more failures, but
-   * slow down writes.
+   * slow down writes. A cluster with fewer members uses the largest odd number that it can.
    */
   readonly voters?: number;
+  /**
+   * Returns the target number of voters before each role decision, if the members share it at runtime. It takes
+   * precedence over `voters`. Default: none.
+   */
+  readonly currentVoters?: (members: readonly NodeInfo[], signal: AbortSignal) => Promise<number>;
+  /**
+   * Whether this node votes, but transfers leadership as soon as another voter has caught up. It ignores `weight`. In
+   * failure domain 0, it counts as a domain of its own, so that it gets a vote. Default `false`.
+   */
+  readonly witness?: boolean;
   /**
    * The target number of stand-bys, at least 0. Default 3. A stand-by already has the log when a voter must be
    * replaced.
@@ -89,8 +99,12 @@ export interface DqliteAppOptions {
 }
 
 /** The options with their defaults applied. */
-export type ResolvedOptions = Required<Omit<DqliteAppOptions, 'onRound' | 'onEvent' | 'snapshot'>> &
-  Pick<DqliteAppOptions, 'onRound' | 'onEvent' | 'snapshot'>;
+export type ResolvedOptions = Required<Omit<DqliteAppOptions, WithoutDefault>> &
+  Pick<DqliteAppOptions, WithoutDefault>;
+
+type WithoutDefault = 'currentVoters' | 'onRound' | 'onEvent' | 'snapshot';
+
+const WITNESS_DOMAIN = 2n ** 64n - 1n;
 
 /** @throws DqliteError `MISUSE` for a value out of range */
 export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
@@ -99,6 +113,7 @@ export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
     join: [],
     discover: () => [],
     voters: 3,
+    witness: false,
     standBys: 3,
     failureDomain: 0n,
     weight: 0n,
@@ -120,7 +135,8 @@ export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
   if (!isUnsigned(weight) || weight === LEAVING_WEIGHT) {
     throw misuse('weight', `an unsigned integer below ${LEAVING_WEIGHT}`);
   }
-  return resolved;
+  if (!resolved.witness) return resolved;
+  return { ...resolved, weight: WITNESS_WEIGHT, failureDomain: failureDomain || WITNESS_DOMAIN };
 }
 
 function isUnsigned(value: bigint): boolean {

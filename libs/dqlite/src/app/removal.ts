@@ -2,7 +2,7 @@
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
-import { callLeader, takeStep, type MemberContext } from './member-context.js';
+import { callLeader, takeStep, targetsFor, type MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
 import { decideRemoval, type Departure } from './roles/index.js';
 import { transferLeadership } from './transfer.js';
@@ -46,7 +46,8 @@ async function removalStep(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { members, leader } = await session.states();
-  const step = decideRemoval(members, id, leader.id);
+  const { voters } = await targetsFor(context, members, signal);
+  const step = decideRemoval(members, id, leader.id, voters);
   const reason = `member ${id} is removed`;
   switch (step.kind) {
     case 'done':

@@ -13,7 +13,7 @@ export async function restartNode(
 ): Promise<void> {
   const { host } = context.options;
   // Reject invalid settings before anything is disrupted.
-  resolveOptions({ ...context.options, ...change });
+  const { failureDomain } = resolveOptions({ ...context.options, ...change });
   if (host.restart === undefined) {
     throw new DqliteError('MISUSE', { what: 'The node', reason: 'its host cannot restart it' });
   }
@@ -21,7 +21,7 @@ export async function restartNode(
   // If another member is the leader, it serves the clients during the restart.
   const resumeClients = isLeading ? await context.holdClients(signal) : undefined;
   try {
-    await host.restart(change, signal);
+    await host.restart('failureDomain' in change ? { ...change, failureDomain } : change, signal);
   } finally {
     await resumeClients?.();
   }

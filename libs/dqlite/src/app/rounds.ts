@@ -7,13 +7,14 @@ import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
 import type { ClusterView, LeaderSession } from './leader-session.js';
 import { declareWeight } from './local-node.js';
-import { callLeader, takeStep, type MemberContext } from './member-context.js';
+import { callLeader, takeStep, targetsFor, type MemberContext } from './member-context.js';
 import {
   decideAdjust,
   decideAssume,
   hasAllRoles,
   hasVacancyFor,
   needsSecondVoter,
+  type RoleTargets,
 } from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
@@ -84,17 +85,31 @@ export class Rounds {
     if (!this.#checkMembership(view)) return undefined;
     await context.store.update(view.members);
     const listed = new Set(view.members.map(({ id }) => id));
-    const isChanged = this.#isReady
-      ? view.leader.id === context.id &&
-        (await this.#mayNeedChange(session, view)) &&
-        (await this.#adjust(session, signal))
-      : hasVacancyFor(view.members, context.id, context.options) &&
-        (await this.#assume(session, signal));
+    const isChanged = await this.#changeRoles(session, view, signal);
     this.#settled = listed;
     if (!isChanged) return view;
     const changed = await session.view();
     if (changed !== undefined) await context.store.update(changed.members);
     return changed ?? view;
+  }
+
+  /** A starting spare assumes a vacant role, and later the leader adjusts all roles. Returns whether any may have changed. */
+  async #changeRoles(
+    session: LeaderSession,
+    view: ClusterView,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { context } = this.#options;
+    const { id } = context;
+    const mayChange = this.#isReady
+      ? view.leader.id === id
+      : hasVacancyFor(view.members, id, context.options);
+    if (!mayChange) return false;
+    const targets = await targetsFor(context, view.members, signal);
+    return this.#isReady
+      ? (await this.#mayNeedChange(session, view, targets)) &&
+          this.#adjust(session, targets, signal)
+      : this.#assume(session, targets, signal);
   }
 
   async #join(session: LeaderSession): Promise<void> {
@@ -117,7 +132,11 @@ export class Rounds {
   }
 
   /** Assumes a vacant role, and returns whether any role may have changed. */
-  async #assume(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
+  async #assume(
+    session: LeaderSession,
+    targets: RoleTargets,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { context } = this.#options;
     const timeout = timeLimit(CONFLICT_TIMEOUT_MS);
     for (let hasConflicted = false; ; hasConflicted = true) {
@@ -126,7 +145,7 @@ export class Rounds {
         ({ id, role }) => role !== 'spare' || id === context.id,
       );
       if (needsSecondVoter(members)) ({ members } = await session.states());
-      const steps = decideAssume(members, context.id, context.options);
+      const steps = decideAssume(members, context.id, targets);
       try {
         for (const step of steps) await takeStep(context, session, step);
         return hasConflicted || steps.length > 0;
@@ -147,28 +166,36 @@ export class Rounds {
    * Each probe costs the leader a handshake. While all roles are filled, a spare matters only for its failure domain, so
    * the spares of a large cluster take turns.
    */
-  async #mayNeedChange(session: LeaderSession, { members }: ClusterView): Promise<boolean> {
+  async #mayNeedChange(
+    session: LeaderSession,
+    { members }: ClusterView,
+    targets: RoleTargets,
+  ): Promise<boolean> {
     if (isSmallCluster(members.length)) return true;
-    const { id: self, options } = this.#options.context;
+    const { id: self } = this.#options.context;
     const spares = members.filter(({ id, role }) => role === 'spare' && this.#settled.has(id));
     const first = this.#probedSpares;
     this.#probedSpares += SPARES_PER_ROUND;
     const skipped = spares.filter((_, at) => (at + first) % spares.length >= SPARES_PER_ROUND);
     const view = await session.states(({ id }) => !skipped.some((spare) => spare.id === id));
     return (
-      !hasAllRoles(view.members, options) || decideAdjust(view.members, self, options) !== undefined
+      !hasAllRoles(view.members, targets) || decideAdjust(view.members, self, targets) !== undefined
     );
   }
 
   /** Adjusts roles, one change at a time, until they match the targets. Returns whether it changed anything. */
-  async #adjust(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
+  async #adjust(
+    session: LeaderSession,
+    targets: RoleTargets,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { context } = this.#options;
     // Enough for any adjustment. If the cluster keeps changing meanwhile, the next round continues.
     const maxChanges = 4 * context.store.members.length;
     for (let changes = 0; changes < maxChanges; changes += 1) {
       signal.throwIfAborted();
       const view = await session.states();
-      const step = decideAdjust(view.members, context.id, context.options, this.#settled);
+      const step = decideAdjust(view.members, context.id, targets, this.#settled);
       if (step === undefined) return changes > 0;
       try {
         await this.#withHook(takeStep(context, session, step), view, signal);

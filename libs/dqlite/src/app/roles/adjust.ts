@@ -1,5 +1,4 @@
 /** The leader's role adjustment, which changes one role at a time. */
-import { SMALLEST_REPLICATED_CLUSTER } from './assume.js';
 import {
   countDomains,
   orderForDemotion,
@@ -8,9 +7,11 @@ import {
   voterCandidates,
 } from './candidates.js';
 import {
+  attainableVoters,
   holders,
   onlineHolders,
   promotable,
+  SMALLEST_REPLICATED_CLUSTER,
   type MemberState,
   type RoleStep,
   type RoleTargets,
@@ -36,12 +37,13 @@ export function decideAdjust(
   if (members.length < 2) return undefined;
   if (members.length < SMALLEST_REPLICATED_CLUSTER) return shrinkToLeader(members, leaderId);
   const votersOnline = onlineHolders(members, 'voter').length;
+  const wanted = attainableVoters(members, targets.voters);
   return (
-    coverFailureDomain(members) ??
+    spreadVoters(members, wanted) ??
     // An offline voter that has no replacement keeps its role, because it may come back.
-    (votersOnline < targets.voters
+    (votersOnline < wanted
       ? replaceVoter(members, leaderId, votersOnline === 1 ? settled : new Set())
-      : (demoteSurplusVoter(members, leaderId, targets.voters) ??
+      : (demoteSurplusVoter(members, leaderId, wanted) ??
         adjustStandBys(members, leaderId, targets.standBys)))
   );
 }
@@ -61,16 +63,20 @@ function shrinkToLeader(members: readonly MemberState[], leaderId: bigint): Role
   return stepOf('spare', orderForDemotion(demotable, demotable), 'two members have one voter');
 }
 
-/** Promotes a node in a failure domain without a voter, if another domain has several voters. */
-function coverFailureDomain(members: readonly MemberState[]): RoleStep | undefined {
-  const voters = onlineHolders(members, 'voter');
-  const covered = countDomains(voters);
+/**
+ * Promotes a node whose failure domain has at least two voters fewer than another. The surplus voter is then demoted in
+ * the domain that has the most. While there is a surplus, only a domain without a voter gets one.
+ */
+function spreadVoters(members: readonly MemberState[], wanted: number): RoleStep | undefined {
   if (!mayAddVoter(members)) return undefined;
-  if (![...covered.values()].some((count) => count > 1)) return undefined;
-  const uncovered = voterCandidates(members, voters).filter(
-    (node) => !covered.has(node.failureDomain),
-  );
-  return stepOf('voter', uncovered, 'a failure domain has no voter');
+  const voters = onlineHolders(members, 'voter');
+  const counts = countDomains(voters);
+  const most = Math.max(...counts.values());
+  const candidates = voterCandidates(members, voters).filter(({ failureDomain }) => {
+    const count = counts.get(failureDomain) ?? 0;
+    return count + 2 <= most && (count === 0 || voters.length <= wanted);
+  });
+  return stepOf('voter', candidates, 'a failure domain has too few voters');
 }
 
 /**

@@ -2,16 +2,15 @@
 import type { NodeInfo, NodeRole } from '../../values.js';
 import { orderForPromotion } from './candidates.js';
 import {
+  attainableVoters,
   isLeaving,
   onlineHolders,
+  SMALLEST_REPLICATED_CLUSTER,
   type MemberState,
   type RoleStep,
   type RoleTargets,
 } from './cluster-state.js';
 import { mayAddVoter } from './guards.js';
-
-/** A smaller cluster keeps a single voter, because two voters tolerate no failure: a quorum needs both. */
-export const SMALLEST_REPLICATED_CLUSTER = 3;
 
 /**
  * Whether `selfId` is a spare, and the configuration lacks a voter or a stand-by. Otherwise a starting node need not
@@ -27,7 +26,7 @@ export function hasVacancyFor(
   return isSpare && (count('voter') < targets.voters || count('stand-by') < targets.standBys);
 }
 
-/** Whether only one voter is online. Otherwise {@link decideAssume} does not depend on the other spares. */
+/** Whether only one voter is online. Otherwise {@link decideAssume} can do without the other spares. */
 export function needsSecondVoter(members: readonly MemberState[]): boolean {
   return onlineHolders(members, 'voter').length === 1;
 }
@@ -35,9 +34,9 @@ export function needsSecondVoter(members: readonly MemberState[]): boolean {
 /**
  * The changes that the starting node `selfId` requests from the leader, in order. Empty if it keeps its role.
  *
- * If there is only one voter, another member becomes the second voter, and this node the third. Two voters tolerate no
- * failure, and a node that has just joined may still be removed again. If no other member is online and staying, the
- * node waits for the leader's adjustment.
+ * If two voters are missing, another member is promoted first. An even number of voters tolerates no further failure,
+ * and a node that has just joined may still be removed again. If no other member is online and staying, the node waits
+ * for the leader's adjustment.
  */
 export function decideAssume(
   members: readonly MemberState[],
@@ -49,7 +48,8 @@ export function decideAssume(
   if (self.role !== 'spare' || isLeaving(self)) return [];
   const voters = onlineHolders(members, 'voter');
   const standBys = onlineHolders(members, 'stand-by');
-  if (voters.length >= targets.voters) {
+  const missing = attainableVoters(members, targets.voters) - voters.length;
+  if (missing <= 0) {
     if (standBys.length >= targets.standBys) return [];
     return [{ role: 'stand-by', candidates: [self], reason: 'too few stand-bys are online' }];
   }
@@ -57,7 +57,7 @@ export function decideAssume(
   if (!mayAddVoter(members)) return [];
   const reason = 'too few voters are online';
   const selfPromotion: RoleStep = { role: 'voter', candidates: [self], reason };
-  if (!needsSecondVoter(members)) return [selfPromotion];
+  if (missing % 2 === 1) return [selfPromotion];
   const others = members.filter(
     (member) =>
       member.online && member.role !== 'voter' && member.id !== selfId && !isLeaving(member),

@@ -17,15 +17,15 @@ export function countDomains(nodes: readonly MemberState[]): ReadonlyMap<bigint,
 }
 
 /**
- * Orders `candidates` for a promotion. Nodes in a failure domain without a holder of the role come first, and then
- * nodes with a lower weight.
+ * Orders `candidates` for a promotion. Nodes in the failure domain with the fewest holders of the role come first, and
+ * then nodes with a lower weight.
  */
 export function orderForPromotion(
   candidates: readonly MemberState[],
   presentHolders: readonly MemberState[],
 ): readonly MemberState[] {
-  const used = countDomains(presentHolders);
-  const crowding = (node: MemberState): number => (used.has(node.failureDomain) ? 1 : 0);
+  const counts = countDomains(presentHolders);
+  const crowding = (node: MemberState): number => counts.get(node.failureDomain) ?? 0;
   return [...candidates].sort(
     (a, b) => crowding(a) - crowding(b) || byBigint(a.weight, b.weight) || byId(a, b),
   );

@@ -10,6 +10,7 @@ import {
   LEAVING_WEIGHT,
   mayRetire,
   quorumOf,
+  voterCountFor,
   type MemberState,
   type RoleStep,
   type RoleTargets,
@@ -151,7 +152,7 @@ export class ClusterModel {
       assert.ok(steps < 20, 'a removal terminates');
       const leader = this.elect();
       if (leader === undefined) return;
-      const step = decideRemoval(this.members, target.id, leader);
+      const step = decideRemoval(this.members, target.id, leader, this.wanted.voters);
       switch (step.kind) {
         case 'done':
           assert.ok(this.hasQuorum(), 'a removal leaves a cluster that works');
@@ -182,7 +183,10 @@ export class ClusterModel {
     const online = this.members.filter((member) => member.online);
     const voters = online.filter(({ role }) => role === 'voter').length;
     const able = online.filter((member) => member.role === 'voter' || !isLeaving(member)).length;
-    const wanted = this.members.length < 3 ? 1 : Math.min(3, able);
+    const wanted =
+      this.members.length < 3
+        ? 1
+        : Math.max(Math.min(3, able), voterCountFor(able, this.wanted.voters));
     assert.ok(voters >= wanted, `${voters} members vote after a removal, instead of ${wanted}`);
   }
 

@@ -37,6 +37,9 @@ export interface RoleStep {
  */
 export const LEAVING_WEIGHT = 2n ** 64n - 1n;
 
+/** The weight of a witness. Members of any release therefore transfer leadership to it last. */
+export const WITNESS_WEIGHT = LEAVING_WEIGHT - 1n;
+
 /** Whether a node is about to stop. */
 export function isLeaving({ weight }: MemberState): boolean {
   return weight === LEAVING_WEIGHT;
@@ -51,6 +54,23 @@ export function promotable(
   role: NodeRole,
 ): readonly MemberState[] {
   return onlineHolders(members, role).filter((member) => !isLeaving(member));
+}
+
+/** A smaller cluster keeps a single voter, because two voters tolerate no failure: a quorum needs both. */
+export const SMALLEST_REPLICATED_CLUSTER = 3;
+
+/**
+ * The largest odd number of voters, up to `wanted`, that `members` members can provide. An even number tolerates no more
+ * failures than the odd number below it.
+ */
+export function voterCountFor(members: number, wanted: number): number {
+  return Math.max(1, Math.min(wanted, members % 2 === 0 ? members - 1 : members));
+}
+
+/** The number of voters to aim for, at least 3. An offline voter counts, because it may come back. */
+export function attainableVoters(members: readonly MemberState[], wanted: number): number {
+  const able = members.filter((it) => it.role === 'voter' || (it.online && !isLeaving(it)));
+  return Math.max(SMALLEST_REPLICATED_CLUSTER, voterCountFor(able.length, wanted));
 }
 
 /** The quorum size, a majority, for `voters` voters. */

@@ -1,7 +1,11 @@
 /** Plans the removal of a member as a sequence of safe single steps (dqlite-protocol.md, "Membership"). */
-import { SMALLEST_REPLICATED_CLUSTER as VOTERS } from './assume.js';
 import { voterCandidates } from './candidates.js';
-import { onlineHolders, type MemberState } from './cluster-state.js';
+import {
+  attainableVoters,
+  onlineHolders,
+  SMALLEST_REPLICATED_CLUSTER,
+  type MemberState,
+} from './cluster-state.js';
 import { decideTransfer } from './handover.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
 import { demoteOfflineVoter } from './offline-voters.js';
@@ -35,11 +39,14 @@ export type RemovalStep =
 /**
  * The next step in removing `targetId`. Call it again after each step with the current members and leader. Any member
  * can therefore resume an interrupted removal.
+ *
+ * @param voters - the target number of voters
  */
 export function decideRemoval(
   members: readonly MemberState[],
   targetId: bigint,
   leaderId: bigint,
+  voters = SMALLEST_REPLICATED_CLUSTER,
 ): RemovalStep {
   const target = members.find(({ id }) => id === targetId);
   if (target === undefined) return { kind: 'done' };
@@ -57,10 +64,10 @@ export function decideRemoval(
     kind: target.role === 'voter' ? 'demote' : 'remove',
     member: target,
   };
-  // Restore the number of voters first. Otherwise two voters, which tolerate no failure, would remain until the next
-  // round.
+  // Restore the number of voters first. Otherwise the cluster would tolerate one failure less until the next round.
   const needsAnotherVoter =
-    others.length >= VOTERS && onlineHolders(others, 'voter').length < VOTERS;
+    others.length >= SMALLEST_REPLICATED_CLUSTER &&
+    onlineHolders(others, 'voter').length < attainableVoters(others, voters);
   const successor =
     needsAnotherVoter && mayAddVoter(members) ? promoteOneOf(others, departure) : undefined;
   return successor ?? departure;

@@ -63,7 +63,7 @@ describe('role decisions, through random histories', () => {
         model.adjust();
 
         const size = model.members.length;
-        const voters = size < 3 ? 1 : Math.min(wanted.voters, size);
+        const voters = Math.min(wanted.voters, size % 2 === 0 ? size - 1 : size);
         expect(roleCount(model.members, 'voter')).toBe(voters);
         fc.pre(size >= 3);
         const standBys = Math.min(wanted.standBys, size - voters);
@@ -96,12 +96,10 @@ describe('role decisions, through random histories', () => {
   });
 });
 
-/** True unless one failure domain has no voter while another has several. */
+/** True unless a failure domain with a non-voter has two voters fewer than another. */
 function domainsShareVoters(members: readonly MemberState[]): boolean {
-  const voters = new Map<bigint, number>();
-  for (const { role, failureDomain } of members) {
-    voters.set(failureDomain, (voters.get(failureDomain) ?? 0) + (role === 'voter' ? 1 : 0));
-  }
-  const counts = [...voters.values()];
-  return !counts.includes(0) || counts.every((count) => count <= 1);
+  const votersWith = ({ failureDomain }: MemberState): number =>
+    members.filter((it) => it.role === 'voter' && it.failureDomain === failureDomain).length;
+  const most = Math.max(...members.map(votersWith));
+  return members.every((member) => member.role === 'voter' || votersWith(member) >= most - 1);
 }
