@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import { localAppOf, parseResponse, withDaemon, type Connection } from '../connection.js';
 import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
+import { roleLabel } from '../output/role-label.js';
 import type { Settings } from '../settings.js';
 
 /** The fields are in the API's order, which the YAML output keeps. */
@@ -17,6 +18,7 @@ const member = rawFields(clusterMemberSchema, [
   'schema_external_version',
   'last_heartbeat',
   'status',
+  'witness',
 ]);
 type Member = z.infer<typeof member>;
 
@@ -43,7 +45,7 @@ export async function printMembers(
   terminal.out(
     await render(format, {
       header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],
-      rows: members.map((m) => [m.name, m.address, m.role, fingerprint(m), m.status]),
+      rows: members.map((m) => [m.name, m.address, roleLabel(m), fingerprint(m), m.status]),
       objects: format === 'yaml' ? members.map(nestIdentity) : response,
     }),
   );

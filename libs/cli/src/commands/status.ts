@@ -3,6 +3,7 @@ import type { Overview } from '@microcluster/nest/client';
 import { withCurrentDaemon } from '../connection.js';
 import { detailLines, type Detail } from '../output/detail-lines.js';
 import { assertFormat, render } from '../output/render.js';
+import { roleLabel } from '../output/role-label.js';
 import type { Settings } from '../settings.js';
 
 const PATH = '/core/1.0/overview';
@@ -17,7 +18,7 @@ export async function showStatus(settings: Settings, format: string): Promise<vo
     header: ['NAME', 'ROLE', 'STATUS', 'VERSION', 'MIGRATIONS'],
     rows: members.map((m) => [
       m.name,
-      m.role,
+      roleLabel(m),
       m.status,
       m.version ?? '',
       String(m.schema_version ?? ''),

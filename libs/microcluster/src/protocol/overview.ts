@@ -60,6 +60,8 @@ export interface OverviewMember {
   readonly address: string;
   /** `voter`, `stand-by`, `spare`, `PENDING` during a join, or empty if it is unknown. */
   readonly role: string;
+  /** `true` for a member that votes, but does not run the application. Absent for other members. */
+  readonly witness?: boolean;
   readonly status: MemberStatus;
   /** The reason for the status, without a final period. Empty if there is nothing to add. */
   readonly detail: string;

@@ -41,6 +41,8 @@ export const clusterMemberSchema = goObject({
   extensions: extensionsSchema,
   /** The secret of the join token in a join request. Empty in every response. */
   secret: textSchema,
+  /** In the member list, `true` for a witness. Absent for other members. */
+  witness: z.boolean({ error: 'must be true or false' }).optional(),
   /** In a join request, whether the joining member can use host names as addresses. Go members cannot. */
   host_names: z.boolean({ error: 'must be true or false' }).optional(),
   /** In a join request, what the joining member can serve without. Absent unless it supports online upgrades. */

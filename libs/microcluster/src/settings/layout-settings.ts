@@ -30,8 +30,7 @@ export function layoutSettings(
   return {
     voters: options.voters ?? read('MICROCLUSTER_VOTERS', parseVoters),
     witness: options.witness ?? read('MICROCLUSTER_WITNESS', parseWitness),
-    failureDomain:
-      options.failureDomain ?? read('MICROCLUSTER_FAILURE_DOMAIN', parseFailureDomain),
+    failureDomain: options.failureDomain ?? read('MICROCLUSTER_FAILURE_DOMAIN', parseFailureDomain),
   };
 }
 

@@ -1,4 +1,5 @@
 /** A cluster of real members, in one process or several, for testing an application. */
+import { voterCountFor } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { TestNetwork, type Slowness } from '../network/index.js';
@@ -57,8 +58,8 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 
   /**
-   * Starts the members and forms the cluster. Resolves when every member is online and there are three voters, or one
-   * voter in a cluster of fewer than three.
+   * Starts the members and forms the cluster. Resolves when every member is online and the cluster has as many voters
+   * as the option `voters` and its size allow.
    *
    * @param application the root module, or a function that creates one for each member. All members then run in this
    * process. Pass `{ file, export }` to run each member in a separate process.
@@ -295,7 +296,9 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   private async form(limitMs: number): Promise<void> {
     await this.bootstrap(1);
     for (const { number } of this.members.slice(1)) await this.join(number);
-    const voters = this.members.length < 3 ? 1 : 3;
+    const report = await this.member(1).client.request('GET', '/core/internal/report');
+    const { layout } = report as { readonly layout?: { readonly voters: number } };
+    const voters = voterCountFor(this.members.length, layout?.voters ?? 3);
     await this.until(async () => {
       const rows = await this.member(1).client.clusterMembers();
       return (

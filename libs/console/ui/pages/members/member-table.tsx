@@ -34,8 +34,17 @@ export function MemberTable({ overview }: { readonly overview: Overview }): JSX.
     },
     {
       title: 'Role',
-      render: ({ name, role }) =>
-        name === leader ? <Badge tone="info">Leader</Badge> : roleName(role),
+      render: ({ name, role, witness }) => (
+        <>
+          {name === leader ? <Badge tone="info">Leader</Badge> : roleName(role)}
+          {witness === true && (
+            <>
+              {' '}
+              <small>Witness</small>
+            </>
+          )}
+        </>
+      ),
     },
     { title: 'Version', render: (member) => <Versions member={member} /> },
     { title: 'Heartbeat', render: (member) => <OptionalTime value={member.last_heartbeat} /> },
@@ -100,11 +109,12 @@ function Actions(props: {
   readonly member: OverviewMember;
   readonly overview: Overview;
 }): JSX.Element {
-  const { name, role, status } = props.member;
+  const { name, role, status, witness } = props.member;
   const { leader, members } = props.overview;
+  const canLead = role === 'voter' && status === 'online' && witness !== true;
   return (
     <>
-      {role === 'voter' && status === 'online' && leader !== null && name !== leader && (
+      {canLead && leader !== null && name !== leader && (
         <ActionButton
           small
           icon={Crown}

@@ -92,14 +92,16 @@ export function StatusBadge({ member, overview }: MemberProps): JSX.Element {
 }
 
 function Tile(props: MemberProps): JSX.Element {
-  const { name, address, role } = props.member;
+  const { name, address, role, witness } = props.member;
   return (
     <li>
       <div>
         <strong>{name}</strong> <StatusBadge {...props} />
       </div>
       <p class="muted">
-        {name === props.overview.leader ? <b>Leader</b> : roleName(role)} · {address}
+        {name === props.overview.leader ? <b>Leader</b> : roleName(role)} ·{' '}
+        {witness === true && 'Witness · '}
+        {address}
       </p>
     </li>
   );

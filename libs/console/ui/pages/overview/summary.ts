@@ -64,9 +64,9 @@ export function mayBeCutOff({ quorum, members, leader }: Overview): boolean {
   return missing.length > 0 && !reachesEnoughVoters;
 }
 
-/** How many members can fail while the application stays available. A member that waits for an upgrade only votes. */
-export function failuresTolerated({ quorum }: Overview): number {
-  return Math.max(0, Math.min(quorum.tolerated, quorum.online - 1));
+/** How many members can fail while the application stays available. A witness, or a member that waits for an upgrade, only votes. */
+export function failuresTolerated({ quorum, members }: Overview): number {
+  return Math.max(0, Math.min(quorum.tolerated, members.filter(isServing).length - 1));
 }
 
 /** A member's badge. */
@@ -128,7 +128,7 @@ function outageOf(overview: Overview): Statement | undefined {
   if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
   if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
   // A member that only others can reach may be serving.
-  if (!members.some(({ status }) => status === 'online' || status === 'unreachable'))
+  if (!members.some((it) => isServing(it) || it.status === 'unreachable'))
     return critical('The application is unavailable.');
   if (urgent.length > 0) return critical(`Fix ${count(urgent.length, 'critical problem')}.`);
   return undefined;
@@ -152,7 +152,7 @@ function redundancyOf(overview: Overview): Statement {
   const tolerated = failuresTolerated(overview);
   const text =
     tolerated === 0
-      ? `If ${namesOf(having('online'))} stops, the application is down.`
+      ? `If ${namesOf(members.filter(isServing))} stops, the application is down.`
       : `${NUMBERS[tolerated] ?? tolerated} more can fail.`;
   return { tone: isComplete ? 'good' : 'warning', text };
 }
@@ -164,6 +164,10 @@ function worstTone({ problems }: Overview, tone: Tone): Tone {
 
 function failedMembers({ upgrade }: Overview): readonly { readonly name: string }[] {
   return upgrade?.members.filter(({ activity }) => activity === 'failed') ?? [];
+}
+
+function isServing({ status, witness }: OverviewMember): boolean {
+  return status === 'online' && witness !== true;
 }
 
 function isOutOfReach({ status }: OverviewMember): boolean {

@@ -6,6 +6,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { NodeInfo } from '@microcluster/dqlite';
 import type { EngineRound, OpenEngine } from '../../database/engine/engine-runtime.js';
+import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -30,7 +31,7 @@ export interface ClockWatchDeps {
   readonly peers: Pick<Peers, 'others' | 'readClock'>;
   readonly life: { onTransition(listener: (state: { readonly name: string }) => void): void };
   readonly runtime: {
-    readonly opened: Pick<OpenEngine, 'knownLeader' | 'members' | 'transferLeadership'>;
+    readonly opened: Pick<OpenEngine, 'knownLeader' | 'layout' | 'members' | 'transferLeadership'>;
     onRound(listener: (round: EngineRound) => Promise<void>): void;
   };
   /** The timeout of each request, in milliseconds. */
@@ -148,7 +149,7 @@ export class ClockWatch {
 
   private async leadsWithWrongClock(signal: AbortSignal): Promise<boolean> {
     const { identity, runtime, probeMs } = this.deps;
-    if (this.successor() === undefined || performance.now() - this.transferredAt < TRANSFER_MS)
+    if (this.successors().length === 0 || performance.now() - this.transferredAt < TRANSFER_MS)
       return false;
     const timeout = anySignal(signal, timeLimit(probeMs));
     const leader = await runtime.opened.knownLeader(timeout).catch(() => undefined);
@@ -157,15 +158,18 @@ export class ClockWatch {
 
   /** SQL reads the leader's clock, so the application's rows would get wrong times. */
   private async resign(signal: AbortSignal): Promise<void> {
-    const successor = this.successor();
-    if (successor === undefined) return;
+    if (this.successors().length === 0) return;
     this.transferredAt = performance.now();
+    const engine = this.deps.runtime.opened;
     const timeout = anySignal(signal, timeLimit(TRANSFER_MS));
-    await this.deps.runtime.opened.transferLeadership(timeout, successor.id);
+    // Skip a witness, because it would transfer leadership back.
+    const layout = await engine.layout(timeout);
+    const successor = this.successors().find(({ address }) => !isWitnessAt(layout, address));
+    if (successor !== undefined) await engine.transferLeadership(timeout, successor.id);
   }
 
-  private successor(): NodeInfo | undefined {
-    return this.correctPeers?.map((address) => this.voterAt(address)).find(Boolean);
+  private successors(): NodeInfo[] {
+    return this.correctPeers?.flatMap((address) => this.voterAt(address) ?? []) ?? [];
   }
 
   private voterAt(address: string): NodeInfo | undefined {

@@ -1,8 +1,6 @@
 /** Decides whether a member admits a machine that knows the secret, and when a new cluster is complete. Pure. */
+import { SMALLEST_REPLICATED_CLUSTER, voterCountFor } from '@microcluster/dqlite/internal';
 import type { Admission } from './messages.js';
-
-/** A cluster with fewer members than this has one voter. */
-const VOTERS = 3;
 
 /** The names that the cluster knows. */
 export interface Roster {
@@ -50,6 +48,7 @@ export interface ClusterSize {
 }
 
 /** The size at which a cluster with this many founders has all the redundancy that it can have. */
-export function expectedSize(founders: number): ClusterSize {
-  return { members: Math.min(founders, VOTERS), voters: founders < VOTERS ? 1 : VOTERS };
+export function expectedSize(founders: number, wantedVoters: number): ClusterSize {
+  const voters = voterCountFor(founders, wantedVoters);
+  return { members: founders < SMALLEST_REPLICATED_CLUSTER ? founders : voters, voters };
 }

@@ -28,7 +28,6 @@ import { holdsMember } from '../start/holds-member.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { Admissions } from './admissions.js';
 import { answerSealedHello } from './answer-hello.js';
-import { expectedSize } from './decide-admission.js';
 import { decideStep, type FounderContact, type Step } from './decide-formation.js';
 import { describeIncomplete, describeWaiting, findingsAbout } from './describe-formation.js';
 import type { FormationStatus } from './formation-status.js';
@@ -244,7 +243,7 @@ export class Formation {
     if (life.name !== 'ready') return 0;
     if (!(view instanceof Error)) {
       this.secretHolders = view.secretHolders;
-      if (view.size === undefined) status.setWaiting(undefined);
+      if (view.incomplete === undefined) status.setWaiting(undefined);
     } else if (status.waiting !== undefined) {
       const problem = `The state of the new cluster is unknown: ${view.message}`;
       status.setWaiting({ problem, repair: '' });
@@ -258,12 +257,10 @@ export class Formation {
       ...findingsAboutSecret({ settings, machine }, this.secretHolders),
     ]);
     if (status.waiting === undefined) return Math.max(args.heartbeatIntervalMs, PAUSE_MS);
-    if (view instanceof Error || view.size === undefined) return PAUSE_MS;
+    if (view instanceof Error || view.incomplete === undefined) return PAUSE_MS;
     const missing = contacts.filter(({ founder }) => !view.members.includes(founder.name));
-    const expected = expectedSize(settings.founders.length);
-    const hasChanged = status.setWaiting(
-      describeIncomplete(machine.self, view.size, expected, missing),
-    );
+    const { size, expected } = view.incomplete;
+    const hasChanged = status.setWaiting(describeIncomplete(machine.self, size, expected, missing));
     return hasChanged ? PAUSE_AFTER_CHANGE_MS : PAUSE_MS;
   }
 

@@ -24,7 +24,7 @@ export interface MemberRoundDeps {
 export interface ClusterView {
   readonly members: readonly string[];
   /** Present until the cluster has had its expected size for the first time. */
-  readonly size?: ClusterSize;
+  readonly incomplete?: { readonly size: ClusterSize; readonly expected: ClusterSize };
   /** The removed members that had one of this member's secrets. */
   readonly secretHolders: readonly string[];
 }
@@ -59,8 +59,10 @@ export async function recordMembership(
   if (cluster.isFormed) return view;
 
   const size = await sizeOf(deps, roster.members, signal);
-  const expected = expectedSize(settings.founders.length);
-  if (size.members < expected.members || size.voters < expected.voters) return { ...view, size };
+  const { voters } = await deps.runtime.opened.layout(signal);
+  const expected = expectedSize(settings.founders.length, voters);
+  if (size.members < expected.members || size.voters < expected.voters)
+    return { ...view, incomplete: { size, expected } };
   await records.write(({ formation }) => formation.markFormed(), { idempotent: true });
   await remember(machine, { ...cluster, isFormed: true });
   return view;

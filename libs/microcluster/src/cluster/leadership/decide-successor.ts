@@ -13,6 +13,7 @@ export interface Candidate {
   readonly isLeader: boolean;
   /** Whether it responds, and is not about to stop. */
   readonly isAvailable: boolean;
+  readonly isWitness?: boolean;
 }
 
 /**
@@ -43,9 +44,16 @@ export function decideSuccessor(
   throw new MicroclusterError('NO_SUCCESSOR', { reason });
 }
 
-function objectionTo({ name, role, isLeader, isAvailable }: Candidate): string | undefined {
+function objectionTo({
+  name,
+  role,
+  isLeader,
+  isAvailable,
+  isWitness,
+}: Candidate): string | undefined {
   if (isLeader) return `"${name}" is already the leader`;
   if (!isAvailable) return `"${name}" is offline or shutting down`;
+  if (isWitness === true) return `"${name}" is a witness, which would transfer leadership back`;
   if (role !== 'voter') return `"${name}" is a ${role}, and only a voter can be the leader`;
   return undefined;
 }
@@ -54,5 +62,6 @@ function whyNoSuccessor(members: readonly Candidate[]): string {
   if (members.length === 1) return 'the cluster has only one member';
   if (members.length === 2 && members.some(({ role }) => role !== 'voter'))
     return 'a cluster of two members has only one voter, so add a third member first';
-  return 'no other voter is online. Check "microctl cluster list"';
+  const hasWitness = members.some(({ isWitness }) => isWitness === true);
+  return `no other voter is online${hasWitness ? ', except for a witness' : ''}. Check "microctl cluster list"`;
 }

@@ -1,6 +1,7 @@
 /** Transfers leadership at an operator's request (protocol.md, "Leadership transfer"). */
 import { isDqliteError } from '@microcluster/dqlite';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
@@ -41,6 +42,7 @@ async function candidatesOf(
 ): Promise<Candidate[]> {
   // The probes can take seconds, so read the leader after them.
   const unavailable = await engine.unavailableMembers(signal);
+  const layout = await engine.layout(signal);
   const { leader = '', members } = await engine.view(signal);
   return members.map(({ id, address, role }) => ({
     id,
@@ -49,5 +51,6 @@ async function candidatesOf(
     name: trusted.find((member) => sameAddress(member.address, address))?.name ?? address,
     isLeader: sameAddress(address, leader),
     isAvailable: !unavailable.some((node) => node.id === id),
+    isWitness: isWitnessAt(layout, address),
   }));
 }

@@ -1,5 +1,7 @@
 /** Lists the members with their status (protocol.md, "Data types"). */
 import { performance } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -9,6 +11,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { DatabaseStatus } from '../member/life-cycle.js';
 import { paced } from '../peers/pacer.js';
+import type { MemberRuntime } from '../member/member-runtime.js';
 import type { Peers } from '../peers/peers.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import type { ClusterRecords } from './cluster-records.js';
@@ -30,6 +33,7 @@ export class MemberList {
     private readonly records: ClusterRecords,
     private readonly schema: SchemaGate,
     private readonly peers: Peers,
+    private readonly runtime: Pick<MemberRuntime, 'opened'>,
   ) {}
 
   /**
@@ -63,9 +67,15 @@ export class MemberList {
       return row.name === this.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
     if (status.open) this.records.lastSeenMembers()?.rows.forEach(probe);
-    const { rows, ageMs } = await this.rows();
+    const [{ rows, ageMs }, layout] = await Promise.all([
+      this.rows(),
+      this.runtime.opened.layout(timeLimit(this.args.timeouts.probe)),
+    ]);
     const members = await Promise.all(
-      rows.map(async (row) => clusterMemberOf(row, await statusOfRow(row))),
+      rows.map(async (row) => ({
+        ...clusterMemberOf(row, await statusOfRow(row)),
+        ...(isWitnessAt(layout, row.address) && { witness: true }),
+      })),
     );
     return { members, ageMs };
   }

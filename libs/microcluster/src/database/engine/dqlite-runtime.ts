@@ -24,6 +24,7 @@ import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
+import { SharedLayout } from './shared-layout.js';
 import { readSpace, type SpaceGuard } from './space-guard.js';
 import { SpareRefresh } from './spare-refresh.js';
 import { handleFullDisk } from './full-disk.js';
@@ -65,6 +66,7 @@ export async function openDqlite(
   };
   const timeout = timeLimit(args.timeouts.ready);
   let spare: SpareRefresh | undefined;
+  let layout: SharedLayout | undefined;
   const app = await DqliteApp.open(
     {
       directory: options.directory,
@@ -75,14 +77,18 @@ export async function openDqlite(
       dial,
       transport: { kind: 'tunnel', ...trust },
       networkLatencyMs: args.networkLatencyMs,
+      voters: args.voters,
+      currentVoters: async (members, signal) => layout?.votersFor(members, signal) ?? args.voters,
+      witness: args.witness,
       failureDomain: args.failureDomain,
       adjustIntervalMs: args.heartbeatIntervalMs,
       reservedBytes: exhaustedBelow(await readSpace(options.directory), args.minimumFreeBytes),
       onEvent: ({ type, ...fields }) => {
         args.logger.log({ event: `database-${type}`, ...fields });
       },
-      onRound: ({ isLeader, leader, members }) => {
+      onRound: async ({ isLeader, leader, members, signal }) => {
         spare?.onRound(members);
+        await layout?.record(signal);
         return onRound({ isLeader, leader: leader.address, members });
       },
     },
@@ -102,6 +108,7 @@ export async function openDqlite(
     logger,
   });
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
+  layout = new SharedLayout({ args, app, sql });
   handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
   return {
     name: 'dqlite',
@@ -139,6 +146,7 @@ export async function openDqlite(
         await plan.onReadyTimeout();
         return app.ready(signal);
       });
+      await layout.record(signal);
       if (options.plan.kind !== 'restart') return;
       await catchUp(app, host, anySignal(signal, timeout, timeLimit(CATCH_UP_TIMEOUT_MS)));
       signal.throwIfAborted();
@@ -152,6 +160,7 @@ export async function openDqlite(
       return { leader: view?.leader.address, members: view?.members ?? [] };
     },
     members: (signal) => app.members(signal),
+    layout: (signal) => layout.read(signal),
     unavailableMembers: (signal) => app.unavailableMembers(signal),
     addMember: (node, signal) => app.add(node, signal),
     removeMember: (id, signal) => app.remove(id, signal),

@@ -11,6 +11,7 @@ import type {
 } from '@microcluster/dqlite';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { WriteGate } from './guarded-engine.js';
+import type { ClusterLayout } from './shared-layout.js';
 
 /** How the engine starts. */
 export type OpenPlan =
@@ -93,6 +94,8 @@ export interface OpenEngine {
   view(signal: AbortSignal): Promise<EngineView>;
   /** The nodes with their roles. */
   members(signal: AbortSignal): Promise<readonly NodeInfo[]>;
+  /** The number of voters in force, and each node's settings. Without a leader, it has what was read last. */
+  layout(signal: AbortSignal): Promise<ClusterLayout>;
   /** Probes the nodes, and returns those that are offline or about to stop. */
   unavailableMembers(signal: AbortSignal): Promise<readonly NodeInfo[]>;
   /** Adds a node to the Raft configuration as a spare. It need not be running. Idempotent. */

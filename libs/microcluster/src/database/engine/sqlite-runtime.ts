@@ -32,7 +32,10 @@ export function requireEmbeddedFile(directory: string): void {
 
 /** Opens the database file in `options.directory`, and reports rounds as the leader of a single-member cluster. */
 export function openSqlite(
-  args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'poolSize'>,
+  args: Pick<
+    ParsedDaemonArgs,
+    'heartbeatIntervalMs' | 'timeouts' | 'poolSize' | 'voters' | 'witness'
+  >,
   options: OpenOptions,
   onRound: OnRound,
   guard: SpaceGuard,
@@ -67,6 +70,11 @@ export function openSqlite(
     knownLeader: () => Promise.resolve(self.address),
     view: () => Promise.resolve({ leader: self.address, members: [self] }),
     members: () => Promise.resolve([self]),
+    layout: () =>
+      Promise.resolve({
+        voters: args.voters,
+        nodes: [{ address: self.address, voters: args.voters, witness: args.witness }],
+      }),
     unavailableMembers: () => Promise.resolve([]),
     addMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     removeMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),

@@ -144,8 +144,9 @@ export const MEMBER_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       schema: SchemaGate,
       peers: Peers,
+      runtime: MemberRuntime,
     },
-    ({ args, life, identity, records, schema, peers }) =>
-      new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers),
+    ({ args, life, identity, records, schema, peers, runtime }) =>
+      new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers, runtime),
   ),
 ];

@@ -1,4 +1,5 @@
 /** Checks whether this member reaches a quorum, and whether the cluster would survive one more failure. */
+import { voterCountFor } from '@microcluster/dqlite/internal';
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
@@ -7,15 +8,13 @@ import {
   hasLostOwnAddress,
   isUp,
   formatList,
+  layoutOf,
   microctl,
   nameAt,
   nodesOf,
   reportersOf,
   quorumStatus,
 } from './fact-queries.js';
-
-/** The cluster promotes members until it has this many voters. */
-const WANTED_VOTERS = 3;
 
 export function checkQuorum(facts: Facts): Finding[] {
   // A recovery on a machine that is merely disconnected would split the cluster.
@@ -74,7 +73,7 @@ export function checkQuorum(facts: Facts): Finding[] {
     ];
   }
   const online = nodes.filter((node) => isUp(facts, node)).length;
-  if (voters.length < Math.min(WANTED_VOTERS, online)) {
+  if (voters.length < voterCountFor(online, layoutOf(facts).voters)) {
     return [
       finding(
         'warning',

@@ -9,6 +9,7 @@ import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
 import { checkFreePages } from './check-free-pages.js';
+import { checkLayout } from './check-layout.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkOnlineUpgrade } from './check-online-upgrade.js';
@@ -40,6 +41,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkReachability,
   checkStalls,
   checkQuorum,
+  checkLayout,
   checkUpgrade,
   checkOnlineUpgrade,
   checkEntities,

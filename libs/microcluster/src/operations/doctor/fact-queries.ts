@@ -1,6 +1,8 @@
 /** Queries over the facts that several checks share. */
+import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { sameAddress } from '../../protocol/address.js';
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
+import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 
@@ -25,6 +27,26 @@ export function nodesOf(facts: Facts): MemberReport['nodes'] | undefined {
   const known = reportersOf(facts).filter(({ report }) => report.nodes.length > 0);
   const leading = known.find(({ address, report }) => sameAddress(report.leader, address));
   return (leading ?? known[0])?.report.nodes;
+}
+
+/** The layout from the report of a member that has a leader, or else the one that a member has read last. */
+export function layoutOf(facts: Facts): NonNullable<MemberReport['layout']> {
+  const known = reportersOf(facts).filter(({ report }) => report.layout !== undefined);
+  const reporter = known.find(({ report }) => report.leader !== '') ?? known[0];
+  return reporter?.report.layout ?? { voters: DEFAULT_VOTERS, nodes: [] };
+}
+
+/** Whether the member is a witness: according to its report or, without one, to what it has stored. */
+export function isWitness(facts: Facts, { address, response }: MemberFacts): boolean {
+  if (response.kind === 'report') return response.report.placement?.witness === true;
+  return isWitnessAt(layoutOf(facts), address);
+}
+
+/** The members in the table or, without it, in the trust store. The doctor reports nodes that are in neither. */
+export function membersOf({ members, table }: Facts): MemberFacts[] {
+  return members.filter(({ name, address }) =>
+    table?.length ? table.some((row) => sameAddress(row.address, address)) : name !== '',
+  );
 }
 
 /** The name of the member at `address`, or the address itself if the name is unknown. */

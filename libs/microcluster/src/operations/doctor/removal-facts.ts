@@ -3,7 +3,14 @@ import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import { planRemoval, type PlannedMember, type RemovalPlan } from './removal-plan.js';
-import { isReachedByOthers, isResponding, nodesOf, reportersOf } from './fact-queries.js';
+import {
+  isReachedByOthers,
+  isResponding,
+  isWitness,
+  layoutOf,
+  nodesOf,
+  reportersOf,
+} from './fact-queries.js';
 
 /**
  * Predicts the effects of removing the member `name`.
@@ -21,7 +28,7 @@ export function planRemovalFromFacts(facts: Facts, name: string): RemovalPlan {
       `The removal of "${name}" cannot be planned: no member that responds can read the member table; run "microctl doctor"`,
     );
   }
-  return planRemoval(plannedMembers(facts, facts.table), name, leader);
+  return planRemoval(plannedMembers(facts, facts.table), name, leader, layoutOf(facts).voters);
 }
 
 /** The members in `table`, with their current roles, and whether they run. */
@@ -35,6 +42,7 @@ export function plannedMembers(facts: Facts, table: NonNullable<Facts['table']>)
       address: row.address,
       // Prefer the Raft configuration, because the table's roles date from the last heartbeat round.
       role: nodes?.find(({ address }) => sameAddress(address, row.address))?.role ?? row.role,
+      ...(queried !== undefined && isWitness(facts, queried) && { isWitness: true }),
       isOnline: wasQueried
         ? isResponding(queried) || isReachedByOthers(queried)
         : row.status === 'ONLINE',

@@ -1,5 +1,7 @@
 /** Predicts how removing a member would affect the quorum and the roles. Pure. */
+import { voterCountFor } from '@microcluster/dqlite/internal';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
+import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
 
 /** A member, according to the member table and the Raft configuration. */
 export interface PlannedMember {
@@ -8,10 +10,8 @@ export interface PlannedMember {
   /** `voter`, `stand-by`, `spare`, `PENDING` or empty. */
   readonly role: string;
   readonly isOnline: boolean;
+  readonly isWitness?: boolean;
 }
-
-/** The number of voters that the cluster maintains. */
-const WANTED_VOTERS = 3;
 
 /** The consequences of a removal. */
 export interface RemovalPlan {
@@ -41,21 +41,24 @@ export interface Quorum {
  * Predicts a removal.
  *
  * @param leader the leader's address, if known
+ * @param voters the number of voters in force
  * @throws Error if no member is called `name`; MicroclusterError 503 if too few voters are online
  */
 export function planRemoval(
   members: readonly PlannedMember[],
   name: string,
   leader: string | undefined,
+  voters: number = DEFAULT_VOTERS,
 ): RemovalPlan {
   const target = members.find((member) => member.name === name);
   if (target === undefined) throw new Error(`There is no member "${name}"`);
   const rest = members.filter((member) => member !== target);
   const remaining = rest.filter(({ role }) => role === 'voter');
-  const promoted = promotions(rest, WANTED_VOTERS - remaining.length);
+  const wanted = voterCountFor(rest.length, voters);
+  const promoted = promotions(rest, wanted - remaining.length);
   const before = quorumOf(members);
   if (before.voters > 0 && before.online < before.needed) throw noLeader(REMOVAL_NEEDS_QUORUM);
-  const demoted = demotion(rest, leader);
+  const demoted = remaining.length > wanted ? demotion(remaining, leader) : undefined;
   const roleAfter = (member: PlannedMember) => {
     if (promoted.includes(member)) return 'voter';
     return member === demoted ? 'spare' : member.role;
@@ -69,9 +72,7 @@ export function planRemoval(
     ...promoted.map(
       (member) => `${member.name} is promoted from ${member.role || 'no role'} to voter.`,
     ),
-    ...(demoted === undefined
-      ? []
-      : [`${demoted.name} is demoted to spare, because a two-member cluster has one voter.`]),
+    ...(demoted === undefined ? [] : [describeDemotion(demoted, rest.length, wanted)]),
     ...(target.isOnline ? [`${name} wipes its state and becomes uninitialized.`] : []),
     `Voters: ${before.voters} before, ${after.voters} after (${after.online} online, ${after.needed} required ` +
       'for a quorum).',
@@ -105,32 +106,40 @@ function warningsOf(
   } else if (rest.length === 1) {
     warnings.push('After the removal, only one member remains. If it fails, the cluster stops.');
   }
+  if (target.isWitness !== true && rest.every(({ isWitness }) => isWitness === true)) {
+    warnings.push('After the removal, only witnesses remain, so no member serves the application.');
+  }
   return warnings;
 }
 
-/** The members to promote: online ones, stand-bys first. A two-member cluster keeps a single voter. */
+/** In a larger cluster, the leader also considers failure domains, so the plan names no member. */
+function describeDemotion({ name }: PlannedMember, members: number, voters: number): string {
+  return members === 2
+    ? `${name} is demoted to spare, because a two-member cluster has one voter.`
+    : `One voter is demoted, because a cluster of ${members} members has ${voters} voters.`;
+}
+
+/** The members to promote: online ones, stand-bys first. */
 function promotions(rest: readonly PlannedMember[], missing: number): PlannedMember[] {
-  const hasVoter = rest.some(({ role }) => role === 'voter');
-  const wanted = rest.length === 2 && hasVoter ? 0 : missing;
   const rank = ({ role }: PlannedMember) => (role === 'stand-by' ? 0 : 1);
   return rest
     .filter(({ role, isOnline }) => isOnline && (role === 'stand-by' || role === 'spare'))
     .toSorted((a, b) => rank(a) - rank(b))
-    .slice(0, Math.max(0, wanted));
+    .slice(0, Math.max(0, missing));
 }
 
-/** If only two voters remain, one is demoted. It is never the leader or the only online voter. */
+/** The surplus voter. It is never the leader or the only online voter. */
 function demotion(
-  rest: readonly PlannedMember[],
+  voters: readonly PlannedMember[],
   leader: string | undefined,
 ): PlannedMember | undefined {
-  const voters = rest.filter(({ role }) => role === 'voter');
-  if (rest.length !== 2 || voters.length !== 2) return undefined;
   const able = voters.filter(
     (member) =>
       member.address !== leader && voters.some((other) => other !== member && other.isOnline),
   );
-  return able.find(({ isOnline }) => !isOnline) ?? able[0];
+  return (
+    able.find(({ isOnline }) => !isOnline) ?? able.find(({ isWitness }) => isWitness) ?? able[0]
+  );
 }
 
 function quorumOf(members: readonly PlannedMember[]): Quorum {

@@ -42,7 +42,9 @@ type Sizes = Pick<MemberReport, 'database_size' | 'database_free' | 'rejected_wr
 
 /** The parts of a report that depend on the leader. */
 interface ClusterPart
-  extends Pick<MemberReport, 'leader' | 'nodes' | 'entity_mismatches' | 'upgrade'>, Sizes {
+  extends
+    Pick<MemberReport, 'leader' | 'nodes' | 'layout' | 'entity_mismatches' | 'upgrade'>,
+    Sizes {
   readonly exposures: readonly Exposure[];
   readonly findings: ReportedFinding[];
 }
@@ -77,6 +79,9 @@ export class ReportBuilder {
   /** Every member with a management server asks for a report after the same event, so they share the queries. */
   private readonly view = new SharedCall(() => this.readView());
   private readonly exposures = new SharedCall(() => this.readExposures());
+  private readonly layout = new SharedCall(async () =>
+    this.deps.runtime.opened.layout(this.queryLimit()),
+  );
   private readonly size = new SharedCall(() => this.readSize());
   private readonly findings = new SharedCall(() => this.deps.checks.findings());
   private readonly upgrade = new SharedCall(() => this.deps.schema.status(this.queryLimit()));
@@ -133,6 +138,11 @@ export class ReportBuilder {
         .list()
         .map(({ name, address, fingerprint }) => ({ name, address, fingerprint })),
       ...database,
+      placement: {
+        voters: this.deps.args.voters,
+        witness: this.deps.args.witness,
+        failure_domain: String(this.deps.runtime.failureDomain),
+      },
       certificates: this.certificates(),
       exposed_keys: exposed,
       ...disk,
@@ -170,8 +180,9 @@ export class ReportBuilder {
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
   private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
     const { open } = this.deps.daemon.databaseStatus();
-    const [view, exposures, findings, size, mismatches, upgrade] = await Promise.all([
+    const [view, layout, exposures, findings, size, mismatches, upgrade] = await Promise.all([
       this.view.result(signal),
+      this.layout.resultOrPrevious(signal),
       open ? this.exposures.resultOrPrevious(signal) : [],
       open ? this.findings.resultOrPrevious(signal) : [],
       open ? this.size.resultOrPrevious(signal) : undefined,
@@ -181,6 +192,7 @@ export class ReportBuilder {
     return {
       leader: view?.leader ?? '',
       nodes: (view?.members ?? []).map(({ id, address, role }) => ({ id, address, role })),
+      ...(layout !== undefined && { layout }),
       exposures: exposures ?? [],
       findings: findings ?? [],
       ...size,

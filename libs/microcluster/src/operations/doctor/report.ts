@@ -121,6 +121,19 @@ export const memberReportSchema = goObject({
   leader: addressSchema,
   /** The Raft configuration; empty if no leader could provide it. */
   nodes: z.array(nodeSchema),
+  /** This member's settings `voters`, `witness` and `failureDomain`. Earlier releases omit this field. */
+  placement: z
+    .object({ voters: countSchema, witness: z.boolean(), failure_domain: z.string() })
+    .optional(),
+  /** The number of voters in force, and the settings that the nodes have stored. Absent while no engine is open. */
+  layout: z
+    .object({
+      voters: countSchema,
+      nodes: z
+        .array(z.object({ address: z.string(), voters: countSchema, witness: z.boolean() }))
+        .readonly(),
+    })
+    .optional(),
   certificates: z.array(certificateSchema),
   /** Keys in use that may be compromised. Earlier releases omit this field. */
   exposed_keys: z.array(exposedKeySchema).default([]),

@@ -43,7 +43,7 @@ const LIMITS = {
   split: 0.2,
 };
 /** How many members are asked whether they reach a member that the local one does not. */
-const WITNESSES = 3;
+const OBSERVERS = 3;
 
 /** The result of the first, cheap step. */
 export interface PresenceCheck {
@@ -130,15 +130,15 @@ export class MemberSurvey {
     ])
       .slice(1)
       .map((member): CalledMember => called.find(isAt(member)) ?? member);
-    const witnesses = others.filter(({ presence }) => presence !== undefined).slice(0, WITNESSES);
+    const observers = others.filter(({ presence }) => presence !== undefined).slice(0, OBSERVERS);
     const missing = others.filter(({ name, presence }) => name !== '' && presence === undefined);
-    // A member cannot test its own DNS record or port forwarding, so the witnesses also try the local member.
+    // A member cannot test its own DNS record or port forwarding, so the observers also try the local member.
     const isForwarded = this.reports.listenAddress !== undefined;
     const reach = [...missing, ...(isForwarded && self ? [self] : [])].map(({ name }) => name);
 
     const [report, responses] = await Promise.all([
       this.reports.build(this.limit('reportQueries')),
-      askPaced(others, (member) => this.ask(member, witnesses.includes(member) ? reach : [])),
+      askPaced(others, (member) => this.ask(member, observers.includes(member) ? reach : [])),
     ]);
     const testimonies = responses.flatMap(({ name, response }) =>
       response.kind === 'report' && response.report.reached !== undefined
@@ -146,7 +146,7 @@ export class MemberSurvey {
         : [],
     );
     const reachersOf = (name: string) =>
-      testimonies.filter(({ reached }) => reached.includes(name)).map((witness) => witness.name);
+      testimonies.filter(({ reached }) => reached.includes(name)).map((observer) => observer.name);
     const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
     const members: MemberFacts[] = [
       ...called.slice(0, 1).map((member) => ({ ...member, response: local })),

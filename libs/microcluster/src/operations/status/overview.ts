@@ -9,6 +9,8 @@ import {
   formatList,
   isReachedByOthers,
   isResponding,
+  isWitness,
+  membersOf,
   nameAt,
   nodesOf,
   quorumStatus,
@@ -108,13 +110,6 @@ function databaseOf(
   };
 }
 
-/** The members in the table or, without it, in the trust store. The doctor reports nodes that are in neither. */
-function membersOf({ members, table }: Facts): MemberFacts[] {
-  return members.filter(({ name, address }) =>
-    table?.length ? table.some((row) => sameAddress(row.address, address)) : name !== '',
-  );
-}
-
 /** The address of a leader that some member has just talked to, unless that leader is known to have failed. */
 function leaderOf(facts: Facts): string | undefined {
   const hasFailed = (address: string) => {
@@ -172,6 +167,7 @@ function describeMember(
     name,
     address,
     role: node?.role ?? row?.role ?? '',
+    ...(isWitness(facts, member) && { witness: true }),
     ...statusOf(facts, member),
     ...known,
     schema_version: (report ?? row)?.schema_external_version ?? null,
