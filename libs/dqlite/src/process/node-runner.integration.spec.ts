@@ -28,7 +28,7 @@ async function startNode(id: bigint) {
   return { runner, id, address };
 }
 
-async function threeVoters() {
+async function startVoters() {
   const nodes = [await startNode(BOOTSTRAP_ID), await startNode(2n), await startNode(3n)] as const;
   const leader = await leaderOf([nodes[0].address]);
   onTestFinished(() => leader.close());
@@ -55,7 +55,7 @@ async function replace({ runner, address }: Node, accept: (socket: Socket) => vo
 }
 
 it('passes leadership through all voters in turn', async () => {
-  const nodes = await threeVoters();
+  const nodes = await startVoters();
   const leaders: string[] = [];
 
   for (const { runner } of nodes) {
@@ -67,7 +67,7 @@ it('passes leadership through all voters in turn', async () => {
 });
 
 it('skips a voter that does not respond', async () => {
-  const [first, second, third] = await threeVoters();
+  const [first, second, third] = await startVoters();
   await replace(second, (socket) => socket.resume());
 
   await first.runner.giveUpLeadership(STILL_HUNG);
@@ -76,7 +76,7 @@ it('skips a voter that does not respond', async () => {
 });
 
 it('tries the next voter if one responds to clients but receives no Raft messages', async () => {
-  const [first, second, third] = await threeVoters();
+  const [first, second, third] = await startVoters();
   await replace(second, function accept(socket) {
     const head: Buffer | null = socket.read(TYPE_OFFSET + 1);
     if (head === null) return void socket.once('readable', () => accept(socket));
@@ -92,7 +92,7 @@ it('tries the next voter if one responds to clients but receives no Raft message
 });
 
 it('remains the leader if the application has responded meanwhile', async () => {
-  const nodes = await threeVoters();
+  const nodes = await startVoters();
 
   await nodes[0].runner.giveUpLeadership(AbortSignal.abort());
 

@@ -39,6 +39,34 @@ describe('the options of a daemon', () => {
     });
   });
 
+  it('read the layout from the environment, unless the options have it', () => {
+    const environment = {
+      MICROCLUSTER_VOTERS: ' 5\r',
+      MICROCLUSTER_WITNESS: 'Yes',
+      MICROCLUSTER_FAILURE_DOMAIN: '02',
+    };
+    const options = { voters: 7, witness: false, failureDomain: 0 };
+    expect(parseDaemonArgs(good, environment)).toMatchObject({
+      voters: 5,
+      witness: true,
+      failureDomain: 2n,
+    });
+    expect(parseDaemonArgs({ ...good, ...options }, environment)).toMatchObject({
+      ...options,
+      failureDomain: 0n,
+    });
+  });
+
+  it.each([
+    ['MICROCLUSTER_VOTERS', '4', 'It must be 3, 5 or 7'],
+    ['MICROCLUSTER_WITNESS', 'c3', 'It must be 1 or 0'],
+    ['MICROCLUSTER_FAILURE_DOMAIN', 'rack-a', 'It must be a whole number from 0'],
+  ])('reject %s=%s', (name, value, advice) => {
+    expect(() => parseDaemonArgs(good, { [name]: value })).toThrow(
+      `${name} is "${value}". ${advice}`,
+    );
+  });
+
   it('fall back to the environment only if they are missing', () => {
     const environment = { STATE_DIR: '/a', SOCKET_GROUP: 'lxd', MICROCLUSTER_ENGINE: 'sqlite' };
     expect(parseDaemonArgs({ version: '1' }, environment)).toMatchObject({
@@ -85,6 +113,8 @@ describe('the options of a daemon', () => {
     [{ heartbeatIntervalMs: 0.5 }, /^heartbeatIntervalMs must be a whole number/],
     [{ engine: 'postgres' }, /^engine must be 'dqlite' or 'sqlite'$/],
     [{ networkLatencyMs: 0 }, /^networkLatencyMs must be at least 1 ms$/],
+    [{ voters: 4 }, /^voters must be 3, 5 or 7$/],
+    [{ witness: 'yes' }, /^witness must be true or false$/],
     [{ failureDomain: -1 }, /^failureDomain must be a whole number from 0$/],
     [{ failureDomain: -0.5 }, /^failureDomain must be a whole number from 0$/],
     [{ drainConnectionsTimeout: -1 }, /^drainConnectionsTimeout must be at least 0 ms$/],

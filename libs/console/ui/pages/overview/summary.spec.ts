@@ -13,7 +13,7 @@ const responds = ({ status }) => !['offline', 'unreachable'].includes(status);
 /** The overview of `n1`. `states` has one word of `STATES` per member, and the voters come first. */
 function overviewOf(
   states: string,
-  { voters = 3, leader = 'n1', severity = '', check = 'disk' } = {},
+  { voters = 3, leader = 'n1', witness = '', severity = '', check = 'disk' } = {},
 ) {
   const members = states.split(' ').map((state, at) => ({
     name: `n${at + 1}`,
@@ -21,6 +21,7 @@ function overviewOf(
     status: state === 'failed' ? 'waiting' : state,
     detail: 'Database is still starting',
     activity: state,
+    witness: witness === `n${at + 1}`,
   }));
   const reached = members.slice(0, voters).filter(responds).length;
   const needed = Math.floor(voters / 2) + 1;
@@ -55,6 +56,10 @@ describe('the headline', () => {
     ['online', { voters: 1 }, 'info: 1 of 1 member online. The next failure stops the cluster.'],
     ['online online', { voters: 1 }, 'info: 2 of 2 members online. A voter failure stops the cluster.'],
     ['online online online', {}, 'good: 3 of 3 members online. One more can fail.'],
+    ['online online online online online', { voters: 5 }, 'good: 5 of 5 members online. Two more can fail.'],
+    ['online online online', { witness: 'n3' }, 'good: 3 of 3 members online. One more can fail.'],
+    ['online starting online', { witness: 'n3' }, 'warning: 2 of 3 members serving. If n1 stops, the application is down.'],
+    ['starting starting online', { witness: 'n3' }, 'critical: 1 of 3 members serving. The application is unavailable.'],
     ['online online online', { severity: 'info' }, 'good: 3 of 3 members online. One more can fail.'],
     ['online online online', { severity: 'warning' }, 'warning: 3 of 3 members online. One more can fail.'],
     ['online online online', { severity: 'critical' }, 'critical: 3 of 3 members online. Fix 1 critical problem.'],

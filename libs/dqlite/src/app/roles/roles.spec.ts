@@ -76,6 +76,36 @@ describe('adjust, with a target of five voters', () => {
   });
 });
 
+describe('five voters', () => {
+  const five = { voters: 5, standBys: 3 };
+
+  it.each([
+    ['v1 v2 v3 s4', 'nothing', 'four members have three voters'],
+    ['v1 v2 v3 v4', 'spare<-4,3,2', 'a fourth voter is demoted'],
+    ['v1 v2 v3 s4 p5-', 'nothing', 'an offline fifth member does not count'],
+    ['v1 v2 v3 v4- v5-', 'nothing', 'offline voters without a replacement keep their roles'],
+    ['v1@1 v2@1 v3@1 v4@2 v5@3 s6@2 s7@1', 'voter<-6', 'no domain keeps three of five voters'],
+    ['v1@1 v2@1 v3@2 v4@2 v5@3 s6@3', 'nothing', 'an even spread is left alone'],
+  ])('adjusts %s: %s (%s)', (text, expected) => {
+    expect(stepText(decideAdjust(members(text), 1n, five))).toBe(expected);
+  });
+
+  it.each([
+    ['v1 v2 v3 p9', ['stand-by<-9']],
+    ['v1 v2 v3 s4 p9', ['voter<-4', 'voter<-9']],
+    ['v1 v2 v3 v4 p9', ['voter<-9']],
+  ])('lets node 9 of %s request %j', (text, expected) => {
+    expect(decideAssume(members(text), 9n, five).map(stepText)).toEqual(expected);
+  });
+
+  it.each([
+    ['v1 v2 v3 v4 v5 s6', 'promote'],
+    ['v1 v2 v3 v4 v5', 'demote'],
+  ])('begins the removal of node 2 from %s with: %s', (text, kind) => {
+    expect(decideRemoval(members(text), 2n, 1n, 5).kind).toBe(kind);
+  });
+});
+
 describe('assume, by node 9', () => {
   it.each([
     ['p9', [], 'alone'],

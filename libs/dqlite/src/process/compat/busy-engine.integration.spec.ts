@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readVote } from '../../native/raft-vote.js';
-import { threeVoters } from './voters.fixture.js';
+import { startVoters } from './voters.fixture.js';
 
 it.each([
   [
@@ -16,7 +16,7 @@ it.each([
     201n,
   ],
 ])('keeps its leadership while %s longer than an election timeout', async (_what, rows, count) => {
-  const { client, leader } = await threeVoters(60);
+  const { client, leader } = await startVoters(60);
   await client.exec('INSERT INTO t VALUES (0)');
   const { term } = await readVote(leader.directory);
 

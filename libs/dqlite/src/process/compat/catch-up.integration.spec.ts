@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { timeLimit } from '../../time-limit.js';
-import { threeVoters } from './voters.fixture.js';
+import { startVoters } from './voters.fixture.js';
 
 const TIMEOUT_MS = 60_000;
 
 it.each([0, 100])(
   'waits until a restarted follower has stored %i missed writes',
   async (writes) => {
-    const { leader, others, client } = await threeVoters(200);
+    const { leader, others, client } = await startVoters(200);
     const [follower] = others;
     follower.process.suspend();
     await expect.poll(() => follower.process.status).toBe('restarting');
@@ -29,7 +29,7 @@ it.each([0, 100])(
 );
 
 it('does not wait for entries that no leader sends', async () => {
-  const { leader, others } = await threeVoters(200);
+  const { leader, others } = await startVoters(200);
   const [follower, other] = others;
   await Promise.all([leader.host.stop(), other.host.stop()]);
   await follower.process.restart({}, timeLimit(TIMEOUT_MS));

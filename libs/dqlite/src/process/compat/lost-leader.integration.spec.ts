@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
 import { readVote } from '../../native/raft-vote.js';
-import { clientOf, freeze, unfreeze, threeVoters, type Voter } from './voters.fixture.js';
+import { clientOf, freeze, unfreeze, startVoters, type Voter } from './voters.fixture.js';
 
 const LATENCY_MS = 1_000;
 /** Raft starts no election by itself before this timeout. */
@@ -13,7 +13,7 @@ it.each([
   ['the database process of the leader', false],
   ['the whole leader', true],
 ])('elects another leader immediately when %s has exited', async (_what, isWhole) => {
-  const { leader, others } = await threeVoters(LATENCY_MS);
+  const { leader, others } = await startVoters(LATENCY_MS);
   const killedAt = performance.now();
   if (isWhole) leader.server.close();
   leader.process.suspend();
@@ -32,7 +32,7 @@ it.each([
 ])(
   'elects the voter with the newer log if the first candidate has an older one and the leader has %s',
   async (_what, lose) => {
-    const { client, leader, others } = await threeVoters(LATENCY_MS);
+    const { client, leader, others } = await startVoters(LATENCY_MS);
     const [first, second] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
     if (first === undefined || second === undefined) throw new Error('no members');
     // More data than the buffers between the leader and a frozen follower can hold.
@@ -55,8 +55,25 @@ it.each([
   },
 );
 
+it('elects the second candidate of five voters if the first has exited with the leader', async () => {
+  const { leader, others } = await startVoters(LATENCY_MS, 5);
+  const [first, second] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
+  const { term } = await readVote(second.directory);
+  for (const { server, process } of [first, leader]) {
+    server.close();
+    process.suspend();
+  }
+
+  const reader = await clientOf(second);
+  await eventually(
+    'the second to lead',
+    async () => (await reader.leader()).address === second.address,
+  );
+  expect((await readVote(second.directory)).term).toBe(term + 1n);
+});
+
 it('keeps a leader that has only closed its connections', async () => {
-  const { client, leader, identities } = await threeVoters(LATENCY_MS);
+  const { client, leader, identities } = await startVoters(LATENCY_MS);
   const vote = await readVote(leader.directory);
   const before = leader.seen.raw;
 
@@ -70,7 +87,7 @@ it('keeps a leader that has only closed its connections', async () => {
 });
 
 it('keeps a leader that only one voter cannot reach', async () => {
-  const { client, leader, others, identities } = await threeVoters(300);
+  const { client, leader, others, identities } = await startVoters(300);
   // The first candidate polls immediately. The second waits so long that Raft's timeout can expire first.
   const [isolated, other] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
   if (isolated === undefined || other === undefined) throw new Error('no members');

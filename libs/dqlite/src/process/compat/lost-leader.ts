@@ -117,11 +117,11 @@ export class LeaderMonitor {
     const earlier = candidates.slice(0, candidates.indexOf(address));
     let turn = earlier.length;
     // Skip the turns of candidates that have failed with the leader. Three voters would have no majority then.
-    for (const other of candidates.length > 2 ? earlier : []) {
-      void this.#probe({ address: other }).then((result) => {
-        if (result === 'refused' || result === 'unreachable') turn -= 1;
-      });
-    }
+    const skipIfDown = async (other: string): Promise<void> => {
+      const result = await this.#probe({ address: other });
+      if (result === 'refused' || result === 'unreachable') turn -= 1;
+    };
+    if (candidates.length > 2) for (const other of earlier) void skipIfDown(other);
     let probe = await this.#probe(leader);
     const startedAt = performance.now();
     let before = await readVote(directory);

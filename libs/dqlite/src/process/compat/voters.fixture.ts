@@ -1,4 +1,4 @@
-/** Three voters in tunnel mode, each with a separate database process. */
+/** Voters in tunnel mode, each with a separate database process. */
 import { afterEach } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
 import { RawClient } from '../../native/raw-client.fixture.js';
@@ -53,15 +53,18 @@ export async function clientOf(voter: Voter): Promise<RawClient> {
  * Starts the voters, which are stopped after the test. The first is the leader and has a table `t (a)`. `client` is
  * connected to it.
  */
-export async function threeVoters(networkLatencyMs: number): Promise<{
+export async function startVoters(
+  networkLatencyMs: number,
+  count = 3,
+): Promise<{
   readonly leader: Voter;
   readonly others: readonly Voter[];
   readonly client: RawClient;
   readonly identities: readonly TlsIdentity[];
 }> {
   const cluster = clusterIdentity();
-  const identities = ['one', 'two', 'three', 'extra'].map(selfSigned);
-  for (const [at, identity] of identities.slice(0, 3).entries()) {
+  const identities = Array.from({ length: count + 1 }, (_, at) => selfSigned(`member${at}`));
+  for (const [at, identity] of identities.slice(0, count).entries()) {
     const host = new DqliteProcess();
     const member = await startMember(host, cluster, identities, identity, {
       networkLatencyMs,

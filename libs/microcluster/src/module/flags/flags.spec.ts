@@ -30,6 +30,20 @@ describe('the standard flags', () => {
     });
   });
 
+  it('configure the layout', () => {
+    const { options } = read('--voters 5 --witness --failure-domain 0');
+    expect(options).toEqual({ voters: 5, witness: true, failureDomain: 0 });
+    expect(read('--voters 4').err).toContain("value '4' is invalid. It must be 3, 5 or 7.");
+  });
+
+  it("yield to the program's own flag of the same name", () => {
+    const { values, settings } = parseInvocation(
+      { options: { '-f, --failure-domain <name>': 'the rack' } },
+      { argv: ['notes', '--failure-domain', 'rack-a'], environment: {} },
+    );
+    expect([values.failureDomain, settings]).toEqual(['rack-a', []]);
+  });
+
   it('configure addresses and unattended formation', () => {
     const { options } = read(
       '--address n1:8443 --listen-address 0.0.0.0:443 --name n1 --founders n1=n1:8443 --secret-file /s --join-only',

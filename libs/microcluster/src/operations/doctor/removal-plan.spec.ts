@@ -63,6 +63,19 @@ describe('a removal plan', () => {
     expect(() => planRemoval([member(1)], 'c9', undefined)).toThrow('There is no member "c9"');
   });
 
+  it('follows a setting of five voters', () => {
+    const five = [1, 2, 3, 4, 5].map((number) => member(number));
+    expect(planRemoval([...five, member(6, 'stand-by')], 'c2', undefined, 5).after.voters).toBe(5);
+    const { steps, after } = planRemoval(five, 'c2', undefined, 5);
+    expect(steps).toContain('One voter is demoted, because a cluster of 4 members has 3 voters.');
+    expect(after.voters).toBe(3);
+  });
+
+  it('warns if only a witness would remain', () => {
+    const members = [member(1), { ...member(2, 'spare'), isWitness: true }];
+    expect(planRemoval(members, 'c1', undefined).warnings.at(-1)).toMatch(/only witnesses remain/);
+  });
+
   it('never plans more voters than members, and never promotes beyond three voters', () => {
     const role = fc.constantFrom('voter', 'stand-by', 'spare', 'PENDING', '');
     const members = fc
