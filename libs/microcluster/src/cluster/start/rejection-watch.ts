@@ -33,8 +33,8 @@ export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSigna
   for (let agreed = 0; agreed < REQUIRED_CHECKS;) {
     const pauseMs = agreed === 0 ? scaledMs(PAUSE, 300, peers.others().length) : PAUSE;
     await pause(pauseMs, undefined, { signal });
-    const witness = peers.others().filter((_, at, all) => at === turn % all.length);
-    const [verdict] = await verdictsOf(deps, witness, signal);
+    const asked = peers.others().filter((_, at, all) => at === turn % all.length);
+    const [verdict] = await verdictsOf(deps, asked, signal);
     if (verdict === 'unclear') turn += 1;
     agreed = verdict === 'rejects' && (await isRemoved(deps, signal)) ? agreed + 1 : 0;
   }
