@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseOptions, USAGE } from './arguments.js';
+import { LAYOUTS } from './layouts.js';
 
 describe('the command line', () => {
   it('parses all options', () => {
@@ -25,6 +26,17 @@ describe('the command line', () => {
     expect(parseOptions(['--throughout', 'flood'])).toMatch(/--throughout: there is no fault/);
   });
 
+  it.each([
+    ['five-voters', { members: 5, voters: 5 }],
+    ['witness', { members: 3, witness: 2 }],
+    ['two-sites', { members: 5, voters: 5, witness: 4, domains: [1, 1, 2, 2, 3] }],
+  ])('accepts the layout %s with its faults', (name, layout) => {
+    const faults = LAYOUTS[name]?.survives ?? [];
+    expect(faults).toContain('crash-minority');
+    const options = parseOptions(['--layout', name, '--faults', faults.join()]);
+    expect(options).toMatchObject({ ...layout, faults });
+  });
+
   it('picks a random seed that --seed accepts', () => {
     const options = parseOptions([]);
     if (typeof options === 'string') throw new Error(options);
@@ -34,6 +46,9 @@ describe('the command line', () => {
   it.each([
     [['--members', '4'], /odd/],
     [['--members', 'many'], /number from 3 to 7/],
+    [['--layout', 'ring'], /--layout must be one of five-voters, witness, two-sites/],
+    [['--layout', 'witness', '--members', '5'], /leave out --members/],
+    [['--layout', 'five-voters', '--faults', 'elect-witness'], /no fault 'elect-witness' in this/],
     [['--workload', 'stack'], /register, lists, bank, set, schedule, locks, queue/],
     [['--faults', 'flood'], /no fault 'flood'/],
     [['--network', 'tokenring'], /namespaces/],

@@ -1,7 +1,8 @@
 /** Parses the command line of `npm run test:faults`. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { FAULTS, ROLLING_UPGRADE } from './nemesis/faults/index.js';
+import { LAYOUTS, type Layout } from './layouts.js';
+import { FAULTS, faultsIn, MINORITY_FAULTS, ROLLING_UPGRADE } from './nemesis/faults/index.js';
 import type { RunOptions } from './run.js';
 import { isWorkloadName, WORKLOAD_NAMES } from './workloads/index.js';
 
@@ -15,6 +16,8 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --seed N          repeat the run with this seed (default: random)
   --minutes N       minutes of load and faults (default 10)
   --members N       3, 5 (with stand-bys) or 7 (also with a spare) (default 3)
+  --layout NAME     instead of --members: ${Object.keys(LAYOUTS).join(', ')} (default: three voters and no witness)
+                    the layouts add faults from ${MINORITY_FAULTS.map(({ name }) => name).join(', ')}
   --workload NAMES  comma-separated, from ${WORKLOAD_NAMES.join(', ')} (default: all)
   --clients N       clients of each workload at each member, 1 to 100 (default 1)
   --faults NAMES    comma-separated, from ${FAULTS.map(({ name }) => name).join(', ')} (default: all)
@@ -41,7 +44,8 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
       help: { type: 'boolean', short: 'h' },
       seed: { type: 'string' },
       minutes: { type: 'string', default: '10' },
-      members: { type: 'string', default: '3' },
+      members: { type: 'string' },
+      layout: { type: 'string' },
       workload: { type: 'string', default: WORKLOAD_NAMES.join() },
       clients: { type: 'string', default: '1' },
       faults: { type: 'string' },
@@ -55,8 +59,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   if (values.help === true) return USAGE;
   const network = NETWORKS.find((kind) => kind === values.network);
   if (network === undefined) throw new Error(`--network must be one of ${NETWORKS.join(', ')}`);
-  const members = number('--members', values.members, 3, 7);
-  if (members % 2 !== 1) throw new Error('--members must be odd: 3, 5 or 7');
+  const layout = layoutOf(values.layout, values.members);
   const workloads = values.workload.split(',').filter(isWorkloadName);
   if (workloads.length !== values.workload.split(',').length) {
     throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);
@@ -69,7 +72,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   return {
     seed,
     durationMs,
-    members,
+    ...layout,
     spares: 2,
     workloads,
     clients: number('--clients', values.clients, 1, 100),
@@ -77,10 +80,15 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
     diskMiB: DISK_MIB,
     leaderKills: number('--kills', values.kills, 0, 1000),
     leaderCuts: number('--cuts', values.cuts, 0, 1000),
-    ...(values.faults !== undefined && { faults: faultNames('--faults', values.faults) }),
+    ...(values.faults !== undefined && { faults: faultNames('--faults', values.faults, layout) }),
     ...(values.throughout !== undefined && {
       steps: [
-        { faults: faultNames('--throughout', values.throughout), durationMs, pauseMs: 0, seed },
+        {
+          faults: faultNames('--throughout', values.throughout, layout),
+          durationMs,
+          pauseMs: 0,
+          seed,
+        },
       ],
     }),
     ...(values['upgrade-to'] === undefined
@@ -89,11 +97,24 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   };
 }
 
-function faultNames(flag: string, text: string): string[] {
+function layoutOf(name: string | undefined, size: string | undefined): Layout {
+  if (name === undefined) {
+    const members = number('--members', size ?? '3', 3, 7);
+    if (members % 2 !== 1) throw new Error('--members must be odd: 3, 5 or 7');
+    return { members };
+  }
+  if (size !== undefined) throw new Error('--layout sets the members, so leave out --members');
+  const layout = Object.hasOwn(LAYOUTS, name) ? LAYOUTS[name] : undefined;
+  if (!layout) throw new Error(`--layout must be one of ${Object.keys(LAYOUTS).join(', ')}`);
+  return layout;
+}
+
+function faultNames(flag: string, text: string, layout: Layout): string[] {
   const names = text.split(',').filter((it) => it !== '');
-  const known = new Set([...FAULTS.map(({ name }) => name), ROLLING_UPGRADE]);
+  const known = new Set([...faultsIn(layout).map(({ name }) => name), ROLLING_UPGRADE]);
   const unknown = names.find((name) => !known.has(name));
-  if (unknown !== undefined) throw new Error(`${flag}: there is no fault '${unknown}'`);
+  if (unknown !== undefined)
+    throw new Error(`${flag}: there is no fault '${unknown}' in this layout`);
   return names;
 }
 

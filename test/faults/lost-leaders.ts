@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../support/eventually.js';
 import type { FaultCluster } from './cluster/fault-cluster.js';
 import type { Member } from './cluster/member.js';
-import { Session } from './workloads/index.js';
+import { Session } from './workloads/session.js';
 
 const TIMEOUT_MS = 60_000;
 /**
@@ -47,14 +47,14 @@ export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<num
   await cluster.settled();
   await pause(REPLAY_MS);
   const leader = await cluster.leader();
-  const survivors = cluster.members.filter((member) => member !== leader);
+  const survivors = cluster.serving.filter((member) => member !== leader);
   // Open the connections and prepare the statements first, as they would be under load.
-  await Promise.all(survivors.map((member) => write(new Session(-1, member))));
+  await Promise.all(survivors.map(writeThrough));
   const bringBack = await lose(leader, cluster);
   const lostAt = performance.now();
   try {
     await eventually('a survivor to accept a write', TIMEOUT_MS, () =>
-      Promise.any(survivors.map((member) => write(new Session(-1, member)))),
+      Promise.any(survivors.map(writeThrough)),
     );
     return performance.now() - lostAt;
   } finally {
@@ -62,9 +62,14 @@ export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<num
   }
 }
 
-async function write(session: Session): Promise<void> {
-  const key = `probe ${session.member.host}`;
+/** Writes a new value to a key that no workload uses. Throws unless the member acknowledges it. */
+export async function writeThrough(member: Member): Promise<void> {
+  const key = `probe ${member.host}`;
   nextValue += 1;
-  const reply = await session.request('register', { kind: 'write', key, value: nextValue });
+  const reply = await new Session(-1, member).request('register', {
+    kind: 'write',
+    key,
+    value: nextValue,
+  });
   if (reply.outcome !== 'ok') throw new Error(reply.reason);
 }

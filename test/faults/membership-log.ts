@@ -7,7 +7,7 @@ import type {
   MembershipHistory,
   MembershipRecords,
   TokenUse,
-  WitnessedJoin,
+  ObservedJoin,
 } from './checkers/membership.js';
 import type { FaultCluster } from './cluster/fault-cluster.js';
 import type { Member } from './cluster/member.js';
@@ -17,7 +17,7 @@ const rows = z.array(z.object({ name: z.string(), address: z.string() }));
 
 export class MembershipLog {
   private readonly tokenUses: TokenUse[] = [];
-  private readonly joins: WitnessedJoin[] = [];
+  private readonly joins: ObservedJoin[] = [];
   private readonly names = new Map<Member, string>();
 
   constructor(private readonly cluster: FaultCluster) {}
@@ -40,18 +40,18 @@ export class MembershipLog {
     this.cluster.joined.add(member);
   }
 
-  /** Joins a member while all others are up. Each of them must be notified within a minute. */
-  async joinWitnessed(member: Member): Promise<void> {
-    const witnesses = this.cluster.members.map(({ name }) => name);
+  /** Joins a member while all others are up. Each serving member must be notified within a minute. */
+  async joinObserved(member: Member): Promise<void> {
+    const observers = this.cluster.serving.map(({ name }) => name);
     await member.daemon.start();
     await this.join(member, await this.cluster.token(member.name));
-    this.joins.push({ member: member.name, witnesses });
+    this.joins.push({ member: member.name, observers });
     // A timeout here is not an error: the checker decides whether all members were notified.
     await eventually('all members to be notified', NOTIFICATION_TIMEOUT_MS, async () => {
       const notified = (await this.cluster.hookRuns()).filter(
         ({ hook, about }) => hook === 'newMember' && about === member.name,
       );
-      if (notified.length < witnesses.length) throw new Error(`${notified.length} were notified`);
+      if (notified.length < observers.length) throw new Error(`${notified.length} were notified`);
     }).catch(() => undefined);
   }
 

@@ -2,17 +2,19 @@
 import { join } from 'node:path';
 import { eventually } from '../support/eventually.js';
 import { checkElections } from './checkers/elections.js';
+import { checkLayout } from './checkers/layout.js';
 import { checkMembership } from './checkers/membership.js';
 import { checkSchema } from './checkers/schema.js';
 import type { Verdict } from './checkers/violation.js';
 import { Clients } from './clients.js';
 import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.js';
+import { LayoutProbes } from './layout-probes.js';
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
 import {
   BOOT_WITH_WRONG_CLOCKS,
   DELAY_REPLICATION,
-  FAULTS,
+  faultsIn,
   PARTITION_ALL,
   rollingUpgrade,
   SKEW_CLOCKS,
@@ -46,6 +48,9 @@ const OPENING_STEPS = [
   { faults: [STEP_CLOCKS.name], durationMs: 12_000, pauseMs: 1_000 },
   { faults: [BOOT_WITH_WRONG_CLOCKS.name], durationMs: 20_000, pauseMs: 1_000 },
 ];
+
+/** The steps for the layout's own faults follow them. These outlast a failover and the services' leases. */
+const LAYOUT_STEP = { durationMs: 10_000, pauseMs: 1_000 };
 
 export interface RunOptions extends FaultClusterOptions {
   readonly seed: number;
@@ -97,15 +102,25 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   );
   const membership = new MembershipLog(cluster);
   const faults = faultsOf(options);
-  const founders = [...cluster.members];
+  const founders = cluster.serving;
   const recovered = (since: number): Promise<void> =>
-    eventually('every member to serve requests again', RECOVERY_TIMEOUT_MS, () => {
+    eventually('every member to serve requests again', RECOVERY_TIMEOUT_MS, async () => {
       for (const { host, name } of founders) {
         const last = Math.max(...workloads.map((workload) => workload.lastSuccess(host)));
         if (last < since) throw new Error(`${name} does not`);
       }
+      for (const witness of cluster.witnesses) await witness.nodes();
     });
-  const nemesis = new Nemesis({ ...options, cluster, membership, faults, clock, recovered });
+  const probes = new LayoutProbes(cluster, clock);
+  const nemesis = new Nemesis({
+    ...options,
+    cluster,
+    membership,
+    probes,
+    faults,
+    clock,
+    recovered,
+  });
   const schemas = new SchemaWatch(cluster, clock);
   const unavailabilityMs: number[] = [];
   const cutOffMs: number[] = [];
@@ -129,7 +144,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     const reconciled = workloads.filter(({ name }) => name === 'changes');
     if (options.upgradesReconciler && reconciled.length > 0 && options.signal?.aborted !== true) {
       options.log('rolling upgrade of the reconciler');
-      await underLoad(new Clients(cluster.members, reconciled, random), () =>
+      await underLoad(new Clients(cluster.serving, reconciled, random), () =>
         upgradeMembers(cluster.members, cluster, NEXT_RECONCILER),
       );
       await finalReads(cluster, reconciled);
@@ -150,7 +165,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     }
     await cluster.settled();
     const [spare] = cluster.spares;
-    if (spare && options.signal?.aborted !== true) await membership.joinWitnessed(spare);
+    if (spare && options.signal?.aborted !== true) await membership.joinObserved(spare);
     membershipVerdict = checkMembership(await membership.history());
   } catch (error) {
     failure = explain(error);
@@ -160,7 +175,9 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     await schemas.stop();
   }
   const happened = nemesis.injected.filter(({ skipped }) => skipped.length === 0);
-  const reports = workloads.map((workload) => reportOf(workload, workload.check(happened)));
+  const reports = workloads.map((workload) =>
+    reportOf(workload, workload.check(happened, options)),
+  );
   reports.push(
     reportOf(
       { name: 'schema', counts: { ok: schemas.observations.length, failed: 0, unknown: 0 } },
@@ -169,6 +186,16 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   );
   const steps = { ok: happened.length, failed: 0, unknown: 0 };
   reports.push(reportOf({ name: 'elections', counts: steps }, checkElections(happened)));
+  if (options.survives !== undefined) {
+    const failed = probes.probes.filter((probe) => probe.failure !== undefined).length;
+    const counts = { ok: probes.probes.length - failed, failed, unknown: 0 };
+    const verdict = checkLayout({
+      probes: probes.probes,
+      required: failure === undefined ? requiredFaults(options) : [],
+      witnessExecutions: cluster.witnesses.flatMap((witness) => witness.executions()),
+    });
+    reports.push(reportOf({ name: 'layout', counts }, verdict));
+  }
   if (membershipVerdict !== undefined) {
     const counts = { ok: cluster.all.length, failed: 0, unknown: 0 };
     reports.push(reportOf({ name: 'membership', counts }, membershipVerdict));
@@ -193,8 +220,17 @@ function gapsBetween(times: readonly number[]): WriteGap[] {
   return sorted.map((at, index) => ({ at, durationMs: (sorted[index + 1] ?? at) - at }));
 }
 
-function faultsOf({ upgradeTo, faults }: RunOptions): Fault[] {
-  const all = upgradeTo === undefined ? FAULTS : [...FAULTS, rollingUpgrade(upgradeTo)];
+/** The layout's faults with which the run begins. */
+function requiredFaults({ survives = [], faults, steps }: RunOptions): readonly string[] {
+  return steps ? [] : survives.filter((name) => faults?.includes(name) ?? true);
+}
+
+function faultsOf(options: RunOptions): Fault[] {
+  const { upgradeTo, faults } = options;
+  const all = [
+    ...faultsIn(options),
+    ...(upgradeTo === undefined ? [] : [rollingUpgrade(upgradeTo)]),
+  ];
   return all.filter(({ name }) => faults?.includes(name) ?? true);
 }
 
@@ -217,6 +253,9 @@ async function inject(
   for (const step of options.steps ? [] : OPENING_STEPS) {
     if (!step.faults.every((name) => names.includes(name))) continue;
     await nemesis.carryOut({ ...step, seed: options.seed }, signal);
+  }
+  for (const name of requiredFaults(options)) {
+    await nemesis.carryOut({ ...LAYOUT_STEP, faults: [name], seed: options.seed }, signal);
   }
   // Many faults need a leader in order to begin, and would wait for one until their timeout.
   const steps = options.steps ?? schedule(random.fork('schedule'), names, PARTITION_ALL.name);
@@ -244,7 +283,7 @@ async function restoreUnderLoad(
   };
   for (const round of [1, 2]) {
     log(`restore ${round}`);
-    await underLoad(new Clients(cluster.members, workloads, random), async () => {
+    await underLoad(new Clients(cluster.serving, workloads, random), async () => {
       await perform(OPERATIONS_PER_RESTORE);
       await cluster.restore(file);
       await perform(round * round * OPERATIONS_PER_RESTORE);
@@ -253,10 +292,10 @@ async function restoreUnderLoad(
   }
 }
 
-/** Reads all data one last time through every member. */
+/** Reads all data one last time through every serving member. */
 async function finalReads(cluster: FaultCluster, workloads: readonly Workload[]): Promise<void> {
   for (const workload of workloads) {
-    for (const member of cluster.members) {
+    for (const member of cluster.serving) {
       await eventually(`${workload.name} to be read at ${member.name}`, RECOVERY_TIMEOUT_MS, () =>
         workload.finish(new Session(-1, member)),
       );

@@ -40,6 +40,7 @@ export class SchemaWatch {
           'the schema versions',
           (member) => member.request('GET', '/1.0/workload/schema'),
           TIMEOUT_MS,
+          this.cluster.serving,
         );
         this.observations.push({ at: this.clock(), ...sample.parse(seen) });
       } catch (error) {

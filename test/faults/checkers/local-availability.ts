@@ -1,24 +1,28 @@
 /** Checks that members answer from their own copies, also without a quorum, and that replication continues meanwhile. */
 import { describeOperation, successful, type LocalOperation } from '../history/local-reads.js';
+import { quorumOf, type Layout } from '../layouts.js';
 import type { Span } from './real-time.js';
 import type { Verdict, Violation } from './violation.js';
 
 /**
- * A majority of the three voters. It has stored every committed entry, and includes a follower. Any other member may have
- * acknowledged an entry that has not reached it, and then needs the leader.
+ * Requires reads from a majority of the voters. It has stored every committed entry, and includes a follower. Any other
+ * member may have acknowledged an entry that has not reached it, and then needs the leader.
+ *
+ * @param outages the periods in which no member reached another, and no other fault was in effect
  */
-const MAJORITY = 2;
-
-/** @param outages the periods in which no member reached another, and no other fault was in effect */
 export function checkLocalAvailability(
   history: readonly LocalOperation[],
   outages: readonly Span[],
+  layout: Layout,
 ): Verdict {
+  const majority = quorumOf(layout);
+  // The majority that has stored the last entry before an outage may include the witness, which has no clients.
+  const readers = layout.witness === undefined ? majority : majority - 1;
   const reads = successful(history, 'read');
   const fromCopy = reads.filter(({ result }) => result.source === 'copy');
   const probes = successful(history, 'probe').filter(({ result }) => result.source === 'copy');
   const violations = [
-    ...outages.flatMap((outage) => checkOutage(history, outage)),
+    ...outages.flatMap((outage) => checkOutage(history, outage, readers)),
     ...each(
       'an open read held up replication',
       probes.filter(({ result }) => result.stall !== undefined),
@@ -26,9 +30,9 @@ export function checkLocalAvailability(
     ...each('a read failed with an unexpected error', history.filter(hasUnexpectedError)),
   ];
   const isFinished = successful(history, 'log').length > 0;
-  if (isFinished && Math.min(hostsOf(fromCopy).size, hostsOf(probes).size) < MAJORITY) {
+  if (isFinished && Math.min(hostsOf(fromCopy).size, hostsOf(probes).size) < majority) {
     violations.push({
-      what: `fewer than ${MAJORITY} members read from their own copies`,
+      what: `fewer than ${majority} members read from their own copies`,
       evidence: ["Only the pinned engine can. On another build, leave 'local' out of --workload."],
     });
   }
@@ -49,20 +53,24 @@ export function checkLocalAvailability(
 }
 
 /** A member keeps reading if none of its unbounded reads fails, and one succeeds in the second half of the outage. */
-function checkOutage(history: readonly LocalOperation[], outage: Span): Violation[] {
+function checkOutage(
+  history: readonly LocalOperation[],
+  outage: Span,
+  readers: number,
+): Violation[] {
   const reads = history.filter(
     (it) => it.call.kind === 'read' && it.call.maxStalenessMs === Infinity && isWithin(it, outage),
   );
   const failures = reads.filter(({ outcome }) => outcome !== 'ok');
   const reading = hostsOf(reads.filter(({ began }) => began > (outage.began + outage.ended) / 2));
   for (const { call } of failures) reading.delete(call.host);
-  if (reading.size >= MAJORITY) return [];
+  if (reading.size >= readers) return [];
   const firstFailures = new Map(failures.toReversed().map((it) => [it.call.host, it]));
   const evidence = [
     `${reading.size} did from ${outage.began.toFixed(1)} to ${outage.ended.toFixed(1)} ms`,
     ...[...firstFailures.values()].map(describeOperation),
   ];
-  return [{ what: `fewer than ${MAJORITY} members kept reading without a quorum`, evidence }];
+  return [{ what: `fewer than ${readers} members kept reading without a quorum`, evidence }];
 }
 
 /** A response with an HTTP status and a code that no fault explains. Pages of two snapshots can cause `CORRUPT`. */

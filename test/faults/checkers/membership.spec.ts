@@ -10,7 +10,7 @@ const QUIET: MembershipHistory = {
     ...hooks('c2', 'start', 'preInit', 'preJoin', 'postJoin', 'start'),
     { member: 'c1', hook: 'newMember', about: 'c2' },
   ],
-  joins: [{ member: 'c2', witnesses: ['c1'] }],
+  joins: [{ member: 'c2', observers: ['c1'] }],
 };
 
 function hooks(member: string, ...names: string[]): HookRun[] {
@@ -77,9 +77,9 @@ describe('a history of membership is rejected', () => {
       { hooks: hooks('c2', 'start', 'preInit', 'preJoin', 'postJoin', 'postJoin'), joins: [] },
     ],
     [
-      'when a witness was not notified',
+      'when an observer was not notified',
       /not notified/,
-      { joins: [{ member: 'c3', witnesses: ['c1'] }] },
+      { joins: [{ member: 'c3', observers: ['c1'] }] },
     ],
   ])('%s', (_, what, change) => {
     const { violations } = checkMembership({ ...QUIET, ...change });

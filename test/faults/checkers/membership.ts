@@ -30,10 +30,10 @@ export interface HookRun {
   readonly about: string;
 }
 
-/** A join during which all `witnesses` were reachable members. Each must run its `newMember` hook. */
-export interface WitnessedJoin {
+/** A join during which all `observers` were reachable members. Each must run its `newMember` hook. */
+export interface ObservedJoin {
   readonly member: string;
-  readonly witnesses: readonly string[];
+  readonly observers: readonly string[];
 }
 
 export interface MembershipHistory {
@@ -42,7 +42,7 @@ export interface MembershipHistory {
   readonly tokenUses: readonly TokenUse[];
   /** In the order in which each member ran them. */
   readonly hooks: readonly HookRun[];
-  readonly joins: readonly WitnessedJoin[];
+  readonly joins: readonly ObservedJoin[];
 }
 
 /**
@@ -109,17 +109,17 @@ function hooksOutOfOrder(hooks: readonly HookRun[]): Violation[] {
 }
 
 function joinsNotReported({ joins, hooks }: MembershipHistory): Violation[] {
-  return joins.flatMap(({ member, witnesses }) =>
-    witnesses
+  return joins.flatMap(({ member, observers }) =>
+    observers
       .filter(
-        (witness) =>
+        (observer) =>
           !hooks.some(
-            (run) => run.member === witness && run.hook === 'newMember' && run.about === member,
+            (run) => run.member === observer && run.hook === 'newMember' && run.about === member,
           ),
       )
-      .map((witness) => ({
+      .map((observer) => ({
         what: 'a member was not notified of a join',
-        evidence: [`${witness} did not run newMember for ${member}`],
+        evidence: [`${observer} did not run newMember for ${member}`],
       })),
   );
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HookRun } from '../checkers/membership.js';
 import type { Execution } from '../history/execution.js';
+import { votersOf, type Layout } from '../layouts.js';
 import { eventually } from '../../support/eventually.js';
 import { testProgram } from '../../support/programs.js';
 import { run } from './command.js';
@@ -18,9 +19,7 @@ import { WallClocks } from './wall-clocks.js';
 
 const TIMEOUT_MS = 120_000;
 
-export interface FaultClusterOptions {
-  /** Daemons that form the cluster: 3, 5 or 7. */
-  readonly members: number;
+export interface FaultClusterOptions extends Layout {
   /** Daemons that may join later. */
   readonly spares: number;
   readonly network: NetworkChoice;
@@ -53,6 +52,9 @@ export class FaultCluster implements AsyncDisposable {
         host,
         name,
         address,
+        voters: options.voters,
+        isWitness: host === options.witness,
+        domain: options.domains?.[host % options.members],
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),
         program: options.program ?? testProgram('test/faults/cluster/application'),
@@ -99,6 +101,15 @@ export class FaultCluster implements AsyncDisposable {
     return this.all.filter((member) => this.joined.has(member));
   }
 
+  /** The members that run the application. */
+  get serving(): readonly Member[] {
+    return this.members.filter(({ isWitness }) => !isWitness);
+  }
+
+  get witnesses(): readonly Member[] {
+    return this.members.filter(({ isWitness }) => isWitness);
+  }
+
   get spares(): readonly Member[] {
     return this.all.filter((member) => !this.joined.has(member));
   }
@@ -138,18 +149,20 @@ export class FaultCluster implements AsyncDisposable {
         return found;
       },
       timeoutMs,
+      this.serving,
     );
   }
 
-  /** Calls all members, and returns the first successful result. */
+  /** Calls all of `members`, and returns the first successful result. */
   async anywhere<T>(
     what: string,
     request: (member: Member) => Promise<T>,
     timeoutMs = TIMEOUT_MS,
+    members = this.members,
   ): Promise<T> {
     return eventually(what, timeoutMs, async () => {
       try {
-        return await Promise.any(this.members.map(request));
+        return await Promise.any(members.map(request));
       } catch (error) {
         const all: unknown[] = error instanceof AggregateError ? error.errors : [error];
         const reasons = all.map((it) => (it instanceof Error ? it.message : String(it)));
@@ -173,10 +186,10 @@ export class FaultCluster implements AsyncDisposable {
     };
   }
 
-  /** Waits until every member's database responds and lists all members, with up to three voters. */
-  async settled(): Promise<void> {
-    const voters = this.members.length < 3 ? 1 : 3;
-    await eventually('the cluster to settle', TIMEOUT_MS, async () => {
+  /** Waits until every member's database responds and lists all members, with the layout's voters. */
+  async settled(timeoutMs = TIMEOUT_MS): Promise<void> {
+    const voters = votersOf({ ...this.options, members: this.members.length });
+    await eventually('the cluster to settle', timeoutMs, async () => {
       const views = await Promise.all(this.members.map((member) => member.nodes()));
       for (const { nodes } of views) {
         const voting = nodes.filter(({ role }) => role === 'voter').length;
@@ -197,13 +210,15 @@ export class FaultCluster implements AsyncDisposable {
     });
   }
 
-  /** The hook logs of all members. */
+  /** The hook logs of all daemons that run the application. */
   async hookRuns(): Promise<HookRun[]> {
-    const logs = this.all.map(async ({ name, hookLog }) => {
-      const text = await readFile(hookLog, 'utf8').catch(() => '');
-      const lines = text.split('\n').filter((line) => line !== '');
-      return lines.map((line): HookRun => ({ member: name, ...JSON.parse(line) }));
-    });
+    const logs = this.all
+      .filter(({ isWitness }) => !isWitness)
+      .map(async ({ name, hookLog }) => {
+        const text = await readFile(hookLog, 'utf8').catch(() => '');
+        const lines = text.split('\n').filter((line) => line !== '');
+        return lines.map((line): HookRun => ({ member: name, ...JSON.parse(line) }));
+      });
     return (await Promise.all(logs)).flat();
   }
 

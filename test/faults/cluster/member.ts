@@ -11,13 +11,18 @@ const QUERY_TIMEOUT_MS = 5_000;
 
 const nodes = z.object({
   leader: z.string(),
-  nodes: z.array(z.object({ address: z.string(), role: z.string() })),
+  nodes: z.array(z.object({ address: z.string(), role: z.string() })).min(1),
 });
 
 /** One member's view of the Raft configuration. */
 export type Nodes = z.infer<typeof nodes>;
 
-export type MemberOptions = DaemonOptions & { readonly host: number };
+export type MemberOptions = DaemonOptions & {
+  readonly host: number;
+  readonly voters: number | undefined;
+  readonly isWitness: boolean;
+  readonly domain: number | undefined;
+};
 
 export class Member {
   /** Whether its clients wait instead of starting their next operation. */
@@ -25,6 +30,9 @@ export class Member {
   readonly host: number;
   readonly name: string;
   readonly address: string;
+  /** A witness has only the Core API. */
+  readonly isWitness: boolean;
+  readonly domain: number | undefined;
   readonly hookLog: string;
   private readonly executionLog: string;
   private current: Daemon;
@@ -33,6 +41,8 @@ export class Member {
     this.host = options.host;
     this.name = options.name;
     this.address = options.address;
+    this.isWitness = options.isWitness;
+    this.domain = options.domain;
     this.hookLog = `${options.stateDir}.hooks`;
     this.executionLog = `${options.stateDir}.executions`;
     this.current = this.make();
@@ -58,7 +68,9 @@ export class Member {
 
   /** The leader, and the nodes as the leader lists them. */
   async nodes(): Promise<Nodes> {
-    return nodes.parse(await this.request('GET', '/1.0/workload/nodes'));
+    // Only a witness uses the doctor's report, because it costs much more.
+    const path = this.isWitness ? '/core/internal/report' : '/1.0/workload/nodes';
+    return nodes.parse(await this.request('GET', path));
   }
 
   /** The Raft term on this member's disk. Every election increases it. */
@@ -88,8 +100,13 @@ export class Member {
   }
 
   private make(): Daemon {
+    const { voters, isWitness, domain } = this.options;
     const env = {
       ...this.options.env,
+      // An empty variable selects the default.
+      MICROCLUSTER_VOTERS: String(voters ?? ''),
+      MICROCLUSTER_WITNESS: isWitness ? '1' : '',
+      MICROCLUSTER_FAILURE_DOMAIN: String(domain ?? ''),
       FAULT_HOOK_LOG: this.hookLog,
       FAULT_EXECUTION_LOG: this.executionLog,
       // Measure the production default, not the lower value that speeds up other tests.

@@ -13,6 +13,8 @@ export interface FaultContext {
   readonly taken: Set<Member>;
   /** Whether another simultaneous fault has cut a link. */
   isPartitioned?: boolean;
+  /** Set by a fault that leaves a quorum: the serving members that must keep writing, unless another fault interferes. */
+  survivors?: readonly Member[];
 }
 
 /** Heals the fault. Resolves when the member runs again or the network is restored. Called once. */
@@ -50,10 +52,11 @@ export async function takeLeader(context: FaultContext): Promise<Member> {
   return take(context, [await context.cluster.leader(LEADER_TIMEOUT_MS)]);
 }
 
+/** Picks a follower that serves the application. */
 export async function takeFollower(context: FaultContext): Promise<Member> {
   const leader = await context.cluster.leader(LEADER_TIMEOUT_MS);
   return take(
     context,
-    context.cluster.members.filter((member) => member !== leader),
+    context.cluster.serving.filter((member) => member !== leader),
   );
 }

@@ -2,6 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Span } from '../checkers/real-time.js';
 import type { FaultCluster } from '../cluster/fault-cluster.js';
+import type { Member } from '../cluster/member.js';
+import type { LayoutProbes } from '../layout-probes.js';
 import type { MembershipLog } from '../membership-log.js';
 import { Random } from '../random.js';
 import type { Fault, Heal, FaultContext } from './fault.js';
@@ -15,7 +17,7 @@ export interface Injected extends FaultStep {
   readonly inEffect: Span;
   /** The faults that could not be injected, with the reasons. */
   readonly skipped: readonly string[];
-  /** The time from healing the faults until a request succeeded on every member. */
+  /** The time from healing the faults until a request succeeded on every serving member. */
   readonly recoveryMs: number;
   /** The increase of the Raft term from the injection until the recovery. */
   readonly elections: number;
@@ -24,9 +26,10 @@ export interface Injected extends FaultStep {
 export interface NemesisOptions {
   readonly cluster: FaultCluster;
   readonly membership: MembershipLog;
+  readonly probes: LayoutProbes;
   readonly faults: readonly Fault[];
   readonly clock: () => number;
-  /** Resolves when a request that started after `since` has succeeded on every member. Rejects on timeout. */
+  /** Resolves when a request that started after `since` has succeeded on every serving member. Rejects on timeout. */
   readonly recovered: (since: number) => Promise<void>;
   readonly log: (text: string) => void;
 }
@@ -38,18 +41,19 @@ export class Nemesis {
 
   /** @throws Error if the cluster does not recover or a member does not restart */
   async carryOut(step: FaultStep, signal: AbortSignal): Promise<void> {
-    const { clock, log, recovered, cluster } = this.options;
+    const { clock, log, recovered, cluster, probes } = this.options;
     const at = clock();
     const termBefore = cluster.term();
     log(`${(at / 1000).toFixed(1)} s: ${step.faults.join(' and ')}`);
-    const { heals, skipped } = await this.begin(step);
+    const { heals, skipped, survivors } = await this.begin(step);
     const began = clock();
-    if (heals.length > 0) await pause(step.durationMs, signal);
+    if (heals.length > 0) await this.hold(step, survivors, signal);
     const inEffect = { began, ended: clock() };
     await healAll(heals);
     const healedAt = clock();
     await recovered(healedAt);
     const recoveryMs = clock() - healedAt;
+    await probes.awaitServingLeader(cluster.serving, step.faults);
     const elections = Number(cluster.term() - termBefore);
     this.injected.push({ ...step, at, inEffect, skipped, recoveryMs, elections });
     for (const why of skipped) log(`  skipped ${why}`);
@@ -57,7 +61,23 @@ export class Nemesis {
     await pause(step.pauseMs, signal);
   }
 
-  private async begin(step: FaultStep): Promise<{ heals: Heal[]; skipped: string[] }> {
+  /** Keeps the faults in effect for the step's duration, and until the survivors have written at its start and its end. */
+  private async hold(
+    step: FaultStep,
+    survivors: readonly Member[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { probes } = this.options;
+    const duration = pause(step.durationMs, signal);
+    await probes.awaitWrites(survivors, step.faults);
+    await probes.awaitServingLeader(survivors, step.faults);
+    await duration;
+    await probes.awaitWrites(survivors, step.faults);
+  }
+
+  private async begin(
+    step: FaultStep,
+  ): Promise<{ heals: Heal[]; skipped: string[]; survivors: readonly Member[] }> {
     const { cluster, membership, faults } = this.options;
     const random = new Random(step.seed);
     const context: FaultContext = { cluster, membership, random, taken: new Set() };
@@ -75,7 +95,9 @@ export class Nemesis {
       }
     }
     const inOrder = heals.toSorted((a, b) => Number(a.isLast) - Number(b.isLast));
-    return { heals: inOrder.map(({ heal }) => heal), skipped };
+    // A second fault may remove the quorum.
+    const survivors = step.faults.length === 1 ? (context.survivors ?? []) : [];
+    return { heals: inOrder.map(({ heal }) => heal), skipped, survivors };
   }
 }
 

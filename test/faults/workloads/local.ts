@@ -14,6 +14,7 @@ import {
   type LocalResult,
   type ReadCall,
 } from '../history/local-reads.js';
+import type { Layout } from '../layouts.js';
 import { PARTITION_ALL } from '../nemesis/faults/index.js';
 import type { Injected } from '../nemesis/nemesis.js';
 import type { Random } from '../random.js';
@@ -64,12 +65,12 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
     }
   }
 
-  check(steps: readonly Injected[]): Verdict {
+  check(steps: readonly Injected[], layout: Layout): Verdict {
     const outages = steps
       .filter(({ faults }) => faults.every((name) => name === PARTITION_ALL.name))
       .map(({ inEffect }) => inEffect)
       .filter(({ began, ended }) => ended - began >= SHORTEST_OUTAGE_MS);
-    const availability = checkLocalAvailability(this.history, outages);
+    const availability = checkLocalAvailability(this.history, outages, layout);
     const reads = checkLocalReads(this.history);
     return {
       violations: [...availability.violations, ...reads.violations],

@@ -2,6 +2,7 @@
 import type { Verdict } from '../checkers/violation.js';
 import type { Execution } from '../history/execution.js';
 import type { Operation } from '../history/operation.js';
+import type { Layout } from '../layouts.js';
 import type { Injected } from '../nemesis/nemesis.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
@@ -22,7 +23,7 @@ export interface Workload {
   /** A final linearizable read of all data. Throws if the read fails. */
   finish(session: Session): Promise<void>;
   /** @param steps the steps of the schedule whose faults all took effect */
-  check(steps: readonly Injected[]): Verdict;
+  check(steps: readonly Injected[], layout: Layout): Verdict;
   /**
    * The start time, on the run's clock, of the latest successful operation through the host. Negative infinity if there
    * is none.
@@ -53,7 +54,7 @@ export abstract class RecordedWorkload<Call, Result> implements Workload {
 
   abstract act(session: Session, random: Random): Promise<void>;
   abstract finish(session: Session): Promise<void>;
-  abstract check(steps: readonly Injected[]): Verdict;
+  abstract check(steps: readonly Injected[], layout: Layout): Verdict;
 
   lastSuccess(host: number): number {
     return this.successes.get(host) ?? Number.NEGATIVE_INFINITY;

@@ -20,7 +20,7 @@ export const FULL_DISK: Fault = {
       cluster.members.filter((member) => cluster.hasOwnDisk(member)),
     );
     const heal = await fillDisk(victim);
-    await useUpWhatIsAllocated(cluster.members.filter((member) => member !== victim));
+    await useUpWhatIsAllocated(cluster.serving.filter((member) => member !== victim));
     return heal;
   },
 };

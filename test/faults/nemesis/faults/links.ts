@@ -34,10 +34,10 @@ function onLinks(
   };
 }
 
-const cut = (links: readonly Link[]): LinkCondition[] =>
+export const cut = (links: readonly Link[]): LinkCondition[] =>
   links.map((link) => ({ ...link, isCut: true }));
 
-const between = (some: readonly number[], others: readonly number[]): Link[] =>
+export const between = (some: readonly number[], others: readonly number[]): Link[] =>
   some.flatMap((one) => others.flatMap((other) => both(one, other)));
 
 async function leaderAlone(context: FaultContext): Promise<LinkCondition[]> {

@@ -28,7 +28,7 @@ function onMember(
 }
 
 /** Kills the daemon and the database process at once, like a power failure. */
-const crashed = async (member: Member): Promise<Heal> => {
+export const crashed = async (member: Member): Promise<Heal> => {
   member.signalAll('SIGKILL');
   await member.daemon.kill();
   return () => member.daemon.start();
@@ -59,6 +59,7 @@ const applicationFrozen = async ({ daemon }: Member): Promise<Heal> => {
 
 /** A request handler blocks the event loop. Its response is ignored. */
 const stalled = async (member: Member): Promise<Heal> => {
+  if (member.isWitness) throw new Error('a witness runs no request handler');
   const stall = member
     .request('POST', '/1.0/workload/stall', { milliseconds: STALL_MS })
     .catch(() => undefined);

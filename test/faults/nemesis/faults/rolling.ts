@@ -60,9 +60,10 @@ export async function upgradeMembers(
 }
 
 /** A member with a newer schema is not ready until all other members are upgraded. */
-async function servesOrWaits({ name, daemon }: Member): Promise<void> {
+async function servesOrWaits({ name, daemon, isWitness }: Member): Promise<void> {
+  const path = isWitness ? '/core/1.0/cluster' : '/1.0/workload/nodes';
   await eventually(`${name} to serve, or to wait for the others`, TIMEOUT_MS, async () => {
-    const response = await daemon.request('GET', '/1.0/workload/nodes');
+    const response = await daemon.request('GET', path);
     if (response.status !== 200 && !response.error.startsWith(WAITING)) {
       throw new Error(`${response.error}\n${await daemon.log(5)}`);
     }
