@@ -21,6 +21,7 @@
  *                     n: joins, idle traffic and recovery times by the size of the cluster; needs root
  *                     o: watches, compared with etcd, and the cost of watching a table
  *                     p: writes to a reconciled table on 3 and 15 members, compared with an unwatched table
+ *                     q: writes with a witness 50 ms away, and with five voters, compared with three members; needs root
  *   --members 3,7,20  for case n: the sizes, from 3 to 50
  *   --rows read,...   for case m. read: a read with a relation
  *                     local: that read with consistency 'local', from 48 clients and from one
@@ -56,7 +57,7 @@ const flags = optionsOf(import.meta.filename, {
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p' },
+  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q' },
   members: { type: 'string', default: '3,7,20' },
   rows: { type: 'string', default: ROW_NAMES.join(',') },
   networks: { type: 'string', default: NETWORK_NAMES.join(',') },
@@ -151,6 +152,10 @@ if (cases.has('o')) {
 if (cases.has('p')) {
   const { measureReconciled } = await import('./bench/changes-reconciled.mjs');
   results.push(...(await measureReconciled(directory, { rounds, durationMs, log })));
+}
+if (cases.has('q')) {
+  const { measureLayouts } = await import('./bench/layout-cases.mjs');
+  results.push(...(await measureLayouts(directory, { rounds, durationMs, log })));
 }
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);

@@ -1,4 +1,4 @@
-/** Three daemons of the example application, and a client that reaches their databases through the TLS tunnel. */
+/** Daemons of the example application, and a client that reaches their databases through the TLS tunnel. */
 import { join } from 'node:path';
 import { tunnelAs } from '../demo/leader.mjs';
 import { Member } from '../demo/member.mjs';
@@ -12,10 +12,12 @@ const ROLES_TIMEOUT_MS = 60_000;
 
 /**
  * @param {string} directory an existing directory
+ * @param {{places?: {address: string, prefix?: readonly string[], env?: NodeJS.ProcessEnv}[], voters?: number}} [layout]
+ *   by default, three voters on loopback
  * @returns an object with `client(poolSize)`, `pids`, `members` and `close()`
  */
-export async function startDaemonCluster(directory) {
-  const addresses = await freeAddresses(3);
+export async function startDaemonCluster(directory, { places, voters = 3 } = {}) {
+  const addresses = places?.map(({ address }) => address) ?? (await freeAddresses(3));
   const members = addresses.map((address, at) => {
     const name = `b${at + 1}`;
     return new Member({
@@ -24,8 +26,9 @@ export async function startDaemonCluster(directory) {
       root,
       stateDir: join(directory, name),
       logFile: join(directory, `${name}.log`),
-      arguments: [],
-      env: { ...process.env, MICROCLUSTER_ENGINE: 'dqlite', NO_COLOR: '1' },
+      prefix: places?.[at].prefix,
+      arguments: ['--voters', String(voters)],
+      env: { ...process.env, MICROCLUSTER_ENGINE: 'dqlite', NO_COLOR: '1', ...places?.[at].env },
     });
   });
   const close = async () => {
@@ -34,7 +37,7 @@ export async function startDaemonCluster(directory) {
   };
   try {
     await Promise.all(members.map((member) => member.start()));
-    await formCluster(members);
+    await formCluster(members, voters);
     const dial = await tunnelAs(members[0]);
     return {
       client: (poolSize) => clientOf(addresses, dial, poolSize),
@@ -50,16 +53,16 @@ export async function startDaemonCluster(directory) {
   }
 }
 
-/** Bootstraps the first of the running daemons, joins the others, and waits until three are voters. */
-export async function formCluster(members) {
+/** Bootstraps the first of the running daemons, joins the others, and waits until enough are voters. */
+export async function formCluster(members, voters = 3) {
   const [first, ...joiners] = members;
   await first.control('init', first.name, first.address, '--bootstrap');
   for (const joiner of joiners) {
     const token = (await first.control('tokens', 'add', joiner.name)).trim();
     await joiner.join(token);
   }
-  await waitFor('three members are voters', ROLES_TIMEOUT_MS, async () => {
+  await waitFor(`${voters} members are voters`, ROLES_TIMEOUT_MS, async () => {
     const table = await first.overSocket('GET', '/core/1.0/cluster');
-    return table.filter((row) => row.role === 'voter').length >= 3 ? true : undefined;
+    return table.filter((row) => row.role === 'voter').length >= voters ? true : undefined;
   });
 }

@@ -36,18 +36,20 @@ export async function measureInRounds(cases, { workers, rounds, log }) {
   return cases.map(({ name, operation, comparedWith, workers: count = workers }) => {
     const own = measured.get(name);
     const base = measured.get(comparedWith);
-    const ratios =
-      base === undefined
-        ? undefined
-        : {
-            comparedWith,
-            perSecond: ratio(own, base, 'perSecond'),
-            p50: ratio(own, base, 'p50'),
-            p99: ratio(own, base, 'p99'),
-            cpuMicros: ratio(own, base, 'cpuMicros'),
-          };
+    const ratios = base === undefined ? undefined : ratiosOf(own, base, comparedWith);
     return { name, workers: count, operation, figures: condensed(own), ratios, rounds: own };
   });
+}
+
+/** Compares the figures of each round with those of the baseline case `comparedWith`. */
+export function ratiosOf(own, base, comparedWith) {
+  return {
+    comparedWith,
+    perSecond: ratio(own, base, 'perSecond'),
+    p50: ratio(own, base, 'p50'),
+    p99: ratio(own, base, 'p99'),
+    cpuMicros: ratio(own, base, 'cpuMicros'),
+  };
 }
 
 function condensed(rounds) {
