@@ -2,8 +2,8 @@
 import { finished, type Duplex } from 'node:stream';
 
 const PROTOCOL_VERSION = 1n;
-const REQUEST = { leader: 0, cluster: 16, transfer: 17 } as const;
-const RESPONSE = { failure: 0, server: 1, servers: 3, empty: 8 } as const;
+const REQUEST = { leader: 0, cluster: 16, transfer: 17, describe: 18 } as const;
+const RESPONSE = { failure: 0, server: 1, servers: 3, empty: 8, metadata: 10 } as const;
 const HEADER_BYTES = 8;
 const WORD = 8;
 const VOTER = 0n;
@@ -50,6 +50,10 @@ export class EngineRequests {
       offset = end + WORD;
     }
     return members;
+  }
+
+  async weight(): Promise<bigint> {
+    return (await this.#request(REQUEST.describe, 0n, RESPONSE.metadata)).readBigUInt64LE(WORD);
   }
 
   /**

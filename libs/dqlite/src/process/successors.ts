@@ -1,14 +1,15 @@
 /** Finds the voters to which a leader with a hung application can transfer leadership. */
+import { WITNESS_WEIGHT } from '../app/roles/cluster-state.js';
 import { timeLimit } from '../time-limit.js';
-import { readView } from './compat/local-node.js';
 import type { PeerDial } from './compat/peer-connection.js';
-import type { EngineMember } from './engine-requests.js';
+import { EngineRequests, type EngineMember } from './engine-requests.js';
 
 /** How long a voter has to accept a connection and respond. */
 const PROBE_MS = 2_000;
 
 /**
- * Yields the voters that respond on a new connection, in the order in which they follow `leader` in the configuration.
+ * Yields the voters that respond on a new connection, in the order in which they follow `leader` in the configuration. A
+ * witness, or a voter that is about to stop, comes last.
  *
  * In `tunnel` mode, a member with a hung application accepts no connection, so it is skipped. On the other transports it
  * responds, and then passes leadership on in the same direction. libdqlite's own choice always starts at the first
@@ -23,18 +24,24 @@ export async function* successorsOf(
   const others = [...members.slice(position + 1), ...members.slice(0, position)];
   const probes = others
     .filter(({ isVoter }) => isVoter)
-    .map((voter) => ({ voter, hasResponded: responds(voter.address, dial) }));
-  for (const { voter, hasResponded } of probes) {
-    if (await hasResponded) yield voter;
+    .map((voter) => ({ voter, probe: weightOf(voter.address, dial) }));
+  const unsuited: EngineMember[] = [];
+  for (const { voter, probe } of probes) {
+    const weight = await probe;
+    if (weight === undefined) continue;
+    if (weight < WITNESS_WEIGHT) yield voter;
+    else unsuited.push(voter);
   }
+  yield* unsuited;
 }
 
-async function responds(address: string, dial: PeerDial): Promise<boolean> {
+/** Returns `undefined` if the node does not respond. */
+async function weightOf(address: string, dial: PeerDial): Promise<bigint | undefined> {
   const signal = timeLimit(PROBE_MS);
   try {
-    await readView((await dial(address, signal)).stream, signal);
-    return true;
+    const engine = new EngineRequests((await dial(address, signal)).stream, signal);
+    return await engine.weight().finally(() => engine.close());
   } catch {
-    return false;
+    return undefined;
   }
 }
