@@ -70,3 +70,14 @@ describe('a test cluster', () => {
     expect(await itemsOf(stopped.number).countBy({ name: 'paper' })).toBe(1);
   });
 });
+
+it('has five voters as soon as it is formed, if its members have that setting', async () => {
+  await using five = await TestCluster.create(ItemsAppModule, {
+    members: 5,
+    daemon: { voters: 5 },
+  });
+
+  const members = await five.member(5).client.clusterMembers();
+
+  expect(members.map(({ role }) => role)).toEqual(Array(5).fill('voter'));
+});
