@@ -28,7 +28,7 @@ function outcomeOf(self: Self, ...contacts: FounderContact[]): string {
 }
 
 describe('the first founder', () => {
-  const n1 = machineOf('n1');
+  const n1 = machineOf('n1', promised);
 
   it('proposes when all founders are blank, and bootstraps when all have promised', () => {
     expect(outcomeOf(n1, answerOf('n2'), answerOf('n3'))).toBe('propose');
@@ -36,7 +36,8 @@ describe('the first founder', () => {
     expect(outcomeOf(n1, answerOf('n2', promised), answerOf('n3', promised))).toBe('bootstrap');
   });
 
-  it('bootstraps at once if it is the only one', () => {
+  it('needs its own promise, even if it is the only one', () => {
+    expect(decideStep(machineOf('n1'), FOUNDERS.slice(0, 1), [])).toEqual({ kind: 'propose' });
     expect(decideStep(n1, FOUNDERS.slice(0, 1), [])).toEqual({ kind: 'bootstrap' });
   });
 
@@ -69,6 +70,32 @@ describe('the first founder', () => {
   ])('does not bootstrap if it is %j', (standing, status) => {
     const others = [answerOf('n2', promised), answerOf('n3', promised)];
     expect(outcomeOf(machineOf('n1', { standing }), ...others)).toContain(status);
+  });
+});
+
+describe('a witness', () => {
+  const witness = { witness: true };
+
+  it('leaves the bootstrap to the next founder', () => {
+    expect(outcomeOf(machineOf('n1', witness), answerOf('n2'), answerOf('n3'))).toContain(
+      'n2 has not bootstrapped yet',
+    );
+    expect(outcomeOf(machineOf('n2'), answerOf('n1', witness), answerOf('n3'))).toBe('propose');
+  });
+
+  it('says what to do if all founders are witnesses', () => {
+    expect(
+      outcomeOf(machineOf('n1', witness), answerOf('n2', witness), answerOf('n3', witness)),
+    ).toContain(
+      'n3 is a witness; a witness does not bootstrap, so restart at least one founder without --witness',
+    );
+  });
+
+  it('needs a reset if it became one after it had proposed', () => {
+    const n1 = answerOf('n1', { ...witness, ...promised });
+    expect(outcomeOf(machineOf('n2'), n1, answerOf('n3'))).toContain(
+      'run "microctl formation reset" on n1',
+    );
   });
 });
 
@@ -121,10 +148,10 @@ describe('any other machine', () => {
 describe('a founder that receives a hello', () => {
   const proposal: Hello = { ...machineOf('n1'), proposes: true };
 
-  it('promises once, and only to the first founder with the same list and release', () => {
+  it('promises once, and only to a founder with the same list and release', () => {
     const n2 = machineOf('n2');
     expect(decidePromise(n2, FOUNDERS, proposal)).toBe(true);
-    for (const change of [{ proposes: false }, { name: 'n3' }, { founders: '' }, { release: '' }]) {
+    for (const change of [{ proposes: false }, { name: 'n4' }, { founders: '' }, { release: '' }]) {
       expect(decidePromise(n2, FOUNDERS, { ...proposal, ...change })).toBe(false);
     }
     for (const change of [promised, former, joinOnly, member()]) {

@@ -44,12 +44,14 @@ export type Obstacle = { readonly founder: Founder } & (
   | { readonly kind: 'later'; readonly reason: string }
   /** It is blank. That is an obstacle only for a machine that needs a cluster to exist. */
   | { readonly kind: 'no-cluster' }
+  /** It is a witness, like all other founders. */
+  | { readonly kind: 'only-witnesses' }
 );
 
 /** What a machine without a cluster does after a round. */
 export type Step =
   | { readonly kind: 'join'; readonly token: string }
-  /** Asks for the founders' promises in the next round. */
+  /** Promises its consent to itself, and asks for the other founders' promises in the next round. */
   | { readonly kind: 'propose' }
   | { readonly kind: 'bootstrap' }
   | { readonly kind: 'wait'; readonly obstacles: readonly Obstacle[] };
@@ -74,10 +76,15 @@ export function decidePromise(self: Self, founders: readonly Founder[], hello: H
     hello.proposes &&
     self.standing.kind === 'blank' &&
     self.standing.promisedTo === undefined &&
-    hello.name === founders[0]?.name &&
+    founders.some(({ name }) => name === hello.name) &&
     hello.founders === self.founders &&
     hello.release === self.release
   );
+}
+
+/** The record after a promise to `machine`. An earlier promise stays. */
+export function withPromise(record: FormationRecord, machine: string): FormationRecord {
+  return record.promisedTo === undefined ? { ...record, promisedTo: machine } : record;
 }
 
 /**
@@ -118,22 +125,26 @@ export function decideStep(
     own === undefined
       ? contacts
       : [{ founder: own, contact: { kind: 'answered', answer: self } }, ...contacts];
-  const first = all.find(({ founder }) => founder.name === founders[0]?.name)?.contact;
-  const proposer = first?.kind === 'answered' ? first.answer.machine : undefined;
+  const answerOf = ({ name }: Founder) => {
+    const contact = all.find(({ founder }) => founder.name === name)?.contact;
+    return contact?.kind === 'answered' ? contact.answer : undefined;
+  };
+  const first = founders.find((founder) => answerOf(founder)?.witness !== true);
+  const proposer = first && answerOf(first)?.machine;
   const obstacles = all.flatMap((it) => obstacleToBootstrap(self, it, proposer) ?? []);
   if (obstacles.length > 0) return { kind: 'wait', obstacles };
-  if (self.name !== founders[0]?.name) {
-    const waitedFor = founders.slice(0, 1);
+  if (first === undefined) {
     return {
       kind: 'wait',
-      obstacles: waitedFor.map((founder) => ({ founder, kind: 'no-cluster' })),
+      obstacles: founders.map((founder) => ({ founder, kind: 'only-witnesses' })),
     };
   }
+  if (first !== own) return { kind: 'wait', obstacles: [{ founder: first, kind: 'no-cluster' }] };
   const hasPromised = ({ contact }: FounderContact) =>
     contact.kind === 'answered' &&
     contact.answer.standing.kind === 'blank' &&
     contact.answer.standing.promisedTo === self.machine;
-  return contacts.every(hasPromised) ? { kind: 'bootstrap' } : { kind: 'propose' };
+  return all.every(hasPromised) ? { kind: 'bootstrap' } : { kind: 'propose' };
 }
 
 interface AnsweringMember {
@@ -165,7 +176,7 @@ function decideJoin({ standing, release }: Self, members: readonly AnsweringMemb
   return { kind: 'wait', obstacles };
 }
 
-/** @param proposer the first founder's machine, if it has answered */
+/** @param proposer the machine of the first founder that is not a witness, if it has answered */
 function obstacleToBootstrap(
   self: Self,
   { founder, contact }: FounderContact,

@@ -143,7 +143,7 @@ function describeObstacle(self: Self, obstacle: Obstacle): Explanation {
       };
     case 'other-promise':
       return {
-        problem: `${name} has agreed to a bootstrap by a machine that has since lost its disk or was replaced`,
+        problem: `${name} has agreed to a bootstrap by a machine that has since lost its disk or was replaced, or before a founder's witness setting changed`,
         repair: `if no member of that cluster is left, run ${RESET} on ${name}`,
       };
     case 'former':
@@ -161,6 +161,12 @@ function describeObstacle(self: Self, obstacle: Obstacle): Explanation {
       return { problem: `${name} cannot admit it yet (${obstacle.reason})`, repair: ASK_THERE };
     case 'no-cluster':
       return { problem: `${name} has not bootstrapped yet`, repair: ASK_THERE };
+    case 'only-witnesses':
+      return {
+        problem: `${name} is a witness`,
+        repair:
+          'a witness does not bootstrap, so restart at least one founder without --witness or MICROCLUSTER_WITNESS',
+      };
     case 'busy':
     case 'removed':
     case 'name-taken':

@@ -28,7 +28,7 @@ import { holdsMember } from '../start/holds-member.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { Admissions } from './admissions.js';
 import { answerSealedHello } from './answer-hello.js';
-import { decideStep, type FounderContact, type Step } from './decide-formation.js';
+import { decideStep, withPromise, type FounderContact, type Step } from './decide-formation.js';
 import { describeIncomplete, describeWaiting, findingsAbout } from './describe-formation.js';
 import type { FormationStatus } from './formation-status.js';
 import { LocalMachine } from './local-machine.js';
@@ -93,6 +93,7 @@ export class Formation {
       ...deps,
       stateDir: state.path,
       version: args.version,
+      witness: args.witness,
     });
     const isMember = await holdsMember(state.databasePath);
     if ('fault' in machine.secretFile && !isMember) {
@@ -190,7 +191,10 @@ export class Formation {
     const step = decideStep(machine.self, settings.founders, contacts);
     const hasProposed = this.proposes;
     this.proposes = step.kind === 'propose';
-    if (step.kind === 'propose') return hasProposed ? PAUSE_MS : 0;
+    if (step.kind === 'propose') {
+      await machine.update((record) => withPromise(record, record.machine));
+      return hasProposed ? PAUSE_MS : 0;
+    }
     if (step.kind !== 'wait') return this.initialize(step);
     const hasChanged = status.setWaiting(describeWaiting(machine.self, settings, step.obstacles));
     return hasChanged ? PAUSE_AFTER_CHANGE_MS : PAUSE_MS;

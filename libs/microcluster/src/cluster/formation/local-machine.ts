@@ -29,6 +29,7 @@ export interface LocalMachineDeps {
   readonly settings: ParsedFormation;
   readonly stateDir: string;
   readonly version: string;
+  readonly witness: boolean;
   readonly life: Pick<DaemonState, 'name'>;
   readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
 }
@@ -66,13 +67,14 @@ export class LocalMachine {
   }
 
   get self(): Self {
-    const { settings, version, life, schema } = this.deps;
+    const { settings, version, witness, life, schema } = this.deps;
     return {
       name: settings.name,
       machine: this.stored.machine,
       founders: settings.founders.map(({ name, address }) => `${name}=${address}`).join(','),
       release: releaseOf(schema),
       version,
+      witness,
       standing: standingOf(life.name, this.stored, settings.joinOnly),
     };
   }

@@ -10,6 +10,7 @@ import {
   decideStep,
   isApplicant,
   standingOf,
+  withPromise,
   type FormationRecord,
   type FounderContact,
   type Self,
@@ -21,6 +22,7 @@ export const RULES = {
   decideStep,
   standingOf,
   decideRefusal,
+  withPromise,
   /** What is left of the record after a restart. */
   reload: (record: FormationRecord): FormationRecord => record,
 };
@@ -71,6 +73,7 @@ class Machine {
   operation: { readonly cluster: Cluster; readonly steps: Failpoint[] } | undefined;
   /** Machines reach each other if they are on the same side. */
   side = 0;
+  witness = false;
 
   constructor(
     readonly name: string,
@@ -124,6 +127,12 @@ export class Simulation {
     machine.operation = undefined;
   }
 
+  /** Stops the machine, which starts again as a witness, or no longer as one. */
+  toggleWitness(name: string): void {
+    this.crash(name);
+    this.get(name).witness = !this.get(name).witness;
+  }
+
   loseDisk(name: string): void {
     this.crash(name);
     const machine = this.get(name);
@@ -158,11 +167,22 @@ export class Simulation {
     return { machine: `machine-${(this.nextId += 1)}` };
   }
 
-  private selfOf({ name, record, isUp, operation, replica }: Machine): Self {
+  private selfOf({ name, record, isUp, operation, replica, witness }: Machine): Self {
     const idle = replica === undefined ? 'not-initialised' : 'ready';
-    const life = isUp && operation === undefined ? idle : 'starting';
+    // The daemon resolves its address between the decision and the first step, and still answers as a blank machine.
+    const isIdle =
+      operation === undefined || operation.steps[0] === FAILPOINTS_BY_OPERATION.bootstrap[0];
+    const life = isUp && isIdle ? idle : 'starting';
     const standing = this.rules.standingOf(life, record, false);
-    return { name, machine: record.machine, founders: '', release: '', version: '', standing };
+    return {
+      name,
+      machine: record.machine,
+      founders: '',
+      release: '',
+      version: '',
+      witness,
+      standing,
+    };
   }
 
   private start(machine: Machine, loss: Loss): void {
@@ -196,6 +216,8 @@ export class Simulation {
     machine.round = undefined;
     const step = this.rules.decideStep(this.selfOf(machine), this.founders, contacts);
     machine.proposes = step.kind === 'propose';
+    if (machine.proposes)
+      machine.record = this.rules.withPromise(machine.record, machine.record.machine);
     if (step.kind === 'bootstrap') {
       const cluster = new Cluster(`cluster-${(this.nextId += 1)}`);
       machine.operation = { cluster, steps: [...FAILPOINTS_BY_OPERATION.bootstrap] };

@@ -10,16 +10,17 @@ const TURNS_TO_BOOTSTRAP = 30;
 /** Enough turns for every machine to bootstrap or join, one after another. */
 const TURNS_TO_FORM = 150;
 
+type Fault = 'crash' | 'loseDisk' | 'remove' | 'toggleWitness';
 type Event =
   | { readonly type: 'steps'; readonly name: string; readonly losses: readonly Loss[] }
   | { readonly type: 'run'; readonly turns: number }
   | { readonly type: 'partition'; readonly names: readonly string[] }
-  | { readonly type: 'crash' | 'loseDisk' | 'remove'; readonly names: readonly string[] };
+  | { readonly type: Fault; readonly names: readonly string[] };
 
 const some = fc.subarray(NAMES);
 const loss = fc.constantFrom<Loss>('none', 'none', 'none', 'none', 'hello', 'answer');
 
-function historyOf(...faults: readonly ('crash' | 'loseDisk' | 'remove')[]) {
+function historyOf(...faults: readonly Fault[]) {
   const event = fc.oneof<fc.Arbitrary<Event>[]>(
     fc.record({
       type: fc.constant('steps'),
@@ -51,7 +52,7 @@ const founderCount = fc.integer({ min: 1, max: NAMES.length });
 
 /** At most one cluster forms, as long as one founder keeps its disk. */
 function safety(rules: Rules) {
-  const history = historyOf('crash', 'loseDisk', 'remove');
+  const history = historyOf('crash', 'loseDisk', 'remove', 'toggleWitness');
   return fc.property(founderCount, fc.nat(), history, (founders, keeper, events) => {
     const simulation = new Simulation(NAMES, founders, rules);
     const keepsDisk = NAMES[keeper % founders];
@@ -66,12 +67,20 @@ function safety(rules: Rules) {
   });
 }
 
-/** Once all machines can talk, all become members of one cluster. */
+/** Once all machines can talk, all become members of one cluster, unless all founders are witnesses. */
 function liveness(rules: Rules) {
-  return fc.property(founderCount, historyOf('crash'), (founders, events) => {
+  return fc.property(founderCount, some, historyOf('crash'), (founders, witnesses, events) => {
     const simulation = new Simulation(NAMES, founders, rules);
+    const first = NAMES.slice(0, founders).find((name) => !witnesses.includes(name));
+    let bootstrapper: string | undefined;
+    simulation.onStep = (name, step) => {
+      if (step.startsWith('bootstrap')) bootstrapper = name;
+    };
+    for (const name of witnesses) simulation.toggleWitness(name);
     for (const event of events) apply(simulation, event);
     settle(simulation);
+    if (bootstrapper !== first) return false;
+    if (first === undefined) return true;
     return simulation.clusters.length === 1 && simulation.members.length === NAMES.length;
   });
 }
@@ -117,6 +126,38 @@ describe('formation', () => {
     simulation.run(50);
     expect(simulation.members).toEqual(['n2', 'n3', 'n4']);
   });
+
+  it.each<[number, string, Partial<Rules>]>([
+    [1, 'with', {}],
+    [
+      2,
+      'without',
+      {
+        withPromise: (record) => record,
+        decideStep: (self, ...rest) => {
+          const standing = { kind: 'blank', promisedTo: self.machine } as const;
+          return RULES.decideStep({ ...self, standing }, ...rest);
+        },
+      },
+    ],
+  ])(
+    'forms %i of two competing clusters %s the promise of a founder to itself',
+    (count, _, changed) => {
+      const simulation = new Simulation(NAMES, 2, { ...RULES, ...changed });
+      const steps = (name: string, length: number) => {
+        for (let step = 0; step < length; step += 1) simulation.step(name);
+      };
+      simulation.toggleWitness('n1');
+      steps('n1', 1);
+      // A start and two rounds, after which n2 has decided to bootstrap.
+      steps('n2', 5);
+      simulation.loseDisk('n1');
+      simulation.toggleWitness('n1');
+      steps('n1', 5);
+      simulation.run(TURNS_TO_BOOTSTRAP);
+      expect(simulation.clusters).toHaveLength(count);
+    },
+  );
 
   it('forms a second cluster if all founders lose their disks', () => {
     const simulation = new Simulation(NAMES, 3);
