@@ -76,6 +76,7 @@ describe.skipIf(!canCreateHosts || !keepalived)("keepalived's configuration", ()
     [{ VIRTUAL_ADDRESS: '198.18.7.0' }, 'network, broadcast or gateway address'],
     [{ VIRTUAL_ADDRESS: '198.18.7.255' }, 'network, broadcast or gateway address'],
     [{ VIRTUAL_ADDRESS: '198.18.0.254' }, 'network, broadcast or gateway address'],
+    [{ WITNESS: '1' }, 'a witness never holds the virtual address'],
     [{ METRICS: '' }, 'MICROCLUSTER_METRICS is not set'],
     [{ METRICS: '127.0.0.1:1/"\nnotify /bin/true' }, "keepalived needs the daemon's probes"],
     [{ METRICS: '[fe80::1%$(id)]:1' }, 'cannot contain'],

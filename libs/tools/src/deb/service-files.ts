@@ -59,7 +59,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** Runs a keepalived of its own, with its own files, while the daemon runs and has a virtual address. */
+/** Runs a keepalived of its own, with its own files, while the daemon runs, has a virtual address and is no witness. */
 export function virtualAddressUnit(name: string): string {
   return `[Unit]
 Description=Virtual address of a ${name} cluster
@@ -75,6 +75,7 @@ StartLimitIntervalSec=0
 Type=exec
 EnvironmentFile=-/etc/${name}/${name}.env
 ExecCondition=/bin/sh -c 'test -n "$$MICROCLUSTER_VIRTUAL_ADDRESS"'
+ExecCondition=/bin/sh -c '! echo $$MICROCLUSTER_WITNESS | grep -Eiqx "1|true|yes|on"'
 ExecStartPre=/bin/sh -c '/usr/bin/${name}ctl virtual-address config >%t/%N/keepalived.conf'
 # The environment may hold credentials, which keepalived and its checks must not inherit.
 ExecStart=/usr/bin/env -i PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin keepalived --vrrp --dont-fork --log-console --no-syslog --use-file %t/%N/keepalived.conf --pid %t/%N/keepalived.pid --vrrp_pid %t/%N/vrrp.pid

@@ -65,3 +65,11 @@ it.each([
   );
   expect(findings.map(({ severity, problem }) => `${severity}: ${problem}`)).toEqual(expected);
 });
+
+it('expects no virtual address on a witness', () => {
+  const reports = [{ virtual_address: holder }, { virtual_address: standby }, { witness: true }];
+  const members = reports.map((it, at) => machine(at + 1, reported({ ...report(at + 1), ...it })));
+  expect(diagnose(healthy({ members })).filter(({ check }) => check === 'virtual-address')).toEqual(
+    [],
+  );
+});

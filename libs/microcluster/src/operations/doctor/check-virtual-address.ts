@@ -83,12 +83,14 @@ function unservedAddresses(facts: Facts): Problem[] {
 
 /** Members in another network cannot have the address, so that is a warning only if no member could take over. */
 function missingSettings(facts: Facts): Problem[] {
-  const reporters = reportersOf(facts).toSorted(byName);
+  const all = reportersOf(facts).toSorted(byName);
+  const reporters = all.filter(({ report }) => !('witness' in report && report.witness === true));
+  const candidates = facts.members.length - (all.length - reporters.length);
   const lacking = reporters.filter(({ report }) => report.virtual_address === undefined);
   if (lacking.length === 0 || lacking.length === reporters.length) return [];
   return [
     {
-      severity: lacking.length === facts.members.length - 1 ? 'warning' : 'info',
+      severity: lacking.length === candidates - 1 ? 'warning' : 'info',
       problem: `Some members have no virtual address, and cannot take it over: ${abbreviatedList(lacking.map(({ name }) => name))}`,
       repair: 'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time',
     },

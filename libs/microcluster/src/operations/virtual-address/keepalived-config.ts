@@ -5,7 +5,7 @@ import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { Address } from '../../protocol/address.js';
-import { quoted } from '../../protocol/operator-input/typed-word.js';
+import { parseEnvFlag, quoted } from '../../protocol/operator-input/typed-word.js';
 import { parseFounders } from '../../settings/formation-settings.js';
 import { parseMemberAddresses } from '../../settings/member-addresses.js';
 import { variableIn, type Environment } from '../../settings/s3-settings.js';
@@ -29,6 +29,11 @@ export async function keepalivedConfig(
   environment: Environment,
   stateDir?: string,
 ): Promise<string> {
+  if (parseEnvFlag(environment['MICROCLUSTER_WITNESS'] ?? '') === true) {
+    throw new InvalidValueError(
+      'MICROCLUSTER_WITNESS is set, and a witness never holds the virtual address; do not run keepalived on this machine',
+    );
+  }
   const address = parseVirtualAddress(environment);
   if (address === undefined) {
     throw new InvalidValueError(

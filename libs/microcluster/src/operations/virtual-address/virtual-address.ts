@@ -18,7 +18,7 @@ const SILENCE_MS = 10 * CHECK_INTERVAL_MS;
 const POLL_MS = 20;
 
 export interface VirtualAddressDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'logger'>;
+  readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'witness' | 'logger'>;
   readonly daemon: Pick<Daemon, 'isMember'>;
   readonly health: Pick<Health, 'live'>;
   readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
@@ -32,10 +32,10 @@ export class VirtualAddress {
 
   constructor(private readonly deps: VirtualAddressDeps) {}
 
-  /** `undefined` if the daemon has no virtual address. */
+  /** `undefined` if the daemon has no virtual address, or is a witness. */
   get status(): MemberReport['virtual_address'] {
-    const address = this.deps.args.virtualAddress;
-    if (address === undefined) return undefined;
+    const { virtualAddress: address, witness } = this.deps.args;
+    if (address === undefined || witness) return undefined;
     return {
       address,
       held: ownIps().includes(address),
@@ -47,6 +47,7 @@ export class VirtualAddress {
   /** Tells keepalived whether this machine may hold the address. Never rejects. */
   async check(): Promise<Pick<HealthReport, 'status'>> {
     const { args, daemon, health, listeners } = this.deps;
+    if (args.witness) return { status: 'failed' };
     this.checkedAt = performance.now();
     if (this.releasing === undefined) return daemon.isMember ? health.live() : { status: 'failed' };
     this.checksSinceRelease += 1;
