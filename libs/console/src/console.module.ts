@@ -1,5 +1,5 @@
 /** The console's Nest module. */
-import { MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
 import { DataRoutes } from './data/data.routes.js';
@@ -10,6 +10,7 @@ import { HistoryRecorder } from './history/history-recorder.js';
 import { HistoryRoutes } from './history/history.routes.js';
 import { PagesModule } from './pages/pages.module.js';
 
+@RunsOnWitness()
 @Module({})
 export class ConsoleModule {
   /**

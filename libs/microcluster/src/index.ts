@@ -55,6 +55,7 @@ export {
 } from './operations/events/cluster-events.js';
 export type { ClusterEvent, ClusterEventOf, ClusterEventType } from './protocol/cluster-events.js';
 export * from './cluster/hooks/hook-decorators.js';
+export { RunsOnWitness } from './cluster/hooks/active-providers.js';
 export {
   ClusterBus,
   type ClusterGap,

@@ -1,5 +1,5 @@
 /** Serves the pages that the application declares with `@ConsolePage()`. */
-import { MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { DEFAULT_SCOPE } from './declaration.js';
@@ -9,6 +9,7 @@ import { PAGE_TIMEOUTS, PageRoutes, type PageTimeouts } from './page-routes.js';
 
 const TIMEOUTS: PageTimeouts = { readMs: 10_000, actionMs: 60_000 };
 
+@RunsOnWitness()
 @Module({
   imports: [
     DiscoveryModule,

@@ -48,7 +48,8 @@ export class AdapterBinder {
    */
   bind(): void {
     const adapter = adapterOf(this.host);
-    adapter.attach(this.daemon, applicationView(this.daemon, this.hookGate));
+    const view = applicationView(this.daemon, this.hookGate);
+    adapter.attach(this.daemon, { ...view, isWitness: this.args.witness });
     for (const endpoints of CORE_ENDPOINTS) {
       adapter.serveCore(this.modules.get(endpoints));
     }

@@ -1,6 +1,7 @@
 /** Owns the application's daemon. The module is global, so that its providers can be injected everywhere. */
 import {
   Global,
+  Inject,
   Module,
   type DynamicModule,
   type MiddlewareConsumer,
@@ -11,12 +12,15 @@ import {
 import {
   ApplicationConfig,
   DiscoveryModule,
+  DiscoveryService,
   HttpAdapterHost,
   ModulesContainer,
 } from '@nestjs/core';
+import { ActiveProviders, RunsOnWitness } from '../cluster/hooks/active-providers.js';
 import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import { NEST_COMPATIBILITY_CHECK } from '../compat/nest/compatibility-check.js';
 import { installFallbackFilter } from '../compat/nest/exception-filters.js';
+import { disableGateways } from '../compat/nest/gateways.js';
 import {
   SHUTDOWN_HOOKS,
   STARTUP_HOOKS,
@@ -26,6 +30,7 @@ import {
 } from '../compat/nest/lifecycle-hooks.js';
 import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
+import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
 import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
@@ -34,6 +39,7 @@ import { ManagementBinder } from './management-binder.js';
 import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
 @Global()
+@RunsOnWitness()
 @Module({})
 export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   constructor(
@@ -43,8 +49,12 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
     private readonly config: ApplicationConfig,
     private readonly filter: EnvelopeExceptionFilter,
     private readonly host: HttpAdapterHost,
+    private readonly active: ActiveProviders,
+    @Inject(DAEMON_ARGS) args: ParsedDaemonArgs,
+    discovery: DiscoveryService,
   ) {
     startFirstAndStopLast(modules, MicroclusterCoreModule);
+    if (args.witness) disableGateways(discovery);
   }
 
   /** @param settings the providers of `DAEMON_ARGS`, and the modules that they need */
@@ -89,6 +99,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   }
 
   private wrap(methods: readonly string[], run: RunHook): void {
-    wrapHooks({ modules: this.modules, except: MicroclusterCoreModule, methods }, run);
+    const isActive = this.active.filter();
+    wrapHooks({ modules: this.modules, except: MicroclusterCoreModule, methods, isActive }, run);
   }
 }

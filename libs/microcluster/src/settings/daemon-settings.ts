@@ -308,7 +308,8 @@ export interface DynamicSettings {
    */
   readonly voters?: number;
   /**
-   * Whether this member only votes and stores the data, and runs none of the application's work. Default: the
+   * Whether this member only votes and stores the data, and runs none of the application's work: it opens no
+   * additional server, and runs no route, hook, timer or job. It holds all data and keys. Default: the
    * environment variable `MICROCLUSTER_WITNESS`, or else `false`.
    */
   readonly witness?: boolean;

@@ -1,3 +1,4 @@
+import { RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { z } from 'zod';
 import { ServicesCommonModule } from '../common/common.module.js';
@@ -10,6 +11,7 @@ const settingsSchema = z.strictObject({
 });
 
 /** Provides `ClusterCacheStore` to all modules. Pass it to `CacheModule.registerAsync()` in `stores`. */
+@RunsOnWitness()
 @Module({})
 export class ClusterCacheModule {
   static forRoot(options: ClusterCacheOptions = {}): DynamicModule {

@@ -1,4 +1,4 @@
-import { expand, MicroclusterModule, type FeatureOptions } from '@microcluster/nest';
+import { expand, MicroclusterModule, RunsOnWitness, type FeatureOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
 import { QueueCoreModule } from '../queue/queue.module.js';
@@ -38,6 +38,7 @@ export const CHANGES_FEATURE: FeatureOptions = {
 const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];
 
 /** A static module, so that a library and the application can both call `forRoot()`. */
+@RunsOnWitness()
 @Module({
   imports: [ServicesCommonModule, QueueCoreModule, MicroclusterModule.forFeature(CHANGES_FEATURE)],
   providers: [

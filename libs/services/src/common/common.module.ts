@@ -1,4 +1,5 @@
 /** The providers that all services share. */
+import { RunsOnWitness } from '@microcluster/nest';
 import { Module } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { BackgroundLoops } from './background-loop.js';
@@ -9,6 +10,7 @@ import { ServiceRuntime } from './service-runtime.js';
 
 const PROVIDERS = [ServiceDatabase, ServiceMetrics, ServiceRuntime, BackgroundLoops, BusFindings];
 
+@RunsOnWitness()
 @Module({
   imports: [DiscoveryModule],
   providers: PROVIDERS,

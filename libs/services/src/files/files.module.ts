@@ -1,4 +1,4 @@
-import { expand, MicroclusterModule } from '@microcluster/nest';
+import { expand, MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
 import { parse } from '../common/validation.js';
@@ -8,6 +8,7 @@ import { createFiles, createFileUsage, FileTable } from './file-table.js';
 import { FilesOperations } from './files.operations.js';
 
 /** Provides `FileStore` to all modules. */
+@RunsOnWitness()
 @Module({})
 export class ClusterFilesModule {
   static forRoot(options: ClusterFilesOptions = {}): DynamicModule {

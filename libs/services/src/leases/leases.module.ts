@@ -1,5 +1,5 @@
 /** The leases that the schedule, the locks and the queue share. */
-import { MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
 import { LeaseExpiry } from './lease-expiry.js';
@@ -9,6 +9,7 @@ import { Leases } from './leases.js';
 
 const PROVIDERS = [LeaseTable, LeaseNotices, LeaseExpiry, Leases];
 
+@RunsOnWitness()
 @Module({
   imports: [
     ServicesCommonModule,

@@ -1,3 +1,4 @@
+import { RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { parse } from '../common/validation.js';
 import { LeasesModule } from '../leases/leases.module.js';
@@ -8,6 +9,7 @@ import { LocksOperations } from './locks.operations.js';
 import { SINGLETONS, Singletons } from './singletons.js';
 
 /** Provides `Locks` and `ClusterLockStore` to all modules, and runs `@Singleton()` methods. */
+@RunsOnWitness()
 @Module({})
 export class ClusterLocksModule {
   static forRoot(options: ClusterLocksOptions = {}): DynamicModule {

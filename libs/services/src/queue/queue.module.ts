@@ -1,4 +1,4 @@
-import { MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { ServiceError } from '../common/service-error.js';
@@ -32,6 +32,7 @@ import { WorkerWakeups } from './worker-wakeups.js';
 const CONFIGURED = Symbol('configured queue settings');
 
 /** The queue itself. Reconcilers share it, and it has its default options unless the application gives others. */
+@RunsOnWitness()
 @Module({
   imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
   providers: [

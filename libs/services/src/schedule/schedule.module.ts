@@ -1,4 +1,4 @@
-import { expand, MicroclusterModule } from '@microcluster/nest';
+import { expand, MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { parse } from '../common/validation.js';
 import { LeasesModule } from '../leases/leases.module.js';
@@ -16,6 +16,7 @@ import { ScheduleOperations } from './schedule.operations.js';
 import { ScheduledJobs } from './scheduled-jobs.js';
 
 /** Runs `@OncePerCluster()` methods, and provides `ClusterSchedule` to all modules. */
+@RunsOnWitness()
 @Module({})
 export class ClusterScheduleModule {
   static forRoot(options: ClusterScheduleOptions = {}): DynamicModule {

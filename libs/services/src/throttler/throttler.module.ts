@@ -1,3 +1,4 @@
+import { RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { z } from 'zod';
 import { ServicesCommonModule } from '../common/common.module.js';
@@ -11,6 +12,7 @@ import {
 const settingsSchema = z.strictObject({ maxKeys: integer(1, 10_000_000).default(100_000) });
 
 /** Provides `ClusterThrottlerStorage` to all modules. Pass it to `ThrottlerModule.forRootAsync()` as `storage`. */
+@RunsOnWitness()
 @Module({})
 export class ClusterThrottlerModule {
   static forRoot(options: ClusterThrottlerOptions = {}): DynamicModule {

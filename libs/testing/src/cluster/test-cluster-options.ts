@@ -29,7 +29,7 @@ export interface ClusterOptions {
 export interface TestClusterOptions extends ClusterOptions {
   /**
    * Settings for all members, or a function that returns them for each. They override the application's and the
-   * cluster's settings.
+   * cluster's settings. For example, `({ number }) => ({ witness: number === 3 })` makes the third member a witness.
    */
   readonly daemon?: TestDaemonArgs | ((member: MemberPlan) => TestDaemonArgs);
   /** Called with the builder of each application, to override guards and providers. */

@@ -1,7 +1,7 @@
 /** Bootstraps a cluster on the application under test during startup. */
 import type { OnApplicationBootstrap } from '@nestjs/common';
 import type { HttpAdapterHost } from '@nestjs/core';
-import { MicroclusterAdapter } from '@microcluster/nest';
+import { MicroclusterAdapter, RunsOnWitness } from '@microcluster/nest';
 import type { AddressSource } from '../address-book.js';
 
 /** The options for bootstrapping. */
@@ -18,6 +18,7 @@ export interface BootstrapRequest {
  * A provider of the test's root module. Nest runs its hook after those of all imported modules, when the daemon is
  * running but not yet initialized.
  */
+@RunsOnWitness()
 export class BootstrapOnStart implements OnApplicationBootstrap {
   constructor(
     private readonly host: HttpAdapterHost,

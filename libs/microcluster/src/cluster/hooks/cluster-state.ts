@@ -10,6 +10,7 @@ import type { Release } from '../../database/schema/check-versions.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
+import { isWitnessRejection } from '../../errors/witness-rejection.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { decodeExtensionsCell } from '../../protocol/extensions-cell.js';
@@ -69,6 +70,14 @@ export class ClusterState {
   /** The application's version. */
   get version(): string {
     return this.deps.args.version;
+  }
+
+  /**
+   * Whether this member is a witness. A witness runs none of the application's hooks, but still creates all providers.
+   * Check this in a constructor or a factory before you open a device, start a timer or subscribe to messages.
+   */
+  get isWitness(): boolean {
+    return this.deps.args.witness;
   }
 
   get paths(): StatePaths {
@@ -186,7 +195,8 @@ export class ClusterState {
   /**
    * Runs `call` with a client that is connected to the leader.
    *
-   * @throws MicroclusterClientError if the leader rejects the request or is unreachable
+   * @throws MicroclusterClientError if the leader rejects the request or is unreachable. A witness can be the leader
+   * for a few seconds, and rejects requests for the application with 503.
    * @throws MicroclusterError 503 if there is no leader
    */
   async askLeader<T>(call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
@@ -211,12 +221,13 @@ export class ClusterState {
    *
    * @param call pass `notification: true` with a request that the other members would otherwise forward in turn
    * @returns a result or an error for each other member, so one failure does not reject the promise. The list is empty
-   * in a cluster of one.
+   * in a cluster of one. It omits a witness that has rejected a request for the application.
    */
-  askOthers<T>(
+  async askOthers<T>(
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return this.deps.peers.callEach(this.deps.peers.others(), call, { atOnce: true });
+    const replies = await this.deps.peers.callEach(this.deps.peers.others(), call, { atOnce: true });
+    return replies.filter((reply) => !('error' in reply && isWitnessRejection(reply.error)));
   }
 
   private requestSignal(): AbortSignal {

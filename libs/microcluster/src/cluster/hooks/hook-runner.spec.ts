@@ -5,6 +5,7 @@ import { Test } from '@nestjs/testing';
 import { describe, expect, it } from 'vitest';
 import { parseDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import { ActiveProviders } from './active-providers.js';
 import { ClusterState } from './cluster-state.js';
 import { OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
 import { HookRunner } from './hook-runner.js';
@@ -56,6 +57,7 @@ async function runner(hooks: LifecycleHooks, metadata: ModuleMetadata) {
     imports: [DiscoveryModule, Application],
     providers: [
       HookRunner,
+      ActiveProviders,
       { provide: DAEMON_ARGS, useValue: args },
       { provide: ClusterState, useValue: state },
       { provide: LifecycleHookGate, useValue: new LifecycleHookGate({ warn: () => undefined }) },

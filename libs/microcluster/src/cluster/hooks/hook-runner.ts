@@ -3,6 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
 import { providerInstances } from '../../compat/nest/container.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { ActiveProviders } from './active-providers.js';
 import { ClusterState } from './cluster-state.js';
 import { HOOK_METADATA } from './hook-decorators.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
@@ -19,6 +20,7 @@ export class HookRunner {
     private readonly discovery: DiscoveryService,
     private readonly scanner: MetadataScanner,
     private readonly hookGate: LifecycleHookGate,
+    private readonly active: ActiveProviders,
   ) {}
 
   /**
@@ -44,14 +46,17 @@ export class HookRunner {
   }
 
   private *hooks(name: HookName): Generator<(...args: unknown[]) => Promise<void>> {
+    // No other member ever runs `postBootstrap`, so a witness that an operator bootstraps must.
+    const runsAll = !this.args.witness || name === 'postBootstrap';
     const given: unknown = Reflect.get(this.args.hooks, name);
-    if (typeof given === 'function') {
+    if (runsAll && typeof given === 'function') {
       yield async (...args) => {
         await Reflect.apply(given, this.args.hooks, args);
       };
     }
+    const isActive = this.active.filter();
     for (const instance of providerInstances(this.discovery)) {
-      yield* this.decorated(instance, name);
+      if (runsAll || isActive(instance)) yield* this.decorated(instance, name);
     }
   }
 

@@ -27,7 +27,7 @@ export interface HookArguments {
     context: HookContext,
     init: { readonly bootstrap: boolean; readonly config: InitConfig },
   ];
-  /** On the first member, once the database is open. A failure rolls back the bootstrap. */
+  /** On the first member, even if it is a witness, once the database is open. A failure rolls back the bootstrap. */
   postBootstrap: [context: HookContext, config: InitConfig];
   /**
    * On a joining member, once the database is open and before the other members are notified. A failure rolls back the

@@ -43,6 +43,19 @@ export function wrappersOf(module: NestModule): InstanceWrapper[] {
   return COLLECTIONS.flatMap((name) => [...module[name].values()]);
 }
 
+/** The instances whose hooks Nest calls. It skips aliases and request-scoped providers. */
+export function instancesOf(wrapper: InstanceWrapper): object[] {
+  if (wrapper.isAlias || !wrapper.isDependencyTreeStatic()) return [];
+  const instances: unknown[] = wrapper.isTransient
+    ? wrapper.getStaticTransientInstances().map((host) => host?.instance)
+    : [wrapper.instance];
+  return instances.filter(canHaveMethods);
+}
+
+function canHaveMethods(value: unknown): value is object {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
 /** The instances of all providers, each once. Request-scoped providers have no instance outside a request. */
 export function providerInstances(discovery: DiscoveryService): Set<object> {
   const instances = new Set<object>();
@@ -70,14 +83,19 @@ export function providedValues<T>(modules: ModulesContainer, token: InjectionTok
 
 /** Whether a `TypeOrmModule.forRoot()` or `forRootAsync()` of the application provides `token`. */
 export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: InjectionToken): boolean {
+  return typeOrmRoots(modules).some(({ providers }) => providers.has(token));
+}
+
+/** The modules in which `TypeOrmModule.forRoot()` and `forRootAsync()` open their data sources. */
+export function typeOrmRoots(modules: ModulesContainer): NestModule[] {
   // The class survives minification. The name finds the module of a second copy of the package.
-  const core = typeOrmCoreModule();
-  return [...modules.values()].some(
-    ({ metatype, providers }) =>
-      (metatype === core || metatype.name === 'TypeOrmCoreModule') && providers.has(token),
+  typeOrmCore ??= typeOrmCoreModule();
+  return [...modules.values()].filter(
+    ({ metatype }) => metatype === typeOrmCore || metatype.name === 'TypeOrmCoreModule',
   );
 }
 
+let typeOrmCore: Type | undefined;
 let probes = 0;
 
 /**

@@ -39,6 +39,20 @@ export function findGateways(discovery: DiscoveryService, config: ApplicationCon
     });
 }
 
+/**
+ * Keeps Nest from creating a server for any gateway, and from calling its `afterInit()`. Rejecting requests would not
+ * reach a gateway with a dedicated port. Call this before `app.init()`.
+ */
+export function disableGateways(discovery: DiscoveryService): void {
+  for (const wrapper of discovery.getProviders()) {
+    const { metatype } = wrapper;
+    if (typeof metatype !== 'function' || !Reflect.hasMetadata(GATEWAY_METADATA, metatype))
+      continue;
+    requireApi('isNotMetatype' in wrapper, '@nestjs/core', 'InstanceWrapper.isNotMetatype');
+    Reflect.defineProperty(wrapper, 'isNotMetatype', { value: true });
+  }
+}
+
 function providerClasses(discovery: DiscoveryService): Type[] {
   const metatypes = new Set(discovery.getProviders().map(({ metatype }) => metatype));
   return [...metatypes].filter((metatype): metatype is Type => typeof metatype === 'function');

@@ -1,7 +1,7 @@
 /** Intercepts Nest's lifecycle hooks, and controls the order in which Nest runs the hooks of modules. */
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { wrappersOf, type InstanceWrapper } from './container.js';
+import { instancesOf, wrappersOf, type InstanceWrapper } from './container.js';
 
 export const STARTUP_HOOKS = ['onModuleInit', 'onApplicationBootstrap'];
 export const SHUTDOWN_HOOKS = [
@@ -26,6 +26,8 @@ export interface HookSelection {
   /** The module whose hooks start and stop the daemon. They are not wrapped. */
   readonly except: Type;
   readonly methods: readonly string[];
+  /** The hooks of an instance that fails this test never run. */
+  readonly isActive: (instance: object) => boolean;
 }
 
 /**
@@ -41,7 +43,8 @@ export function startFirstAndStopLast(modules: ModulesContainer, target: Type): 
 }
 
 /** Makes Nest call the selected hooks through `run`. */
-export function wrapHooks({ modules, except, methods }: HookSelection, run: RunHook): void {
+export function wrapHooks(selection: HookSelection, run: RunHook): void {
+  const { modules, except, methods, isActive } = selection;
   const wrappers = new Map<object, InstanceWrapper>();
   for (const module of modules.values()) {
     if (module.metatype === except) continue;
@@ -50,21 +53,21 @@ export function wrapHooks({ modules, except, methods }: HookSelection, run: RunH
     }
   }
   for (const [instance, wrapper] of wrappers) {
-    for (const method of methods) wrap(instance, method, new NestProvider(wrapper), run);
+    for (const method of methods) {
+      if (isActive(instance)) wrap(instance, method, new NestProvider(wrapper), run);
+      else disable(instance, method);
+    }
   }
 }
 
-/** The instances whose hooks Nest calls. It skips aliases and request-scoped providers. */
-function instancesOf(wrapper: InstanceWrapper): object[] {
-  if (wrapper.isAlias || !wrapper.isDependencyTreeStatic()) return [];
-  const instances: unknown[] = wrapper.isTransient
-    ? wrapper.getStaticTransientInstances().map((host) => host?.instance)
-    : [wrapper.instance];
-  return instances.filter(canHaveMethods);
-}
-
-function canHaveMethods(value: unknown): value is object {
-  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+/** The replacement stays, because Nest calls a hook once for each module that provides the instance. */
+function disable(instance: object, method: string): void {
+  if (typeof Reflect.get(instance, method) !== 'function') return;
+  Reflect.defineProperty(instance, method, {
+    configurable: true,
+    writable: true,
+    value: () => undefined,
+  });
 }
 
 /** The replacement restores the original method when Nest calls it, so that a test's spy stays in place. */

@@ -20,6 +20,8 @@ export interface DatabaseView {
 
 /** The daemon state that listeners read. These methods are called for every request and must be cheap. */
 export interface DaemonView {
+  /** Whether the daemon rejects all requests for the application. Default `false`. */
+  readonly isWitness?: boolean;
   /** Whether the daemon has started to shut down. */
   isShuttingDown(): boolean;
   /** Whether the database is available to requests. */

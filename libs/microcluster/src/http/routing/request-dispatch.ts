@@ -2,6 +2,7 @@
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
 import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { witnessRejection } from '../../errors/witness-rejection.js';
 import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
@@ -116,6 +117,11 @@ export class RequestDispatch {
       return;
     }
 
+    if (views.application.isWitness === true) {
+      respondWithError(response, witnessRejection());
+      return;
+    }
+
     // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
     if (gateway !== undefined) {
       const rejection = gatewayAccessError(gateway, request, views.application);
@@ -136,8 +142,9 @@ export class RequestDispatch {
     response: ServerResponse,
     listener: ListenerIdentity,
   ): void {
-    const { gateways, gate, applicationServer } = this.deps;
-    if (listener.isSimulated === true || gateways.isOnOtherListener(request, listener)) {
+    const { views, gateways, gate, applicationServer } = this.deps;
+    if (views.application.isWitness === true) sendUnavailable(response);
+    else if (listener.isSimulated === true || gateways.isOnOtherListener(request, listener)) {
       this.route(request, response, listener);
     } else if (gateways.findSocketIo(request, listener) && !gate.isOpenTo(listener.name)) {
       sendUnavailable(response);

@@ -166,7 +166,11 @@ export class UpgradeDispatch {
    * the plugin is listening.
    */
   private serveApplication(upgrade: Upgrade, listener: ListenerIdentity, fallback: Fallback): void {
-    const { gateways, instance, applicationServer, router } = this.deps;
+    const { views, gateways, instance, applicationServer, router } = this.deps;
+    if (views.application.isWitness === true) {
+      respondDetached(upgrade.request, upgrade.socket, fallback);
+      return;
+    }
     const gateway = gateways.find(upgrade.request, listener);
     if (gateway !== undefined) {
       this.serveGateway(upgrade, gateway);

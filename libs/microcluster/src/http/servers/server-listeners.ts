@@ -174,6 +174,8 @@ export class ServerListeners {
   }
 
   private planned(configured: ServerConfigs): ListenerAddresses {
+    // A load balancer retries any request after a refused connection, but not after a 503.
+    if (this.deps.args.witness) return new Map();
     return planListeners({
       servers: this.deps.declared.all,
       configured,

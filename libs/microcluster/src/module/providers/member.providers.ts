@@ -2,6 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { ClockWatch } from '../../cluster/clock/clock-watch.js';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
+import { ActiveProviders } from '../../cluster/hooks/active-providers.js';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
@@ -35,6 +36,7 @@ import { provide } from './provide.js';
 import { INTERNAL_DATA_SOURCE } from './tokens.js';
 
 export const MEMBER_PROVIDERS: Provider[] = [
+  ActiveProviders,
   HookRunner,
   provide(
     MemberRuntime,

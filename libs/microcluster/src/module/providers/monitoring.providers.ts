@@ -94,6 +94,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             databasePath: state.databasePath,
           }),
         (collect) => hookGate.runWithPriority(collect),
+        args.witness,
       );
       slot.observe(metrics.observeTransaction);
       return metrics;

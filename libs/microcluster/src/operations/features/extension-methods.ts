@@ -1,7 +1,9 @@
 /** Finds the decorated methods of the application's providers and controllers. */
 import { Injectable } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
+import { ActiveProviders } from '../../cluster/hooks/active-providers.js';
 import { ConfigurationError } from '../../errors/expected-failure.js';
+import { witnessRejection } from '../../errors/witness-rejection.js';
 import { extensionsOf, type Extension } from './decorators.js';
 
 /** A decorated method, bound to its instance. */
@@ -11,11 +13,24 @@ export type ExtensionMethod<Kind extends Extension['kind']> = Extension & {
   readonly call: (...args: unknown[]) => Promise<unknown>;
 };
 
+/**
+ * What a witness offers of providers that it has not started. An authenticator is not among them, because it might
+ * accept any caller before it has loaded its keys.
+ */
+const FOR_OPERATORS = new Set<Extension['kind']>([
+  'command',
+  'management-route',
+  'management-files',
+]);
+
 @Injectable()
 export class ExtensionMethods {
   private found: readonly ExtensionMethod<Extension['kind']>[] | undefined;
 
-  constructor(private readonly discovery: DiscoveryService) {}
+  constructor(
+    private readonly discovery: DiscoveryService,
+    private readonly active: ActiveProviders,
+  ) {}
 
   /**
    * Call this only after Nest has created all providers.
@@ -42,13 +57,17 @@ export class ExtensionMethods {
       }
       instances.add(instance);
     }
+    const isActive = this.active.filter();
     return [...instances].flatMap((instance) =>
-      extensionsOf(instance).map(({ key, ...extension }) => ({
-        ...extension,
-        instance,
-        call: async (...args: unknown[]): Promise<unknown> =>
-          Reflect.apply(Reflect.get(instance, key), instance, args),
-      })),
+      extensionsOf(instance).flatMap(({ key, ...extension }) => {
+        const isOffered = isActive(instance) || FOR_OPERATORS.has(extension.kind);
+        const call = async (...args: unknown[]): Promise<unknown> => {
+          if (!isOffered) throw witnessRejection();
+          return Reflect.apply(Reflect.get(instance, key), instance, args);
+        };
+        // A member route stays, so that its caller learns the reason.
+        return isOffered || extension.kind === 'route' ? { ...extension, instance, call } : [];
+      }),
     );
   }
 }

@@ -24,10 +24,15 @@ export class Metrics {
   private running: Promise<string> | undefined;
   private hasDefaults = false;
 
-  /** @param runCollectors wraps the call that runs the collectors, including those that the application registered */
+  /**
+   * @param runCollectors wraps the call that runs the collectors, including those that the application registered
+   * @param omitsFailures whether a collector that throws loses only its own metric. A witness needs that, because it has
+   * not started the providers that the application's collectors read.
+   */
   constructor(
     private readonly snapshot: () => Promise<MemberSnapshot>,
     private readonly runCollectors = (collect: () => Promise<string>): Promise<string> => collect(),
+    private readonly omitsFailures = false,
   ) {}
 
   /** The `Content-Type` of {@link text}. */
@@ -66,7 +71,17 @@ export class Metrics {
 
   private async collect(): Promise<string> {
     await this.update();
-    return this.runCollectors(() => this.registry.metrics());
+    return this.runCollectors(() =>
+      this.omitsFailures ? this.textOfWorking() : this.registry.metrics(),
+    );
+  }
+
+  private async textOfWorking(): Promise<string> {
+    const { registry } = this;
+    const results = await Promise.allSettled(
+      registry.getMetricsAsArray().map(({ name }) => registry.getSingleMetricAsString(name)),
+    );
+    return `${results.flatMap((it) => (it.status === 'fulfilled' ? it.value : [])).join('\n\n')}\n`;
   }
 
   private async update(): Promise<void> {

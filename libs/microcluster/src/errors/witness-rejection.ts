@@ -1,0 +1,16 @@
+/** The error with which a witness rejects a request for the application. */
+import { causesOf } from './causes.js';
+import { isClientError } from './client-error.js';
+import { MicroclusterError } from './microcluster-error.js';
+
+/** Members of other releases compare this text, so it never changes. A new code or reason would widen a public union. */
+const TEXT = 'This member is a witness, and does not serve the application';
+
+export function witnessRejection(): MicroclusterError {
+  return new MicroclusterError('UNAVAILABLE', { reason: TEXT });
+}
+
+/** Whether `error`, or one of its causes, is that response of another member. */
+export function isWitnessRejection(error: unknown): boolean {
+  return [...causesOf(error)].some((cause) => isClientError(cause) && cause.message === TEXT);
+}
