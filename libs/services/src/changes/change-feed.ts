@@ -21,6 +21,7 @@ import { ChangeLog, isAfter, type LogPage, type Position } from './change-log.js
 import { ChangeNotices } from './change-notices.js';
 import { entitySchema, parseEntities, type Entity as AnyEntity } from './decorators.js';
 import { HandlerWaiter, type HandlerResults } from './handler-waiter.js';
+import { MemberReleases } from './member-releases.js';
 import { ReconcilerWaiter, type ReconcilerResults } from './reconciler-waiter.js';
 import { foldName, type RowKey } from './row-keys.js';
 import { TRIGGER_COUNT } from './triggers.js';
@@ -89,6 +90,7 @@ export class ChangeFeed {
     private readonly runtime: ServiceRuntime,
     private readonly handlers: HandlerWaiter,
     private readonly reconcilers: ReconcilerWaiter,
+    private readonly releases: MemberReleases,
     notices: ChangeNotices,
   ) {
     notices.on(({ concerns }) => {
@@ -155,9 +157,12 @@ export class ChangeFeed {
     entities: EntityTarget<ObjectLiteral> | readonly EntityTarget<ObjectLiteral>[],
     options: ChangeWaitOptions = {},
   ): Promise<HandlerResults> {
-    return this.wait('waitForHandlers()', entities, options, async (sources, deadline) =>
-      this.handlers.wait(sources, await this.database.idempotent(() => this.log.head()), deadline),
-    );
+    return this.wait('waitForHandlers()', entities, options, async (sources, deadline) => {
+      const [head, witnesses] = await this.database.idempotent(() =>
+        Promise.all([this.log.head(), this.releases.witnesses()]),
+      );
+      return this.handlers.wait(sources, head, witnesses, deadline);
+    });
   }
 
   /**

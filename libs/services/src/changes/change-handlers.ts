@@ -1,6 +1,6 @@
 /** Runs the `@OnChange()` methods of this member. */
 import { DqliteDataSource } from '@microcluster/dqlite';
-import { OnDatabaseOpen, type HookContext } from '@microcluster/nest';
+import { ClusterState, OnDatabaseOpen, type HookContext } from '@microcluster/nest';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import type { Counter } from 'prom-client';
@@ -51,6 +51,7 @@ export class ChangeHandlers implements OnModuleInit {
     private readonly tables: WatchedTables,
     private readonly loops: BackgroundLoops,
     private readonly runtime: ServiceRuntime,
+    private readonly cluster: ClusterState,
     notices: ChangeNotices,
     metrics: ServiceMetrics,
   ) {
@@ -73,6 +74,7 @@ export class ChangeHandlers implements OnModuleInit {
   }
 
   onModuleInit(): void {
+    if (this.cluster.isWitness) return;
     for (const method of CHANGE_HANDLERS.find(this.discovery, ({ label }) => label).values())
       this.register(method);
   }

@@ -8,7 +8,7 @@ import { pause, withTimeout } from '../common/signals.js';
 import { ChangeHandlers, type HandlerError } from './change-handlers.js';
 import type { Position } from './change-log.js';
 
-/** Where the `@OnChange()` methods stand on each member. The lists have the names of members. */
+/** Where the `@OnChange()` methods stand on each member. The lists have the names of members, but no witnesses. */
 export interface HandlerResults {
   /** Their methods have succeeded, or they have none for these entities. */
   readonly applied: string[];
@@ -51,14 +51,18 @@ export class HandlerWaiter {
     );
   }
 
-  /** Resolves when every member has an outcome, or with the outcomes so far when `deadline` aborts. */
+  /** Resolves when every member other than `witnesses` has an outcome, or with the outcomes so far when `deadline` aborts. */
   async wait(
     sources: readonly string[],
     position: Position,
+    witnesses: readonly string[],
     deadline: AbortSignal,
   ): Promise<HandlerResults> {
     const request: Request = { id: randomUUID(), sources, position };
-    const members = this.cluster.trustedMembers.map(({ name }) => name).toSorted();
+    const members = this.cluster.trustedMembers
+      .map(({ name }) => name)
+      .filter((name) => !witnesses.includes(name))
+      .toSorted();
     const pending = new Set(members);
     const outcomes = new Map<string, Outcome>();
     const done = new AbortController();

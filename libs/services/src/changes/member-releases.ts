@@ -19,6 +19,9 @@ export const createReleases: SchemaUpdate = async (sql) => {
 /** `release` is `null` if the member's framework stores none. `isNew` lasts until the next listing. */
 type Row = [member: string, release: string | null, isNew: 0 | 1];
 
+/** What a witness stores in place of its release. */
+const WITNESS = 'witness';
+
 /** A member that is offline for this long no longer delays the listing. A restart for an upgrade takes less. */
 export const OFFLINE_GRACE_MS = 60_000;
 const PROBE_TIMEOUT_MS = 2_000;
@@ -56,24 +59,38 @@ export class MemberReleases {
 
   /** Stores this member's release, and starts the listings if they are due. Any member may call this at any time. */
   async update(): Promise<void> {
-    const { name, version, schemaVersions, trustedMembers } = this.cluster;
-    const own = `${version} (${schemaVersions.external})`;
+    const { name, version, schemaVersions, trustedMembers, isWitness } = this.cluster;
+    const own = isWitness ? WITNESS : `${version} (${schemaVersions.external})`;
     const members = trustedMembers.map((member) => member.name);
-    const [{ json = '[]' } = {}] = await this.database.query<{ json: string }>(ROWS);
+    const json = await this.read();
     const rows: Row[] = JSON.parse(json);
-    const others = rows.filter(([, release]) => release !== own).map(([member]) => member);
+    const others = rows
+      .filter(([, release]) => release !== own && release !== WITNESS)
+      .map(([member]) => member);
     if (!rows.some(([member, release]) => member === name && release === own)) {
-      // A member that joins with the cluster's release changes nothing.
-      const isNew = !this.isFirstStart || others.length > 0;
+      // A member that joins as a witness, or with the cluster's release, changes nothing.
+      const isNew = !this.isFirstStart || (!isWitness && others.length > 0);
       const listed = JSON.stringify(this.isFirstStart ? [name] : [name, ...members]);
       await this.database.execute(REGISTER, [name, own, Number(isNew), listed]);
       return this.update();
     }
+    if (isWitness) return;
     const remaining = others.filter((member) => members.includes(member));
     const isDue = rows.some(([, , isNew]) => isNew) || remaining.length < others.length;
     if (!isDue) this.offlineSince = undefined;
     else if (remaining.length === 0 || (await this.stayOffline(remaining)))
       await this.restartListings(json, rows.length, members);
+  }
+
+  /** The members that were witnesses at their last start. */
+  async witnesses(): Promise<string[]> {
+    const rows: Row[] = JSON.parse(await this.read());
+    return rows.filter(([, release]) => release === WITNESS).map(([member]) => member);
+  }
+
+  private async read(): Promise<string> {
+    const [{ json = '[]' } = {}] = await this.database.query<{ json: string }>(ROWS);
+    return json;
   }
 
   /** Only the leader probes, so that the work of the other members does not grow with the cluster. */

@@ -50,6 +50,7 @@ export class ReconcilerLoops {
    * @param name identifies the reconciler. Members that have it leave the work to the one that announces the changes.
    */
   add(source: string, name: string, addDue: Step): void {
+    if (this.cluster.isWitness) return;
     const loop = this.loops.create(async () => {
       // A notice that arrives during the step may bring this check forward.
       schedule(running, POLL_INTERVAL_MS);

@@ -1,5 +1,5 @@
 /** Long tasks that run on one member at a time. */
-import { ClusterEvents } from '@microcluster/nest';
+import { ClusterEvents, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
@@ -64,7 +64,9 @@ export class Singletons implements OnModuleInit {
     private readonly discovery: DiscoveryService,
     private readonly events: ClusterEvents,
     runtime: ServiceRuntime,
+    cluster: ClusterState,
   ) {
+    if (cluster.isWitness) return;
     // `Locks` waits for the tasks at shutdown, with a timeout.
     runtime.register(async (session) => {
       for (const [name, task] of this.tasks) void this.supervise(name, task, session);

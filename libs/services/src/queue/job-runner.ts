@@ -1,4 +1,5 @@
 /** Calls the handler for one attempt, and decides how the attempt has ended. */
+import { ClusterState } from '@microcluster/nest';
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { Inject, Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
@@ -43,14 +44,17 @@ export class JobRunner implements OnModuleInit {
     private readonly leases: Leases,
     private readonly claims: JobClaims,
     private readonly runtime: ServiceRuntime,
+    private readonly cluster: ClusterState,
   ) {}
 
+  /** The handlers that this member runs. */
   get handlers(): ReadonlyMap<string, Handler> {
-    return this.byName;
+    return this.cluster.isWitness ? new Map() : this.byName;
   }
 
+  /** The names that this release has handlers for, even on a witness. */
   get names(): string[] {
-    return [...this.handlers.keys()];
+    return [...this.byName.keys()];
   }
 
   onModuleInit(): void {

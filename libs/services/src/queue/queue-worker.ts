@@ -91,7 +91,7 @@ export class QueueWorker {
   private async step(): Promise<number> {
     const sentAt = performance.now();
     const [backlog] = await allOrFirstError([
-      this.backlog.read(this.runner.names, this.wakeups.beginRead()),
+      this.backlog.read([...this.runner.handlers.keys()], this.wakeups.beginRead()),
       this.startClaimed(),
     ]);
     this.readMs = performance.now() - sentAt;

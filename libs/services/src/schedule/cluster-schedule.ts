@@ -1,5 +1,5 @@
 /** Inspects and controls the scheduled jobs of the whole cluster. */
-import { ClusterBus } from '@microcluster/nest';
+import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { ServiceDatabase, shuttingDown } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
@@ -36,6 +36,7 @@ export class ClusterSchedule {
     private readonly database: ServiceDatabase,
     private readonly runtime: ServiceRuntime,
     private readonly bus: ClusterBus,
+    private readonly cluster: ClusterState,
   ) {}
 
   /** The jobs of this release, and those that other releases have registered, by name. */
@@ -78,11 +79,18 @@ export class ClusterSchedule {
   /**
    * Starts an extra run on this member, even if the job is paused or disabled. Resolves when the run has started.
    *
-   * @throws ServiceError `NOT_FOUND`, `CONFLICT` if the run must not overlap another, or `MISUSE` inside a transaction
+   * @throws ServiceError `NOT_FOUND`, `CONFLICT` on a witness or if the run must not overlap another, or `MISUSE` inside
+   * a transaction
    */
   async runNow(name: string): Promise<void> {
     const job = this.jobs.byName.get(parse(jobNameSchema, name, 'job name'));
     if (job === undefined) throw notFound(name);
+    if (this.cluster.isWitness) {
+      throw new ServiceError(
+        'CONFLICT',
+        `This member is a witness, and runs no jobs; start "${name}" on another member`,
+      );
+    }
     if (this.database.isInTransaction()) {
       throw new ServiceError(
         'MISUSE',

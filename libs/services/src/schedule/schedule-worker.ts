@@ -58,7 +58,7 @@ export class ScheduleWorker {
     this.registered.clear();
     this.watched.clear();
     // Aborting a claim at the start of a shutdown could lose its run, so the loop only stops making new ones.
-    if (this.jobs.byName.size > 0) await this.loop.run(session.closing);
+    if (this.jobs.byName.size > 0 && !this.cluster.isWitness) await this.loop.run(session.closing);
     await this.runner.drain(session);
   }
 

@@ -20,6 +20,8 @@ const STARTUP_WAIT_MS = 2_000;
 const STARTUP_POLL_MS = 10;
 
 export interface BusAdapterDeps {
+  /** The members that will not respond to an announcement. */
+  readonly witnesses: ReadonlySet<string>;
   readonly channel: BusChannel;
   readonly logger: Pick<LoggerService, 'warn'>;
   /** An adapter is in this set until it is closed. */
@@ -261,7 +263,8 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
   }
 
   private async untilHeardFromAll(deadline: number): Promise<void> {
-    const isSilent = (member: string): boolean => !this.heardFrom.has(member);
+    const isSilent = (member: string): boolean =>
+      !this.heardFrom.has(member) && !this.deps.witnesses.has(member);
     while (performance.now() < deadline && this.deps.channel.reachableMembers.some(isSilent)) {
       await sleep(STARTUP_POLL_MS);
     }

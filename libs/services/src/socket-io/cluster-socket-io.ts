@@ -16,11 +16,16 @@ import { BusChannel } from './bus-channel.js';
 import { parserOf } from './compat/socket-io-parser.js';
 import { MessageCodec } from './message-codec.js';
 
+/** A witness has no Socket.IO server that could respond to an announcement, so it identifies itself instead. */
+const FIND_WITNESSES = 'services.socket-io-find-witnesses';
+const WITNESS = 'services.socket-io-witness';
+
 @Injectable()
 export class ClusterSocketIo {
   private readonly logger = new Logger('ClusterSocketIo');
   private readonly adapters = new Set<BusAdapter>();
   private readonly messages: Counter<'outcome'>;
+  private readonly witnesses = new Set<string>();
   private hasAnnounced = false;
 
   /** @internal */
@@ -35,6 +40,9 @@ export class ClusterSocketIo {
       help: 'Socket.IO messages for other members, by outcome: published, dropped or rejected.',
       labelNames: ['outcome'],
     });
+    bus.on(WITNESS, (_, { from }) => this.witnesses.add(from));
+    if (cluster.isWitness)
+      bus.on(FIND_WITNESSES, (_, { from }) => bus.emit(WITNESS, null, { to: { member: from } }));
   }
 
   /**
@@ -56,6 +64,7 @@ export class ClusterSocketIo {
       }),
       logger,
       open: this.adapters,
+      witnesses: this.witnesses,
       hasStarted: () => this.hasAnnounced || cluster.databaseStatus.open,
     };
     // Socket.IO calls this with `new`, which an arrow function does not allow.
@@ -72,6 +81,8 @@ export class ClusterSocketIo {
   @OnDatabaseOpen()
   announce(): void {
     this.hasAnnounced = true;
+    this.witnesses.clear();
+    if (this.adapters.size > 0) this.bus.emit(FIND_WITNESSES, null, { to: 'others' });
     for (const adapter of this.adapters) adapter.init();
   }
 
