@@ -303,6 +303,7 @@ it('delays neither the reconcilers nor the Socket.IO clients of an upgraded memb
   }
   await untilRun('reconcile 1 with 2', 1, 2);
   await cluster.until(() => cluster.member(2).get(ClusterSocketIo).witnesses.has('n3'));
+  expect(ranOn(3)).toEqual([]);
 });
 
 it('runs no shutdown hook, and is not among the members that handlers are awaited on', async () => {
