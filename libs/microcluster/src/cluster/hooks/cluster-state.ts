@@ -226,7 +226,9 @@ export class ClusterState {
   async askOthers<T>(
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    const replies = await this.deps.peers.callEach(this.deps.peers.others(), call, { atOnce: true });
+    const replies = await this.deps.peers.callEach(this.deps.peers.others(), call, {
+      atOnce: true,
+    });
     return replies.filter((reply) => !('error' in reply && isWitnessRejection(reply.error)));
   }
 

@@ -1,6 +1,6 @@
 /** Checks that exactly one member holds the virtual address, and that the others could take it over. */
 import type { OverviewVirtualAddress } from '../../protocol/overview.js';
-import { abbreviatedList, byName, reportersOf } from './fact-queries.js';
+import { abbreviatedList, byName, isWitness, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 
@@ -83,9 +83,10 @@ function unservedAddresses(facts: Facts): Problem[] {
 
 /** Members in another network cannot have the address, so that is a warning only if no member could take over. */
 function missingSettings(facts: Facts): Problem[] {
-  const all = reportersOf(facts).toSorted(byName);
-  const reporters = all.filter(({ report }) => !('witness' in report && report.witness === true));
-  const candidates = facts.members.length - (all.length - reporters.length);
+  const reporters = reportersOf(facts)
+    .filter(({ report }) => report.placement?.witness !== true)
+    .toSorted(byName);
+  const candidates = facts.members.filter((member) => !isWitness(facts, member)).length;
   const lacking = reporters.filter(({ report }) => report.virtual_address === undefined);
   if (lacking.length === 0 || lacking.length === reporters.length) return [];
   return [
