@@ -67,7 +67,11 @@ it.each([
 });
 
 it('expects no virtual address on a witness', () => {
-  const reports = [{ virtual_address: holder }, { virtual_address: standby }, { witness: true }];
+  const reports = [
+    { virtual_address: holder },
+    { virtual_address: standby },
+    { placement: { witness: true } },
+  ];
   const members = reports.map((it, at) => machine(at + 1, reported({ ...report(at + 1), ...it })));
   expect(diagnose(healthy({ members })).filter(({ check }) => check === 'virtual-address')).toEqual(
     [],
