@@ -95,7 +95,7 @@ it(
 it('uses three voters once a removal leaves four members', { timeout: TIMEOUT_MS }, async () => {
   await cluster.member(2).control('cluster', 'remove', 'c1', '--yes');
 
-  await untilLayout(3, [/too few members for 5 voters: it has 4/], cluster.member(2));
+  await untilLayout(3, [/too few members for 5 voters: its size of 4/], cluster.member(2));
   // One row for each member, and one for the cluster.
   expect(await cluster.member(2).control('sql', 'SELECT count(*) FROM core_layout')).toMatch(
     /\b5\b/,

@@ -71,3 +71,28 @@ it(
     });
   },
 );
+
+it(
+  'takes the only vote back from the witness when one machine is left',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await using pair = await TestCluster.prepare(2, { heartbeat: '2s' });
+    const [machine, witness] = pair.members;
+    witness.nextArguments.push('--witness');
+    await Promise.all([machine.start(), witness.start()]);
+    await machine.bootstrap();
+    await pair.join(witness);
+    await machine.stop();
+    expect(await pair.leader([witness])).toBe(witness);
+
+    await machine.start();
+
+    await pair.until(
+      'c1 to be the only voter',
+      ([c1, c2]) => c1.role === 'voter' && c2.role === 'spare',
+    );
+    await eventually('c1 to lead', TIMEOUT_MS / 2, async () =>
+      expect(await pair.leader()).toBe(machine),
+    );
+  },
+);

@@ -164,8 +164,7 @@ export async function openDqlite(
     unavailableMembers: (signal) => app.unavailableMembers(signal),
     addMember: (node, signal) => app.add(node, signal),
     removeMember: (id, signal) => app.remove(id, signal),
-    transferLeadership: (signal, id) =>
-      id === undefined ? transferLeadership(app, signal) : app.transfer(id, signal),
+    transferLeadership: (signal, id) => transferLeadership(app, signal, id),
     requireCurrentCopy: () => app.requireCurrentCopy(),
     refreshRoles: () => app.refresh(),
     onRemoved: (listener) => void app.onRemoved(listener),
@@ -223,13 +222,13 @@ function explainTimeout(
  * A cluster of two has only one voter, so the other member may need a promotion first (dqlite-protocol.md,
  * "Membership").
  */
-async function transferLeadership(app: DqliteApp, signal: AbortSignal): Promise<void> {
-  const others = (await app.members(signal)).filter((member) => member.id !== app.id);
-  const [first] = others;
-  if (first !== undefined && !others.some((member) => member.role === 'voter')) {
-    await app.assign(first.id, 'voter', signal);
-  } else if (first === undefined) {
+async function transferLeadership(app: DqliteApp, signal: AbortSignal, id?: bigint): Promise<void> {
+  const members = await app.members(signal);
+  const candidates = members.filter((it) => (id === undefined ? it.id !== app.id : it.id === id));
+  const [first] = candidates;
+  if (first === undefined) {
     throw new MicroclusterError('FAILED', { reason: 'Found no voters to transfer leadership to' });
   }
-  await app.transfer(undefined, signal);
+  if (!candidates.some(({ role }) => role === 'voter')) await app.assign(first.id, 'voter', signal);
+  await app.transfer(id, signal);
 }

@@ -103,8 +103,8 @@ export interface OpenEngine {
   /** Removes a node from the Raft configuration. Idempotent. */
   removeMember(id: bigint, signal: AbortSignal): Promise<void>;
   /**
-   * Transfers leadership to the voter `id`. Without `id`, it transfers it from this member to any other, and promotes one
-   * first if there is no other voter.
+   * Transfers leadership to the member `id`, or else from this member to any other. It promotes the successor first if
+   * that is not a voter.
    *
    * @throws MicroclusterError if there is no other member
    */

@@ -5,6 +5,7 @@ import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../../cluster/heartbeat/rounds.js';
 import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
+import { WitnessTakeover } from '../../cluster/leadership/witness-takeover.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
@@ -100,4 +101,5 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
     },
     ({ args, ...deps }) => new Rounds({ ...deps, logger: args.logger }),
   ),
+  provide(WitnessTakeover, { args: DAEMON_ARGS, daemon: Daemon, runtime: MemberRuntime }),
 ];

@@ -54,7 +54,7 @@ describe('the layout check', () => {
   });
 
   it.each([
-    ['5 5 5 5', { inForce: 5 }, /^info: .* for 5 voters: it has 4, and uses 3 /],
+    ['5 5 5 5', { inForce: 5 }, /^info: .* for 5 voters: its size of 4 allows only 3$/],
     ['5 5 3 3 3', {}, /^warning: .*: 3 on c3, c4 and c5; 5 on c1 and c2. .* stays at 3 /],
     ['5 5 5 5 -3', {}, /^warning: .*: 3 on c5; 5 on c1, c2, c3 and c4/],
     ['5 5 5 5 old', FIVE, /^warning: c5 would undo the setting of 5 voters/],

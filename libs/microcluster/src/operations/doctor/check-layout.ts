@@ -87,7 +87,7 @@ function checkSize(facts: Facts, members: number): Finding[] {
   return [
     finding(
       'info',
-      `The cluster has too few members for ${wanted} voters: it has ${members}, and uses ${voterCountFor(members, wanted)} as voters`,
+      `The cluster has too few members for ${wanted} voters: its size of ${members} allows only ${voterCountFor(members, wanted)}`,
       `Add ${wanted - members} more: ${microctl(facts, 'tokens add NAME')}`,
     ),
   ];
