@@ -12,6 +12,7 @@ import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
 import { ManagementServer } from '../http/servers/management-server.js';
+import { ObserverTriggers } from '../operations/events/observer-triggers.js';
 import { VirtualAddress } from '../operations/virtual-address/virtual-address.js';
 
 /**
@@ -28,6 +29,8 @@ export class DaemonLifetime
     private readonly schemaUpdates: SchemaAutoUpdate,
     private readonly management: ManagementServer,
     private readonly modules: ModuleRef,
+    // Injected only so that Nest starts it before the daemon, and stops it afterwards.
+    _triggers: ObserverTriggers,
   ) {}
 
   /** Looked up instead of injected, because a deeper dependency would change the order of Nest's lifecycle hooks. */
