@@ -23,11 +23,11 @@ import { Readiness } from './readiness.js';
 import { resumeAdoption } from './recovery/index.js';
 import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
-import { decideTransfer, isLeaving, mayStopVoting } from './roles/index.js';
+import { isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
 import { startNode } from './start-node.js';
-import { untilPromotionIsKnown } from './transfer.js';
+import { findSuccessor, untilPromotionIsKnown } from './transfer.js';
 import { resignAsWitness } from './witness.js';
 
 /** Options for calls that wait. */
@@ -298,7 +298,7 @@ export class DqliteApp {
   /** Transfers leadership to voter `id`, or to the online voter with the lowest weight. */
   async transfer(id?: bigint, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, async (timeout) => {
-      const successor = await this.#successor(id, timeout);
+      const successor = await this.#request(timeout, (session) => findSuccessor(session, id));
       if (successor !== undefined) await untilPromotionIsKnown(this.#context, successor, timeout);
       const resumeClients = await this.#context.holdClients(timeout);
       try {
@@ -434,16 +434,6 @@ export class DqliteApp {
   async #pause(): Promise<() => void> {
     const resumes = await Promise.all([this.#witnessLoop.pause(), this.#loop.pause()]);
     return () => resumes.forEach((resume) => resume());
-  }
-
-  async #successor(id: bigint | undefined, signal: AbortSignal): Promise<NodeInfo | undefined> {
-    if (id !== undefined) {
-      return (await this.members(signal)).find((it) => it.id === id && it.role === 'voter');
-    }
-    const { leader, members } = await this.#request(signal, (session) =>
-      session.states(({ role, address }) => role === 'voter' && address !== session.address),
-    );
-    return decideTransfer(members, leader.id)[0];
   }
 
   #checkOpen(): void {

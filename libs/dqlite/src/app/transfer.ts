@@ -28,6 +28,20 @@ export function stepDown(context: MemberContext, signal: AbortSignal): Promise<b
   );
 }
 
+/** The voter `id`, or without an id the best voter that is online. `undefined` if there is no such voter. */
+export async function findSuccessor(
+  session: LeaderSession,
+  id: bigint | undefined,
+): Promise<NodeInfo | undefined> {
+  if (id !== undefined) {
+    return (await session.view())?.members.find((it) => it.id === id && it.role === 'voter');
+  }
+  const { leader, members } = await session.states(
+    ({ role, address }) => role === 'voter' && address !== session.address,
+  );
+  return decideTransfer(members, leader.id)[0];
+}
+
 /** Tries `candidates` in order, and returns whether one of them is now the leader. */
 export async function transferLeadership(
   context: MemberContext,
