@@ -303,8 +303,8 @@ export interface DynamicSettings {
    */
   readonly networkLatencyMs?: number;
   /**
-   * How many members vote: 3, 5 or 7, of which 1, 2 or 3 can fail at once. A change takes effect when all members have
-   * it. Default: the environment variable `MICROCLUSTER_VOTERS`, or else 3.
+   * How many members vote, an odd whole number from 3 to 7. A change takes effect when all members have it.
+   * Default: the environment variable `MICROCLUSTER_VOTERS`, or else 3.
    */
   readonly voters?: number;
   /**

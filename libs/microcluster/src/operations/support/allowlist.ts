@@ -29,6 +29,8 @@ export const REPORT_FIELDS: readonly string[] = [
   'trusted',
   'leader',
   'nodes',
+  'placement',
+  'layout',
   'certificates',
   'exposed_keys',
   'disk_free',
