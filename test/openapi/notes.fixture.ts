@@ -11,7 +11,13 @@ import {
   Put,
   StandardSchemaValidationPipe,
 } from '@nestjs/common';
-import { ApiConflictResponse, ApiOkResponse, ApiProperty } from '@nestjs/swagger';
+import {
+  ApiBearerAuth,
+  ApiConflictResponse,
+  ApiCreatedResponse,
+  ApiOkResponse,
+  ApiProperty,
+} from '@nestjs/swagger';
 import {
   AllowUntrusted,
   CoreApi,
@@ -75,13 +81,32 @@ class ReportsController {
   }
 }
 
+/** Has no listener, so the public server serves it. */
+@Controller('pages')
+class PagesController {
+  @Post() @ApiBearerAuth() @ApiCreatedResponse({ type: Number }) add(): number {
+    return 1;
+  }
+}
+
+@Server('web')
+@Controller('drafts')
+class DraftsController {
+  @Post() @ApiCreatedResponse({ type: Number }) add(): number {
+    return 1;
+  }
+}
+
 @Module({
   imports: [
     MicroclusterModule.forRoot({
       version: '1.0.0',
-      servers: { reports: { serverConfig: { address: '192.0.2.1:9000' } } },
+      servers: {
+        reports: { serverConfig: { address: '192.0.2.1:9000' } },
+        web: { public: true, serverConfig: { address: '192.0.2.1:443' } },
+      },
     }),
   ],
-  controllers: [NotesController, ReportsController],
+  controllers: [NotesController, ReportsController, PagesController, DraftsController],
 })
 export class NotesModule {}

@@ -81,6 +81,18 @@ describe('the document of a listener', () => {
     expect(Object.keys(openApiDocument(app, 'pre-init').paths)).not.toContain('/1.0/notes');
   });
 
+  it("describes a public server's routes as plain Nest serves them, with the application's security schemes", async () => {
+    const securitySchemes = { bearer: { type: 'http', scheme: 'bearer' } };
+    const document = openApiDocument(app, 'web', { securitySchemes });
+    expect(Object.keys(document.paths)).toEqual(['/pages', '/drafts']);
+    expect(document.components.securitySchemes).toEqual(securitySchemes);
+    expect(document.paths['/pages'].post.security).toEqual([{ bearer: [] }]);
+    expect(document.paths['/drafts'].post.security).toBeUndefined();
+    for (const url of ['/pages', '/drafts']) {
+      expect(await mismatches(document, { listener: 'web', method: 'POST', url })).toEqual([]);
+    }
+  });
+
   it('can omit the Core API', () => {
     const { paths } = openApiDocument(app, 'core', { coreApi: false });
     expect(Object.keys(paths).filter((path) => path.startsWith('/core'))).toEqual([]);

@@ -22,6 +22,8 @@ export interface OpenApiDocumentOptions {
   readonly servers?: OpenApiDocument['servers'];
   /** Whether to include the Core API, if the listener serves it. Default `true`. */
   readonly coreApi?: boolean;
+  /** The schemes that your guards accept. `@ApiBearerAuth()` needs `{ bearer: { type: 'http', scheme: 'bearer' } }`. */
+  readonly securitySchemes?: Readonly<Record<string, object>>;
   /** Options that `@nestjs/swagger` uses to scan the controllers. */
   readonly swagger?: SwaggerDocumentOptions;
 }
@@ -40,10 +42,10 @@ export function openApiDocument(
   listener: string,
   options: OpenApiDocumentOptions = {},
 ): OpenApiDocument {
-  const { info, servers, coreApi = true, swagger = {} } = options;
+  const { info, servers, securitySchemes, coreApi = true, swagger = {} } = options;
   const served = adapterOfApplication(app, [listener]).servedOn(listener);
   const names = schemaNames();
-  const core = coreApi ? coreOperations(served.core, listener, names) : {};
+  const core = coreApi && !served.isPublic ? coreOperations(served.core, listener, names) : {};
   const user = userOperations(app, served, swagger);
   return {
     openapi: '3.1.0',
@@ -55,7 +57,8 @@ export function openApiDocument(
       responses: { Error: ERROR_RESPONSE },
       securitySchemes: {
         ...user.securitySchemes,
-        ...securitySchemesOf(listener),
+        ...securitySchemes,
+        ...(!served.isPublic && securitySchemesOf(listener)),
       },
     },
   };

@@ -2,6 +2,7 @@
 import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, SwaggerModule, type SwaggerDocumentOptions } from '@nestjs/swagger';
 import { withControllers } from '../../compat/nest/container.js';
+import { UNPLACED_RULE } from '../../http/routing/route-access.js';
 import type { RegisteredRoute, ServedRoutes } from '../../http/routing/route-registry.js';
 import {
   ERROR,
@@ -27,6 +28,10 @@ export interface UserOperations {
   readonly securitySchemes: Readonly<Record<string, object>>;
 }
 
+type RouteFormat = Pick<RegisteredRoute, 'rule' | 'rawResponse' | 'impliesCreated'>;
+
+/** A public server serves every route as plain Nest does. */
+const PUBLIC_ROUTE: RouteFormat = { rule: UNPLACED_RULE, rawResponse: true };
 const JSON_TYPE = /^application\/json\b/;
 
 /** The operations of the controllers that `listener` serves. */
@@ -42,7 +47,9 @@ export function userOperations(
   const paths: Record<string, Record<string, OpenApiOperation>> = {};
   for (const [path, item] of Object.entries(described.paths)) {
     for (const [method, operation] of Object.entries(item)) {
-      const route = served.routes.find((known) => matchesRoute(known, method, path));
+      const route = served.isPublic
+        ? PUBLIC_ROUTE
+        : served.routes.find((known) => matchesRoute(known, method, path));
       if (route === undefined || !isOperation(operation)) continue;
       const operations = (paths[path] ??= {});
       operations[method] = enveloped(operation, route, served.listener);
@@ -72,7 +79,7 @@ function isOperation(value: unknown): value is OpenApiOperation {
 
 function enveloped(
   operation: OpenApiOperation,
-  route: RegisteredRoute,
+  route: RouteFormat,
   listener: string,
 ): OpenApiOperation {
   const { rule } = route;
@@ -101,7 +108,7 @@ function enveloped(
 function envelopedResponse(
   status: number,
   response: OpenApiResponse | OpenApiReference,
-  route: RegisteredRoute,
+  route: RouteFormat,
 ): OpenApiResponse | OpenApiReference {
   if ('$ref' in response || route.rawResponse) return response;
   const isError = !(status < 400);

@@ -70,7 +70,8 @@ export class ControllerPlacements {
 
   /** Whether a listener serves this controller class. */
   serves(controller: object, listener: string): boolean {
-    return this.placementOf(controller).listeners.includes(listener);
+    const { listeners } = this.placementOf(controller);
+    return (listeners.length === 0 ? this.servers.publicServers : listeners).includes(listener);
   }
 
   /**

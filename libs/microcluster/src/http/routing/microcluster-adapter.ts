@@ -331,6 +331,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
   servedOn(listener: string): ServedRoutes {
     return {
       listener,
+      isPublic: this.isPublicServer(listener),
       core: this.core.servedOn(listener),
       routes: this.placements.registry.servedOn(listener),
       serves: (controller) => this.placements.serves(controller, listener),

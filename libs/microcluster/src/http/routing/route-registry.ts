@@ -133,9 +133,10 @@ function matcherOf(path: string): RegExp {
 /** The routes of one listener. */
 export interface ServedRoutes {
   readonly listener: string;
+  readonly isPublic: boolean;
   /** Endpoints of the Core API. */
   readonly core: readonly CoreRouteDefinition[];
-  /** The application's routes. They are known only after `app.init()`. */
+  /** The application's routes. They are known only after `app.init()`, and may be incomplete on a public server. */
   readonly routes: readonly RegisteredRoute[];
   /** Whether the listener serves this controller class. */
   readonly serves: (controller: object) => boolean;
