@@ -9,7 +9,7 @@ import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { canCreateHosts, Hosts, ipIn, type Host } from '../support/hosts.js';
-import { NoteWriter } from '../support/note-writer.js';
+import { PollingClient } from '../support/polling-client.js';
 import { daemonOn, diagnosis, readiness, TIMEOUT_MS } from './members.js';
 
 const keepalived = (await ciTool('keepalived')) ?? '';
@@ -30,7 +30,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
   const url = `http://${inUrl(address)}:3000`;
   let hosts: Hosts;
   let client: Host;
-  let writer: NoteWriter;
+  let writer: PollingClient;
   let machines: Machine[] = [];
 
   async function startKeepalived(machine: Machine): Promise<void> {
@@ -131,7 +131,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     await Promise.all(machines.map(({ daemon }) => daemon.start()));
     await first.bootstrap();
     for (const joiner of joiners) await joiner.join(await first.issueToken(joiner.name));
-    writer = new NoteWriter(client, [inUrl(address)], 1_000);
+    writer = PollingClient.writingNotes(client, [inUrl(address)], 1_000);
   }, 4 * TIMEOUT_MS);
 
   afterEach(async ({ task }) => {
@@ -283,6 +283,18 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
       `server of ${host.name}`,
     );
     await restartAt('');
+  });
+
+  it("moves from a holder that fails the application's check, even without a quorum", async () => {
+    await settledHolder();
+    for (const machine of machines) await isolate(machine, 'tcp dport 8443');
+    for (const { daemon } of machines) await readiness(daemon, 503);
+    const failing = await holder();
+    const file = join(failing.daemon.stateDir, 'unready');
+    await writeFile(file, '');
+    expect(await holder(failing)).not.toBe(failing);
+    await rm(file);
+    for (const machine of machines) await reconnect(machine);
   });
 
   it('is answered by the last member', async () => {

@@ -23,7 +23,7 @@ import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.j
 import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
-import { HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
+import { APPLICATION_CHECK, HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -103,6 +103,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
   provide(VirtualAddress, {
     args: DAEMON_ARGS,
     daemon: Daemon,
+    checks: ExtensionChecks,
     health: Health,
     listeners: ListenerSet,
   }),
@@ -118,6 +119,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
     ({ args, metrics, health, virtualAddress, inherited }) => {
       const probes = new Map<string, Probe>([
         [HOLDER_CHECK, () => virtualAddress.check()],
+        [APPLICATION_CHECK, () => virtualAddress.checkApplication()],
         ['/livez', async () => health.live()],
         ['/readyz', () => health.ready()],
         ['/rolloutz', () => health.rollout()],

@@ -6,11 +6,10 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { readRejectedBytes } from '../../database/engine/database-size.js';
 import { errorMessage } from '../../errors/causes.js';
+import { cacheReport } from './cache-report.js';
 import { decideLive, decideReady, decideWaiting, type Outcome } from './decide-health.js';
 import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 
-/** How long a report is reused. The endpoints are unauthenticated, so their cost must be bounded. */
-const CACHE_TTL_MS = 500;
 /** A few rows with their indexes. A larger write that does not fit says nothing about the others. */
 const SMALL_WRITE_BYTES = 64 * 1024;
 
@@ -156,17 +155,6 @@ export class Health {
       ? { kind: 'failed', reason: `no response within ${timeoutMs} ms` }
       : outcome;
   }
-}
-
-function cacheReport(check: () => Promise<HealthReport>): () => Promise<HealthReport> {
-  let cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
-  return () => {
-    const now = performance.now();
-    if (cached === undefined || now - cached.at > CACHE_TTL_MS) {
-      cached = { at: now, report: check() };
-    }
-    return cached.report;
-  };
 }
 
 async function outcomeOf<T>(cached: Promise<T>): Promise<Outcome<T>> {

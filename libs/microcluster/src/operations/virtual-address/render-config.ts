@@ -1,7 +1,12 @@
 /** Writes keepalived's configuration. Pure. */
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
-import { CHECK_INTERVAL_MS, FAILURES_TO_ACT, HOLDER_CHECK } from './holder-check.js';
+import {
+  APPLICATION_CHECK,
+  CHECK_INTERVAL_MS,
+  FAILURES_TO_ACT,
+  HOLDER_CHECK,
+} from './holder-check.js';
 
 /** keepalived has no escapes, and gives white space, quotes, braces, `#`, `!`, `$` and `~` a meaning. */
 const PLAIN_WORD = /^[\w/[][\w./:[\]+-]*$/;
@@ -52,6 +57,12 @@ vrrp_script member_ready {
   weight 50
 }
 
+# Without a quorum, no member is ready. One that passes the application's own checks is then preferred.
+vrrp_script application_ready {
+  ${check(APPLICATION_CHECK)}
+  weight -25
+}
+
 vrrp_instance cluster {
   state BACKUP
   interface ${device}
@@ -67,6 +78,7 @@ vrrp_instance cluster {
   track_script {
     member_live
     member_ready
+    application_ready
   }
 }
 `;

@@ -6,7 +6,9 @@ import { Address } from '../../protocol/address.js';
 import { isLoopback, ownIps } from '../../protocol/member-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
-import type { HealthReport } from '../health/health-report.js';
+import type { ExtensionChecks } from '../features/extension-checks.js';
+import { cacheReport } from '../health/cache-report.js';
+import { healthReport, type HealthReport } from '../health/health-report.js';
 import type { Health } from '../health/health.js';
 import { CHECK_INTERVAL_MS, FAILURES_TO_ACT } from './holder-check.js';
 
@@ -19,7 +21,8 @@ const POLL_MS = 20;
 
 export interface VirtualAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'witness' | 'logger'>;
-  readonly daemon: Pick<Daemon, 'isMember'>;
+  readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus'>;
+  readonly checks: Pick<ExtensionChecks, 'readiness'>;
   readonly health: Pick<Health, 'live'>;
   readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
 }
@@ -29,6 +32,9 @@ export class VirtualAddress {
   private checkedAt = performance.now();
   private releasing: Promise<void> | undefined;
   private checksSinceRelease = 0;
+  private readonly application = cacheReport(async () =>
+    healthReport(await this.deps.checks.readiness()),
+  );
 
   constructor(private readonly deps: VirtualAddressDeps) {}
 
@@ -56,6 +62,11 @@ export class VirtualAddress {
       await listeners.stopServingAt(args.virtualAddress, DRAIN_MS);
     }
     return { status: 'failed' };
+  }
+
+  /** Tells keepalived whether the application would be ready if the cluster had a quorum. Never rejects. */
+  async checkApplication(): Promise<Pick<HealthReport, 'status'>> {
+    return this.deps.daemon.databaseStatus().open ? this.application() : { status: 'failed' };
   }
 
   /** Fails the check from now on, and waits until keepalived has removed the address. Idempotent, and never rejects. */

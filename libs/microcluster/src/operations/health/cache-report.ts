@@ -1,0 +1,16 @@
+import { performance } from '@microcluster/dqlite/internal/timers';
+import type { HealthReport } from './health-report.js';
+
+/** How long a report is reused. The endpoints are unauthenticated, so their cost must be bounded. */
+const CACHE_TTL_MS = 500;
+
+export function cacheReport(check: () => Promise<HealthReport>): () => Promise<HealthReport> {
+  let cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
+  return () => {
+    const now = performance.now();
+    if (cached === undefined || now - cached.at > CACHE_TTL_MS) {
+      cached = { at: now, report: check() };
+    }
+    return cached.report;
+  };
+}
