@@ -48,6 +48,7 @@ it.each([
     'If it is lost: microctl cluster edit --lost a,b; or wait',
     ['If it is lost: ', 'microctl cluster edit --lost a,b', '; or wait'],
   ],
+  ['Add a member: notesctl tokens add n4', ['Add a member: ', 'notesctl tokens add n4', '']],
   [
     'Run "microctl formation admit n4" on a member',
     ['Run ', 'microctl formation admit n4', ' on a member'],

@@ -9,9 +9,9 @@ const DURATION_UNITS = [
 ] as const;
 const SAFE_WORD = /^[\w./:@%+=,-]+$/;
 
-/** A command follows `run: `, or is a `microctl` command after a colon or in double quotes. */
+/** A command follows `run: `, or calls `microctl` or a package's `NAMEctl` after a colon or in double quotes. */
 const COMMAND =
-  /(?:(?<=\b[Rr]un: )|(?<=: )(?=microctl )|"(?=microctl ))((?:'[^']*'|\\'|(?!\.(?: |$))[^;"'])+)"?/;
+  /(?:(?<=\b[Rr]un: )|(?<=: )(?=[a-z][\w-]*ctl )|"(?=[a-z][\w-]*ctl ))((?:'[^']*'|\\'|(?!\.(?: |$))[^;"'])+)"?/;
 
 /** `1 member`, `1,200 members`. */
 export function count(amount: number, noun: string, plural = `${noun}s`): string {
