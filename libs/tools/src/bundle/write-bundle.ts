@@ -47,7 +47,10 @@ export async function writeBundle(bundle: FileTree, options: BundleOptions): Pro
   if (includesNode) await copyNode(bundle);
 
   const chunks = await bundlePrograms(directory, settings, dqlite);
-  for (const { fileName, code } of chunks) await bundle.write(join(CODE_FOLDER, fileName), code);
+  for (const { fileName, code } of chunks) {
+    // Drop an entry point's hashbang, because only the launchers are executable.
+    await bundle.write(join(CODE_FOLDER, fileName), code.replace(/^#!.*\n/, ''));
+  }
   for (const program of [settings.name, `${settings.name}ctl`]) {
     // Help shows the name of the executed file, so that file has no extension.
     await bundle.write(join(CODE_FOLDER, program), `import './${program}.mjs';\n`);
