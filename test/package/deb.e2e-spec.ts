@@ -65,8 +65,8 @@ describe.runIf(hasDpkg)('the Debian package', () => {
     }
   });
 
-  it('has the unit of the deployment guide', async () => {
-    const [documented] = await blocksBelow('docs/how-to/deploy.md', '## The service unit');
+  it('has the documented unit', async () => {
+    const [documented] = await blocksBelow('libs/tools/README.md', '### The service unit');
     const packaged = await inProject(`dpkg-deb --fsys-tarfile release/*.deb | tar -xO .${UNIT}`);
     expect(packaged).toBe(documented.text.replace(/^#.*\n/, ''));
   });

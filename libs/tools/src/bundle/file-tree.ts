@@ -52,7 +52,10 @@ export class FileTree {
     filter: CopyFilter,
     parents: readonly string[],
   ): Promise<void> {
-    const status = await stat(source);
+    const status = await stat(source).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT' && error.code !== 'ELOOP') throw error;
+      throw new ToolError(`Cannot include ${source}: it is a link whose target does not exist.`);
+    });
     if (!status.isDirectory() && !status.isFile()) {
       throw new ToolError(`Cannot include ${source}: it is neither a file nor a folder.`);
     }

@@ -28,6 +28,7 @@ const manifestSchema = z.object({
       assets: z.array(projectPath).default([]),
       external: z.array(packageName).default([]),
       depends: z.array(z.string().regex(/^[a-z0-9].*$/, 'Expected a Debian package')).default([]),
+      system: projectPath.optional(),
     })
     .prefault({}),
 });
@@ -44,6 +45,8 @@ export interface ShippingSettings {
   readonly external: readonly string[];
   /** Additional dependencies of the Debian package. */
   readonly depends: readonly string[];
+  /** The folder whose files the Debian package installs in `/`. */
+  readonly system?: string | undefined;
 }
 
 /** Call this after the build, because the default of `cli` depends on the compiler's output. */

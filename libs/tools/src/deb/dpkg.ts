@@ -1,5 +1,5 @@
 /** Runs Debian's packaging programs. None of them needs root. */
-import { execFile, type ExecFileOptions } from 'node:child_process';
+import { execFile, spawnSync, type ExecFileOptions } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -45,6 +45,15 @@ export async function libraryDependencies(
   const options = ['-O', '--warnings=0', `-x${name}`];
   const output = await run('dpkg-shlibdeps', [...options, ...binaries], { cwd: workspace.root });
   return /^shlibs:Depends=(.+)$/m.exec(output)?.[1]?.split(', ') ?? [];
+}
+
+/** @returns the shell's message, if it cannot parse the script */
+export function shellSyntaxError(script: string): string | undefined {
+  const options = { input: script, encoding: 'utf8', timeout: TIMEOUT_MS } as const;
+  const { status, stderr, error } = spawnSync('/bin/sh', ['-n'], options);
+  return status === 0
+    ? undefined
+    : (stderr?.trim().replace('/bin/sh: ', 'line ') ?? error?.message);
 }
 
 export interface ArchiveOptions {

@@ -1,27 +1,50 @@
 /** The scripts that dpkg runs. They also work without a running systemd, such as in a chroot. */
 import { serviceUser } from './service-files.js';
+import type { SystemFiles } from './system-files.js';
 
 /** The scripts by their names in the control archive. */
-export function maintainerScripts(name: string): Record<string, string> {
+export function maintainerScripts(name: string, system: SystemFiles): Record<string, string> {
+  const { units, steps } = system;
+  // systemctl expands the pattern to the instances of a template.
+  const patterns = units.map((unit) => unit.replace('@.', '@*.'));
   const header = `#!/bin/sh
 set -e
 
 unit=${name}.service
 # During an upgrade, holds the state that the service had before it.
 state_file=/run/${name}.before-upgrade
+other_units='${patterns.join(' ')}'
+# Lists the checksum of the application's system files and its units, as they were last configured.
+units_file=/var/lib/misc/${name}.units
 
 has_systemd() {
   [ -z "\${DPKG_ROOT:-}" ] && [ -d /run/systemd/system ]
 }
 `;
   return {
-    postinst: header + postinst(name),
-    prerm: header + PRERM,
-    postrm: header + postrm(name),
+    ...(steps.preinst !== undefined && {
+      preinst: `#!/bin/sh\nset -e\n${inSubshell(steps.preinst)}`,
+    }),
+    postinst: header + postinst(name, system),
+    prerm: header + inSubshell(steps.prerm) + PRERM,
+    postrm: header + inSubshell(steps.postrm) + postrm(name),
   };
 }
 
-function postinst(name: string): string {
+/** In a subshell, the project's steps cannot end the script with `exit 0`, or change its variables. */
+function inSubshell(steps: string | undefined): string {
+  return steps === undefined ? '' : `\n(\n:\n${steps}\n)\n`;
+}
+
+/** Without these programs, systemd applies the files when the machine boots. */
+function apply(command: string, files: readonly string[]): string {
+  const [program] = command.split(' ');
+  return files.length === 0
+    ? ''
+    : `! command -v ${program} >/dev/null || ${command} \${DPKG_ROOT:+--root="$DPKG_ROOT"} '${files.join("' '")}' || true\n`;
+}
+
+function postinst(name: string, { sysusers, tmpfiles, checksum, steps }: SystemFiles): string {
   const user = serviceUser(name);
   return `
 case "$1" in
@@ -40,13 +63,38 @@ if ! getent passwd ${user} >/dev/null; then
   fi
 fi
 [ -e /var/lib/${name} ] || install -d -o ${user} -g ${name} -m 0750 /var/lib/${name}
+${apply('systemd-sysusers', sysusers)}${apply('systemd-tmpfiles --create', tmpfiles)}${inSubshell(steps.postinst)}
+set -f
+configured_checksum= configured_units=
+[ ! -e "$units_file" ] || read -r configured_checksum configured_units <"$units_file" || true
 
-# This is true on the first installation, and until the operator disables the service.
-if deb-systemd-helper --quiet was-enabled "$unit"; then
-  deb-systemd-helper enable "$unit" >/dev/null || true
-else
-  deb-systemd-helper update-state "$unit" >/dev/null || true
-fi
+has_word() {
+  case " $1 " in *" $2 "*) ;; *) return 1 ;; esac
+}
+
+for dropped in $configured_units; do
+  if has_word "$other_units" "$dropped"; then continue; fi
+  if has_systemd; then deb-systemd-invoke stop "$dropped" || true; fi
+  deb-systemd-helper purge "$dropped" >/dev/null || true
+done
+
+for each in $other_units $unit; do
+  case "$each" in *@*) continue ;; esac
+  # This is true on the first installation, and until the operator disables the unit.
+  if deb-systemd-helper --quiet was-enabled "$each"; then
+    deb-systemd-helper enable "$each" >/dev/null || true
+  else
+    deb-systemd-helper update-state "$each" >/dev/null || true
+  fi
+done
+
+start_other_unit() {
+  if has_word "$configured_units" "$1"; then
+    [ "$configured_checksum" = ${checksum} ] || deb-systemd-invoke try-restart "$1"
+  elif [ "$(systemctl is-enabled "$1" 2>/dev/null)" = enabled ]; then
+    deb-systemd-invoke start "$1"
+  fi
+}
 
 policy_allows_start() {
   ! command -v policy-rc.d >/dev/null || policy-rc.d "$unit" start || [ $? = 104 ]
@@ -57,37 +105,55 @@ start_service() {
     '') deb-systemd-invoke start "$unit" ;;
     inactive | failed | deactivating) ;;
     # deb-systemd-invoke would skip a service that was running but is not enabled.
-    *) if policy_allows_start; then systemctl start "$unit"; fi ;;
+    # Restart it, because a socket or another unit may have started the previous release meanwhile.
+    *) if policy_allows_start; then systemctl restart "$unit"; fi ;;
   esac
 }
 
 if has_systemd; then
   systemctl --system daemon-reload || true
+  for each in $other_units; do
+    start_other_unit "$each" || echo "$each has not started. See: journalctl --unit $each" >&2
+  done
   # The start returns once the member has opened its database, or waits for the others to be upgraded.
   start_service || echo "${name} has not started. See: journalctl --unit $unit" >&2
 fi
 rm -f "$state_file"
+if [ -z "$other_units" ]; then
+  rm -f "$units_file"
+else
+  printf '%s\\n' "${checksum} $other_units" >"$units_file.new"
+  mv "$units_file.new" "$units_file"
+fi
 `;
 }
 
-/** The daemon loads code on demand and restarts its database process, so it must stop before its files change. */
+/**
+ * The daemon loads code on demand and restarts its database process, so it must stop before its files change. The other
+ * units keep running during an upgrade.
+ */
 const PRERM = `
+set -f
+[ "$1" != remove ] || rm -f "$state_file" "$units_file"
 has_systemd || exit 0
 
 if [ "$1" = remove ]; then
-  rm -f "$state_file"
-elif [ ! -e "$state_file" ]; then
-  systemctl is-active "$unit" >"$state_file" || true
+  deb-systemd-invoke stop "$unit" || true
+  # Stop the daemon again with the other units, because one of them may have started it.
+  [ -z "$other_units" ] || deb-systemd-invoke stop $other_units "$unit" || true
+else
+  [ -e "$state_file" ] || systemctl is-active "$unit" >"$state_file" || true
+  deb-systemd-invoke stop "$unit" || true
 fi
-deb-systemd-invoke stop "$unit" || true
 `;
 
 /** The state directory may hold the last copy of the cluster's data, so not even a purge deletes it. */
 function postrm(name: string): string {
   return `
+set -f
 if [ "$1" = purge ]; then
-  rm -f "$state_file"
-  deb-systemd-helper purge "$unit" >/dev/null || true
+  rm -f "$state_file" "$units_file"
+  deb-systemd-helper purge "$unit" $other_units >/dev/null || true
   rmdir /var/lib/${name} 2>/dev/null || true
   for kept in /var/lib/${name} /etc/${name}/secret /etc/${name}/s3-credentials; do
     [ ! -e "$kept" ] || echo "Keeping $kept. Delete it yourself if you no longer need it."

@@ -1,6 +1,6 @@
 /** Lays out the files of a Debian package. */
 import { createHash } from 'node:crypto';
-import { lstat, readFile, symlink } from 'node:fs/promises';
+import { lstat, readFile, realpath, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { EXECUTABLE, type FileTree } from '../bundle/file-tree.js';
@@ -25,6 +25,7 @@ import {
   serviceUnit,
   virtualAddressUnit,
 } from './service-files.js';
+import { addSystemFiles, UNIT_FOLDER } from './system-files.js';
 
 const OWNER_ONLY = 0o600;
 
@@ -50,13 +51,17 @@ export async function writePackage(
   const programs = await root.folder('usr/bin');
   await symlink(bundle.replace('/usr', '..') + `/bin/${name}`, join(programs.root, name));
   await programs.write(`${name}ctl`, commandLineWrapper(name, bundle), EXECUTABLE);
-  await writeUnits(await root.folder('usr/lib/systemd/system'), name);
+  await writeUnits(await root.folder(UNIT_FOLDER), name);
   await root.write(`usr/share/${name}/dry-run`, dryRunScript(name, bundle), EXECUTABLE);
-  const conffile = `etc/${name}/${name}.env`;
-  await root.write(conffile, environmentFile(name), OWNER_ONLY);
+  await root.write(`etc/${name}/${name}.env`, environmentFile(name), OWNER_ONLY);
   await writeDocuments(await root.folder('usr/share'), described, bundle);
+  const system = await addSystemFiles(root, {
+    project: await realpath(project.directory),
+    folder: settings.system,
+    name,
+  });
 
-  const { md5sums, installedKiB } = await inventory(root, conffile);
+  const { conffiles, md5sums, installedKiB } = await inventory(root);
   const control = await root.folder('DEBIAN');
   const libraries = await libraryDependencies(workspace, root, name);
   const depends = ['adduser', ...libraries, ...settings.depends];
@@ -70,9 +75,9 @@ export async function writePackage(
       installedKiB,
     }),
   );
-  await control.write('conffiles', `/${conffile}\n`);
+  await control.write('conffiles', conffiles);
   await control.write('md5sums', md5sums);
-  for (const [script, text] of Object.entries(maintainerScripts(name))) {
+  for (const [script, text] of Object.entries(maintainerScripts(name, system))) {
     await control.write(script, text, EXECUTABLE);
   }
   return root;
@@ -100,19 +105,22 @@ async function writeDocuments(
   }
 }
 
-/** The checksums for `dpkg --verify`, and a size that does not depend on the file system of the build. */
+/** The files in `/etc`, the checksums of the others, and a size that does not depend on the file system of the build. */
 async function inventory(
   root: FileTree,
-  conffile: string,
-): Promise<{ md5sums: string; installedKiB: number }> {
-  let [md5sums, installedKiB] = ['', 0];
+): Promise<{ conffiles: string; md5sums: string; installedKiB: number }> {
+  let [conffiles, md5sums, installedKiB] = ['', '', 0];
   for (const file of await root.files()) {
     const path = join(root.root, file);
     const status = await lstat(path);
     installedKiB += Math.ceil(status.size / 1024);
-    if (!status.isFile() || file === conffile) continue;
-    const hash = createHash('md5').update(await readFile(path));
-    md5sums += `${hash.digest('hex')}  ${file}\n`;
+    if (!status.isFile()) continue;
+    if (file.startsWith('etc/')) {
+      conffiles += `/${file}\n`;
+    } else {
+      const hash = createHash('md5').update(await readFile(path));
+      md5sums += `${hash.digest('hex')}  ${file}\n`;
+    }
   }
-  return { md5sums, installedKiB };
+  return { conffiles, md5sums, installedKiB };
 }
