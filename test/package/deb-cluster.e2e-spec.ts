@@ -6,9 +6,9 @@ import { blocksBelow } from '../docs/document.js';
 import { ciTool } from '../support/ci-tool.js';
 import { eventually } from '../support/eventually.js';
 import { canCreateHosts, Hosts, ipIn } from '../support/hosts.js';
-import { NoteWriter } from '../support/note-writer.js';
+import { PollingClient } from '../support/polling-client.js';
 import { GeneratedProject, secondRelease } from './generated-project.js';
-import { canBootRoot, ThrowawayRoot } from './throwaway-root.js';
+import { canBootRoot, OFFLINE_APT, ThrowawayRoot } from './throwaway-root.js';
 
 const hasDpkg = spawnSync('dpkg-shlibdeps', ['--version']).status === 0;
 const [systemctl, keepalived] = [await ciTool('systemctl'), await ciTool('keepalived')];
@@ -16,11 +16,6 @@ const unpacked = (program: string) => join(program, '../../root');
 const VIRTUAL_ADDRESS = ipIn(0, 100);
 const TIMEOUT_MS = 600_000;
 const DEB = 'npm run deb -- --compression none --out .';
-/** Without package lists and hooks, apt only installs the file that it is given. */
-const PREPARE = `
-  rm -rf /usr/sbin/policy-rc.d /var/lib/apt/lists/* /etc/apt/apt.conf.d/*
-  echo 'APT::Get::Assume-Yes "1"; Dpkg::Use-Pty "0";' > /etc/apt/apt.conf
-  rm -f /usr/sbin/keepalived`;
 /** Another use of keepalived, with Debian's own unit. It has the router ID that the cluster derives. */
 const OPERATORS_KEEPALIVED = `
   echo 'vrrp_instance other {
@@ -56,7 +51,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
     let hosts: Hosts;
     const machines: ThrowawayRoot[] = [];
     /** One client tries all members in turn, and the other knows only the virtual address. */
-    let direct: NoteWriter, virtual: NoteWriter;
+    let direct: PollingClient, virtual: PollingClient;
 
     /** Waits until the doctor finds no problem, and returns the machine that has the virtual address. */
     function holder(): Promise<ThrowawayRoot> {
@@ -71,7 +66,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
     /** Checks that writes continue, and that every member lists all of them in the form of its release. */
     async function expectServing(upgraded: readonly ThrowawayRoot[]): Promise<void> {
       await Promise.all([direct.continues(), virtual.continues()]);
-      const acknowledged = [...direct.writes, ...virtual.writes].map(({ value }) => value);
+      const acknowledged = [...direct.successes, ...virtual.successes].map(({ value }) => value);
       for (const machine of machines) {
         const notes = await notesOn(machine);
         const stored = new Set(notes.map(({ text }) => text));
@@ -100,12 +95,12 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
       for (const host of hosts.all.slice(0, 3)) {
         const machine = await ThrowawayRoot.boot(project.path, host, unpacked(systemctl));
         machines.push(machine);
-        await machine.run(PREPARE);
+        await machine.run(`${OFFLINE_APT}; rm -f /usr/sbin/keepalived`);
         await follow(machine, install);
       }
       for (const machine of machines) await machine.run('notesctl waitready --timeout 1m');
-      direct = new NoteWriter(hosts.host(4), ['n1', 'n2', 'n3'], 5_000);
-      virtual = new NoteWriter(hosts.host(4), [VIRTUAL_ADDRESS], 1_000);
+      direct = PollingClient.writingNotes(hosts.host(4), ['n1', 'n2', 'n3'], 5_000);
+      virtual = PollingClient.writingNotes(hosts.host(4), [VIRTUAL_ADDRESS], 1_000);
     }, TIMEOUT_MS);
 
     afterEach(async ({ task }) => {

@@ -13,46 +13,57 @@ const NAMESPACES = ['--mount', '--pid', '--net', '--uts'];
 const UNSHARE = [...NAMESPACES, '--fork', '--kill-child', 'sh', '-ec'];
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
-const MOUNT = `
-read -r pid rest < /proc/self/stat
-ip link set lo up
+const OVERLAY = `
 mount -t tmpfs tmpfs /mnt
 mkdir /mnt/upper /mnt/work /mnt/root
 mount -t overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work overlay /mnt/root
-mount -t proc proc /mnt/root/proc
-for folder in dev run tmp; do mount -t tmpfs tmpfs /mnt/root/$folder; done
-for device in null urandom; do cp -a /dev/$device /mnt/root/dev; done
 cp /etc/hosts /etc/resolv.conf /mnt/root/etc --remove-destination
 mount --bind -o ro "$0" /mnt/root/mnt`;
 
+/** Mounts what a machine loses with its power. */
+const VOLATILE = `
+read -r pid rest < /proc/self/stat
+ip link set lo up
+mount -t proc proc /mnt/root/proc
+for folder in dev run tmp; do mount -t tmpfs tmpfs /mnt/root/$folder; done
+for device in null urandom; do cp -a /dev/$device /mnt/root/dev; done`;
+
 /** Changes the root, then prints its process ID outside the namespace, and exits when its input ends. */
-const ENTER = `${MOUNT}
+const ENTER = `${OVERLAY}${VOLATILE}
 exec chroot /mnt/root sh -c 'echo "$0"; exec cat' "$pid"`;
 
-/**
- * Like {@link ENTER}, but runs the systemd in the folder `$2` inside the new cgroup `$1`. It starts only the journal,
- * and can change neither the kernel's settings nor the clock.
- */
-const BOOT = `${MOUNT}
-echo 0 > "$1/cgroup.procs"
+/** Installs the systemd in the folder `$1` with only the journal enabled, and holds the files like {@link ENTER}. */
+const DISK = `${OVERLAY}
 cd /mnt/root
-tar -cC "$2" . | tar -x --keep-directory-symlink
+tar -cC "$1" . | tar -x --keep-directory-symlink
 rm -rf etc/systemd/system/* usr/lib/systemd/system/*.wants usr/lib/systemd/system-generators etc/fstab
 mkdir usr/lib/systemd/system/sysinit.target.wants
 ln -s ../systemd-journald.service usr/lib/systemd/system/sysinit.target.wants
 ln -s /dev/null etc/systemd/system/systemd-journald-audit.socket
 tr -d - < /proc/sys/kernel/random/uuid > etc/machine-id
+uname -n > etc/hostname
+echo $$
+exec cat`;
+
+/** Runs the systemd of a {@link DISK} inside the cgroup `$0`. It can change neither the kernel's settings nor the clock. */
+const BOOT = `${VOLATILE}
+echo 0 > "$0/cgroup.procs"
+cd /mnt/root
 cp -a /dev/zero /dev/random /dev/full /dev/tty dev
 mkdir dev/pts
 mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
-uname -n > etc/hostname
 mount -t sysfs -o ro sysfs sys
 mount --bind -o ro proc/sys proc/sys
 pivot_root . media
 umount --lazy /media
 exec unshare --cgroup sh -ec 'mount -t cgroup2 cgroup2 /sys/fs/cgroup; echo "$0"
   exec env -i container=other setpriv --bounding-set -sys_boot,-sys_module,-sys_time /lib/systemd/systemd --unit multi-user.target' "$pid"`;
+
+/** Shell commands after which apt installs only the file that it is given, and lets it start services. */
+export const OFFLINE_APT = `
+  rm -rf /usr/sbin/policy-rc.d /var/lib/apt/lists/* /etc/apt/apt.conf.d/*
+  echo 'APT::Get::Assume-Yes "1"; Dpkg::Use-Pty "0";' > /etc/apt/apt.conf`;
 
 /** This process's cgroup in the unified hierarchy, if the machine has one. */
 const OWN_CGROUP = spawnSync(
@@ -69,16 +80,23 @@ export const canCreateRoot =
 export const canBootRoot =
   canCreateRoot && spawnSync('test', ['-w', `${OWN_CGROUP}/cgroup.procs`]).status === 0;
 
+/** A process that holds namespaces, and the ID of the process inside them. */
+interface Holder {
+  readonly child: ChildProcess;
+  readonly pid: string;
+}
+
 export class ThrowawayRoot implements AsyncDisposable {
-  private constructor(
-    private readonly holder: ChildProcess,
-    private readonly pid: string,
-    private readonly cgroup?: string,
-  ) {}
+  private init: Holder | undefined;
+  private cgroup: string | undefined;
+
+  private constructor(private readonly machine?: { host: Host; disk: Holder }) {}
 
   /** @param shared a folder that appears read-only at `/mnt` */
-  static create(shared: string): Promise<ThrowawayRoot> {
-    return ThrowawayRoot.heldBy(spawn('unshare', [...UNSHARE, ENTER, shared]));
+  static async create(shared: string): Promise<ThrowawayRoot> {
+    const root = new ThrowawayRoot();
+    root.init = await started(spawn('unshare', [...UNSHARE, ENTER, shared]));
+    return root;
   }
 
   /**
@@ -88,26 +106,34 @@ export class ThrowawayRoot implements AsyncDisposable {
    * @param systemd a folder with the unpacked Debian package
    */
   static async boot(shared: string, host: Host, systemd: string): Promise<ThrowawayRoot> {
-    const cgroup = await mkdtemp(join(OWN_CGROUP, 'microcluster-'));
-    const args = [...UNSHARE.filter((arg) => arg !== '--net'), BOOT, shared, cgroup, systemd];
-    let root: ThrowawayRoot | undefined;
+    const disk = await started(
+      host.spawn('unshare', ['--mount', 'sh', '-ec', DISK, shared, systemd]),
+    );
+    const root = new ThrowawayRoot({ host, disk });
     try {
-      const booted = (root = await ThrowawayRoot.heldBy(host.spawn('unshare', args), cgroup));
-      await eventually('systemd', 60_000, () =>
-        booted.run('systemctl is-active multi-user.target'),
-      );
-      return booted;
+      await root.powerOn();
+      return root;
     } catch (error) {
-      await (root?.[Symbol.asyncDispose]() ?? rmdir(cgroup));
+      await root[Symbol.asyncDispose]();
       throw error;
     }
   }
 
-  private static async heldBy(holder: ChildProcess, cgroup?: string): Promise<ThrowawayRoot> {
-    for await (const pid of createInterface(holder.stdout)) {
-      return new ThrowawayRoot(holder, pid, cgroup);
-    }
-    throw new Error(`Cannot create the root: ${await text(holder.stderr)}`);
+  /** Boots the machine from its files. */
+  async powerOn(): Promise<void> {
+    if (this.machine === undefined) throw new Error('This root has no systemd');
+    const { host, disk } = this.machine;
+    this.cgroup = await mkdtemp(join(OWN_CGROUP, 'microcluster-'));
+    const unshare = ['unshare', ...UNSHARE.filter((arg) => arg !== '--net'), BOOT, this.cgroup];
+    this.init = await started(host.spawn('nsenter', ['--target', disk.pid, '--mount', ...unshare]));
+    await eventually('systemd', 60_000, () => this.run('systemctl is-active basic.target'));
+  }
+
+  /** Kills the first process, for which the kernel kills all others. The files stay, even those that were not flushed. */
+  async powerOff(): Promise<void> {
+    await kill(this.init);
+    if (this.cgroup !== undefined) await runFile('find', [this.cgroup, '-type', 'd', '-delete']);
+    this.cgroup = undefined;
   }
 
   /**
@@ -117,7 +143,7 @@ export class ThrowawayRoot implements AsyncDisposable {
    * @throws Error with that output if a command fails
    */
   async run(script: string): Promise<string> {
-    const enter = ['--target', this.pid, ...NAMESPACES, '--cgroup', '--root', '--wd'];
+    const enter = ['--target', String(this.init?.pid), ...NAMESPACES, '--cgroup', '--root', '--wd'];
     const child = spawn('nsenter', [...enter, 'sh', '-ec', `exec 2>&1\n${script}`], {
       env: ENVIRONMENT,
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -127,12 +153,19 @@ export class ThrowawayRoot implements AsyncDisposable {
     return output;
   }
 
-  /** The kernel kills all processes of the namespace when its first one exits. */
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.holder.exitCode === null && this.holder.signalCode === null) {
-      process.kill(Number(this.pid), 'SIGKILL');
-      await once(this.holder, 'exit');
-    }
-    if (this.cgroup !== undefined) await runFile('find', [this.cgroup, '-type', 'd', '-delete']);
+    await this.powerOff();
+    await kill(this.machine?.disk);
   }
+}
+
+async function started(child: ChildProcess): Promise<Holder> {
+  for await (const pid of createInterface(child.stdout)) return { child, pid };
+  throw new Error(`Cannot create the root: ${await text(child.stderr)}`);
+}
+
+async function kill(holder: Holder | undefined): Promise<void> {
+  if (holder?.child.exitCode !== null || holder.child.signalCode !== null) return;
+  process.kill(Number(holder.pid), 'SIGKILL');
+  await once(holder.child, 'exit');
 }
