@@ -127,7 +127,9 @@ export const GROUPS = {
   packaging: {
     files: ['libs/create/', 'test/bundle/', 'test/containers/', 'test/package/'],
     tools: [
+      'bind9-dnsutils',
       'buildah',
+      'dnsmasq-base',
       'docker-compose',
       'etcd',
       'keepalived',

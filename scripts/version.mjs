@@ -1,6 +1,6 @@
 /**
  * Sets the version of every package: `npm run set-version -- 0.3.0`. Also updates the versions in which the packages
- * and the example require each other, and the lockfile.
+ * and the examples require each other, and the lockfile.
  */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ const names = (await readdir(join(root, 'libs'))).filter((name) => name !== 'eng
 const folders = ['', ...names.map((name) => `libs/${name}`)];
 const updates = [
   ...folders.map((folder) => [join(folder, 'package.json'), updatePackage]),
-  ['examples/notes/package.json', updateDependencies],
+  ...['dns', 'notes'].map((name) => [`examples/${name}/package.json`, updateDependencies]),
   [
     'package-lock.json',
     (lockfile) => {

@@ -9,6 +9,7 @@ const libraries = (await readdir(join(root, 'libs'))).filter((name) => name !== 
 const MANIFESTS = [
   'package.json',
   'package-lock.json',
+  'examples/dns/package.json',
   'examples/notes/package.json',
   ...libraries.map((name) => `libs/${name}/package.json`),
 ];

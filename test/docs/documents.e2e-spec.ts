@@ -16,6 +16,7 @@ const DOCUMENTS = [
   'README.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
+  'examples/dns/README.md',
   'examples/notes/README.md',
   'libs/cli/README.md',
   'libs/console/README.md',
@@ -40,6 +41,7 @@ const COMPILED_ELSEWHERE = new Set([
   'docs/tutorial.md',
   'docs/how-to/monitor.md',
   'docs/how-to/add-a-console-page.md',
+  'docs/how-to/control-another-service.md',
   'docs/how-to/move-an-application.md',
   'docs/how-to/openapi.md',
   'docs/how-to/test-your-application.md',
@@ -194,6 +196,17 @@ it('the code in the README is an excerpt of the minimal application', async () =
   const source = (await Promise.all(files)).join('').split('\n');
   expect(excerpt.length).toBeGreaterThan(5);
   expect(source).toEqual(expect.arrayContaining(excerpt));
+});
+
+it('the code in the guide to another service is an excerpt of the DNS example', async () => {
+  const blocks = await blocksOf('docs/how-to/control-another-service.md', 'ts');
+  const unindented = (text: string) => text.replaceAll(/^ +/gm, '');
+  expect(blocks).not.toEqual([]);
+  for (const block of blocks) {
+    const [, file = '', excerpt = ''] = /^\/\/ (\S+)\n(.+)/s.exec(block) ?? [];
+    const source = await readFile(join(REPOSITORY, 'examples/dns', file), 'utf8');
+    expect(unindented(source)).toContain(unindented(excerpt));
+  }
 });
 
 it('the index links to every page', async () => {

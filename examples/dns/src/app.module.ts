@@ -1,0 +1,36 @@
+import { ConsoleModule } from '@microcluster/console';
+import { MicroclusterModule } from '@microcluster/nest';
+import { ClusterChangesModule } from '@microcluster/services/changes';
+import { Module, StandardSchemaValidationPipe } from '@nestjs/common';
+import { APP_PIPE } from '@nestjs/core';
+import { Dnsmasq } from './dnsmasq/dnsmasq.js';
+import { migrations } from './migrations/index.js';
+import { SettingsModule } from './settings.js';
+import { Session, User } from './users/entities.js';
+import { UsersModule } from './users/users.module.js';
+import { version } from './version.js';
+import { RecordSet, Zone } from './zones/entities.js';
+import { ZonesModule } from './zones/zones.module.js';
+
+@Module({
+  imports: [
+    MicroclusterModule.forRoot({
+      version,
+      entities: [Zone, RecordSet, User, Session],
+      migrations,
+      servers: {
+        api: {
+          public: true,
+          serverConfig: { address: process.env['DNS_API_ADDRESS'] || '0.0.0.0:443' },
+        },
+      },
+    }),
+    ConsoleModule.forRoot({ address: ':8444', title: 'DNS' }),
+    ClusterChangesModule.forRoot(),
+    SettingsModule,
+    UsersModule,
+    ZonesModule,
+  ],
+  providers: [Dnsmasq, { provide: APP_PIPE, useValue: new StandardSchemaValidationPipe() }],
+})
+export class AppModule {}
