@@ -44,16 +44,16 @@ jobs:
           # The workspace belongs to the runner's user, and the job runs as root.
           git config --system --add safe.directory '*'
 
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
           persist-credentials: false
 
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
 
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: env.FULL == 'true'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -92,11 +92,11 @@ jobs:
             build-essential ca-certificates curl git libsqlite3-dev openssl procps python3 xz-utils
           git config --system --add safe.directory '*'
 
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
 
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
 
@@ -108,7 +108,7 @@ jobs:
       - run: npm test
         if: matrix.arch == 'arm64'
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.arch }}
           path: build/release/${{ matrix.files }}
@@ -118,31 +118,27 @@ jobs:
     if: github.event_name == 'push' && github.ref_type == 'tag'
     needs: [ci, packages]
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    # The script waits up to 45 minutes until npm serves the engines.
+    timeout-minutes: 60
     environment: release
     permissions:
       contents: read
-      # Signs the provenance statements.
+      # Authenticates the job for trusted publishing, and signs the provenance statements.
       id-token: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
 
-      - uses: actions/setup-node@v4
+      # Trusted publishing needs npm 11.5.1 or later, which Node 24 includes.
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
 
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           merge-multiple: true
           path: build/release
 
-      - name: Publish
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: |
-          registry="$(npm config get registry)"
-          echo "${registry#https:}:_authToken=\${NPM_TOKEN}" >> ~/.npmrc
-          node scripts/publish.mjs --from build/release --tag "$GITHUB_REF_NAME" --provenance
+      - run: node scripts/publish.mjs --from build/release --tag "$GITHUB_REF_NAME" --provenance

@@ -83,7 +83,7 @@ export class LocalRegistry implements AsyncDisposable {
   /** Runs the workflow's script. No other registry is configured. */
   publish(tag = `v${VERSION}`): Promise<ScriptResult> {
     return this.sandbox.run(
-      `node "$CLONE/scripts/publish.mjs" --from "$PWD/release" --tag ${tag}`,
+      `node "$CLONE/scripts/publish.mjs" --from "$PWD/release" --tag ${tag} --registry ${this.url}`,
       {
         ...this.env,
         npm_config_registry: this.url,
