@@ -1,4 +1,5 @@
 /** A connection to one node. It serves cluster requests, and SQL once a database is open. */
+import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
@@ -46,6 +47,8 @@ export interface ConnectOptions extends WaitOptions {
  * All methods reject with a `DqliteError`.
  */
 export class DqliteConnection {
+  /** @internal On the `performance.now()` clock. */
+  readonly openedAt = performance.now();
   readonly #channel: Channel;
   readonly #node: NodeRequests;
   #schema: SchemaGeneration = { value: 0 };

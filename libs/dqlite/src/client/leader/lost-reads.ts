@@ -9,8 +9,6 @@ import type { Statement } from '../sql/statement.js';
 
 /** A read that has run for this many milliseconds may have exhausted its leader. Healthy failover takes less. */
 const SUSPICIOUS_MS = 1_000;
-/** A read that crashes a leader at once looks like an ordinary failover, until it happens again. */
-const SUSPICIOUS_LOSSES = 2;
 
 /** One attempt of a call. */
 export interface Attempt {
@@ -22,7 +20,8 @@ export interface Attempt {
   readonly deadline: Deadline;
 }
 
-const losses = new WeakMap<Deadline, number>();
+/** A read that crashes a leader at once looks like an ordinary failover, until it happens again. */
+const firstLosses = new WeakMap<Deadline, { readonly address: string; readonly at: number }>();
 
 /** Returns `error`, or a non-retryable error if the read may have caused it. */
 export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
@@ -32,8 +31,12 @@ export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
   }
   // A statement cannot silence the pinned engine, so its machine or its network has failed.
   if (connection.isAbandoned && connection.hasPinnedEngine) return error;
-  const count = (losses.get(deadline) ?? 0) + 1;
-  losses.set(deadline, count);
-  if (count < SUSPICIOUS_LOSSES && performance.now() - sentAt < SUSPICIOUS_MS) return error;
-  return new DqliteError('READ_NOT_RETRIED', { address: connection.address }, { cause: error });
+  const { address, openedAt } = connection;
+  const now = performance.now();
+  const first = firstLosses.get(deadline) ?? { address, at: now };
+  firstLosses.set(deadline, first);
+  // One failure closes all of a node's connections, but not at once, so a retry may get another one of them.
+  const isFirstFailure = address === first.address && openedAt <= first.at;
+  if (isFirstFailure && now - sentAt < SUSPICIOUS_MS) return error;
+  return new DqliteError('READ_NOT_RETRIED', { address }, { cause: error });
 }
