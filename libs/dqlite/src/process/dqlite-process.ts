@@ -239,7 +239,6 @@ export class DqliteProcess implements NodeHost {
     run.options = { ...before, ...change };
     // Set the status first. Otherwise the exit would count as a crash and trigger a second restart.
     this.#report.set('restarting');
-    this.#streams.closeAll();
     const changed = this.#replace(run, child, anySignal(signal, run.stopping.signal));
     run.launching = changed.catch(() => {
       // Restore the previous options, but keep the current trust list.
@@ -296,6 +295,7 @@ export class DqliteProcess implements NodeHost {
   }
 
   async #replace(run: Run, child: DatabaseChild, signal: AbortSignal): Promise<void> {
+    await this.#streams.drain();
     await child.close(signal);
     await this.#suspension.waitForEnd(signal);
     await this.#launchOnce(run, signal);
@@ -391,9 +391,9 @@ export class DqliteProcess implements NodeHost {
 
   async #stop(run: Run, signal: AbortSignal | undefined): Promise<void> {
     this.#report.set('stopping');
-    this.#streams.closeAll();
     run.stopping.abort();
     await run.launching;
+    await this.#streams.drain();
     const child = run.child;
     await child?.close(signal);
     this.#run = undefined;

@@ -57,7 +57,7 @@ export class InProcessNode implements NodeHost {
   async stop(): Promise<void> {
     if (this.status === 'stopped' || this.status === 'failed') return;
     this.#report.set('stopping');
-    this.#streams.closeAll();
+    await this.#streams.drain();
     await this.#runner.stop();
     this.#report.set('stopped');
   }

@@ -25,11 +25,8 @@ import { PeerDialer } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
 import { successorsOf } from './successors.js';
 
-/**
- * How long libdqlite gets to close all connections, and how much of that time clients get to receive their responses.
- */
+/** How long libdqlite gets to close all connections, including the time in which the clients are drained. */
 const DRAIN_MS = 2_000;
-const RESPONSE_MS = 1_000;
 const DRAIN_POLL_MS = 5;
 /** The timeout of requests to the local engine. A leadership transfer takes up to an election timeout. */
 const ENGINE_MS = 8_000;
@@ -266,10 +263,7 @@ export class NodeRunner {
     const { node, gate, listener } = running;
     const end = performance.now() + DRAIN_MS;
     if (!node.bindAddress.startsWith('@')) silenceListener(node.bindAddress);
-    await Promise.all([
-      gate?.connections.drainClients(RESPONSE_MS),
-      listener?.connections.drainClients(RESPONSE_MS),
-    ]);
+    await Promise.all([gate?.connections.drainClients(), listener?.connections.drainClients()]);
     this.#disconnectClients(running);
     gate?.close();
     await listener?.close();

@@ -41,6 +41,9 @@ export const LOCAL_MARKER = 'mc-local';
 /** What the pinned engine reports in the last field of a response's header. */
 export const POSITION_FLAG = { present: 1, leader: 2 } as const;
 
+/** The size of the position at the end of a response that has the flag `present`. */
+export const POSITION_BYTES = 3 * WORD;
+
 /** Type byte of each response. */
 export const RESPONSE_TYPE = {
   failure: 0,

@@ -1,5 +1,5 @@
 /** Splits a byte stream into frames and decodes them, with bounded buffering. */
-import { HEADER_BYTES, POSITION_FLAG, WORD } from './constants.js';
+import { HEADER_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from './constants.js';
 import { decodeResponse } from './decode-response.js';
 import { MalformedMessage } from './malformed.js';
 import type { Position, Response } from './messages.js';
@@ -7,8 +7,6 @@ import { RowsDecoder } from './rows-decoder.js';
 
 /** The default size limit of a message. A result part is 4 KB plus one row, and a value is rarely above 30 MB. */
 export const DEFAULT_MAX_BODY_BYTES = 256 * 1024 * 1024;
-
-const POSITION_BYTES = 3 * WORD;
 
 /**
  * Decodes server responses. Bytes are buffered only until their frame is complete. Memory grows with the bytes

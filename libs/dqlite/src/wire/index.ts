@@ -10,6 +10,7 @@ export { encodeHandshake, encodePositionRequest, encodeRequest } from './encode-
 export { parseFailure } from './failure.js';
 export { DEFAULT_MAX_BODY_BYTES, FrameDecoder } from './frame-decoder.js';
 export { MalformedMessage } from './malformed.js';
+export { isStopNotice } from './stop-notice.js';
 export type {
   DumpedFile,
   Position,

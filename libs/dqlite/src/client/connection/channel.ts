@@ -9,13 +9,20 @@ import { DqliteError, isDqliteError } from '../../errors/index.js';
 import {
   encodeHandshake,
   FrameDecoder,
+  isStopNotice,
   MalformedMessage,
   type Position,
   type Response,
 } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import { Watchdog } from '../watchdog.js';
-import { endedError, lostError, type Effect } from './server-failure.js';
+import {
+  endedError,
+  failureError,
+  lostError,
+  type Effect,
+  type ServerFailure,
+} from './server-failure.js';
 import { mayReuse } from './reuse.js';
 
 /**
@@ -195,6 +202,7 @@ export class Channel {
   }
 
   #deliver(response: Response): void {
+    if (response.type === 'failure' && isStopNotice(response)) return this.#closeAfter(response);
     if (this.#ignoredResponses > 0) {
       this.#ignoredResponses--;
       return;
@@ -212,6 +220,16 @@ export class Channel {
     const next = this.#queue.shift();
     if (next !== undefined) this.#send(next);
     entry.exchange.finished();
+  }
+
+  /** The outstanding request has not run. If it is a pipeline, the part that has run was in a transaction or only read. */
+  #closeAfter(notice: ServerFailure): void {
+    const entry = this.#current;
+    this.#current = undefined;
+    this.destroy(new Error(notice.message));
+    if (entry === undefined) return;
+    this.#detach(entry);
+    entry.exchange.fail(failureError(notice, this.address, entry.exchange.effect).error);
   }
 
   #detach({ exchange, onAbort }: Entry): void {

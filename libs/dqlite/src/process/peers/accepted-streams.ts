@@ -36,6 +36,12 @@ export class AcceptedStreams {
     this.#connections.closeWhere((fingerprint) => !this.#trusted.has(fingerprint));
   }
 
+  /** Closes all streams before a planned stop. See {@link Connections.drainClients}. */
+  async drain(): Promise<void> {
+    await this.#connections.drainClients();
+    this.closeAll();
+  }
+
   closeAll(): void {
     this.#connections.closeWhere(() => true);
   }

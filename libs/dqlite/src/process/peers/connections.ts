@@ -5,9 +5,12 @@
 import type { Duplex } from 'node:stream';
 import { performance, sleep as pause } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
+import { encodeStopNotice } from '../../wire/stop-notice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
 import { disconnectWhenIdle } from './silent-writers.js';
 
+/** How long clients get to receive their responses and to disconnect. */
+const DRAIN_MS = 1_000;
 /** The polling interval while clients are drained. */
 const POLL_MS = 5;
 
@@ -16,8 +19,8 @@ interface ProxiedConnection<Owner> {
   /** The peer's stream and the engine's stream. */
   readonly ends: readonly [Duplex, Duplex];
   kind: ConnectionKind;
-  /** Whether the peer has sent data since the engine last did. */
-  isWaiting: boolean;
+  /** Whether the engine has responded to every request of a client. */
+  readonly isAnswered: () => boolean;
 }
 
 /** Callbacks for inbound connections that carry Raft messages. */
@@ -31,6 +34,7 @@ export interface RaftWatch {
 export class Connections<Owner> {
   readonly #connections = new Set<ProxiedConnection<Owner>>();
   readonly #raftWatch: RaftWatch | undefined;
+  #isDraining = false;
 
   constructor(raftWatch?: RaftWatch) {
     this.#raftWatch = raftWatch;
@@ -43,19 +47,14 @@ export class Connections<Owner> {
   /** Pipes a peer's stream and the engine's stream to each other until either closes. */
   join(owner: Owner, peer: Duplex, engine: Duplex): void {
     const ends = [peer, engine] as const;
-    const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', isWaiting: false };
+    if (this.#isDraining) return ends.forEach((end) => end.destroy());
+    const isAnswered = disconnectWhenIdle(peer, engine);
+    const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', isAnswered };
     this.#connections.add(connection);
-    peer.on('data', () => {
-      connection.isWaiting = true;
-    });
-    engine.on('data', () => {
-      connection.isWaiting = false;
-    });
     watchKind(peer, (kind, raft) => {
       connection.kind = kind;
       if (raft !== undefined) this.#raftWatch?.began(peer, raft.peer, raft.received);
     });
-    disconnectWhenIdle(peer, engine);
     void splice(peer, engine).then(() => this.#forget(connection));
   }
 
@@ -67,24 +66,38 @@ export class Connections<Owner> {
   }
 
   /**
-   * Disconnects each client once it has its response. A client that is disconnected earlier cannot know whether its
-   * write was committed. Resolves when all current clients are disconnected, or after `timeoutMs`.
+   * Sends each client the stop notice once it has its responses, and rejects new connections meanwhile. Resolves when
+   * all clients have disconnected, or after `timeoutMs`.
    */
-  async drainClients(timeoutMs: number): Promise<void> {
+  async drainClients(timeoutMs = DRAIN_MS): Promise<void> {
     const end = performance.now() + timeoutMs;
+    this.#isDraining = true;
+    this.closeWhere((_, kind) => kind === 'unknown');
     const clients = [...this.#connections].filter(({ kind }) => kind === 'client');
+    clients.forEach(sendStopNotice);
     while (clients.some((client) => this.#connections.has(client)) && performance.now() < end) {
-      // A request may have arrived that has not been read yet.
       await pause(POLL_MS);
-      for (const { ends, isWaiting } of clients) {
-        // Data that the engine has already sent still reaches the peer.
-        if (!isWaiting) ends[1].destroy();
-      }
     }
+    this.#isDraining = false;
   }
 
   #forget(connection: ProxiedConnection<Owner>): void {
     this.#connections.delete(connection);
     if (connection.kind === 'raft') this.#raftWatch?.ended();
   }
+}
+
+/**
+ * A request may already be on its way. If the connection only closed, the client could not know whether that request
+ * was committed.
+ */
+function sendStopNotice({ ends: [peer, engine], isAnswered }: ProxiedConnection<unknown>): void {
+  const sendIfAnswered = (): void => {
+    if (!peer.writable || !isAnswered()) return;
+    // Discard later requests, but read until the client closes. Unread data would cause a reset, which can lose the notice.
+    peer.removeAllListeners('data').resume().end(encodeStopNotice());
+  };
+  // This listener runs after those that count and forward the response.
+  engine.on('data', sendIfAnswered);
+  sendIfAnswered();
 }

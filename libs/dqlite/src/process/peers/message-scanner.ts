@@ -1,5 +1,5 @@
 /** Finds the boundaries of dqlite's requests or responses in a stream of bytes, without buffering their bodies. */
-import { HEADER_BYTES, WORD } from '../../wire/constants.js';
+import { HEADER_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from '../../wire/constants.js';
 
 export interface ScannerOptions {
   /** Bytes before the first message: a client begins with the protocol version. */
@@ -14,8 +14,9 @@ export class MessageScanner {
   #skip: number;
   #head: Buffer = Buffer.alloc(0);
   #seen = 0;
+  #lastByte = 0;
 
-  /** @param onMessage called when the last byte of a message has been read */
+  /** @param onMessage called at the end of each message. Its last byte is that before the position, if it has one. */
   constructor(
     { skip, headBytes }: ScannerOptions,
     onMessage: (head: Buffer, lastByte: number) => void,
@@ -33,14 +34,21 @@ export class MessageScanner {
       if (this.#seen < this.#headBytes) {
         this.#head = Buffer.concat([this.#head, part.subarray(0, this.#headBytes - this.#seen)]);
       }
+      const lastAt = this.#length - this.#positionBytes - 1 - this.#seen;
+      if (lastAt >= 0 && lastAt < part.length) this.#lastByte = part.readUInt8(lastAt);
       this.#seen += part.length;
       at += part.length;
       if (this.#seen < this.#length) continue;
       const head = this.#head;
       this.#head = Buffer.alloc(0);
       this.#seen = 0;
-      this.#onMessage(head, chunk.readUInt8(at - 1));
+      this.#onMessage(head, this.#lastByte);
     }
+  }
+
+  get #positionBytes(): number {
+    const flags = this.#seen < HEADER_BYTES ? 0 : this.#head.readUInt16LE(6);
+    return flags & POSITION_FLAG.present ? POSITION_BYTES : 0;
   }
 
   /** The length of the current message, or of a header while the header is incomplete. */

@@ -39,8 +39,12 @@ const IDLE_TIMEOUTS: Partial<Record<Transaction, number>> = {
   brief: SILENT_BRIEF_WRITER_MS,
 };
 
-/** Monitors `client`, which is piped to `engine`, until the connection closes. Consumes nothing. */
-export function disconnectWhenIdle(client: Duplex, engine: Duplex): void {
+/**
+ * Monitors `client`, which is piped to `engine`, until the connection closes. Consumes nothing.
+ *
+ * @returns a function that tells whether every complete request has its complete response
+ */
+export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolean {
   let transaction: Transaction = 'none';
   /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
   const outstanding: Buffer[] = [];
@@ -97,6 +101,7 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): void {
     client.off('data', onRequest);
     clearTimeout(timer);
   });
+  return () => outstanding.length === 0;
 }
 
 /** The state of the transaction after a request has succeeded. */
