@@ -65,9 +65,12 @@ class Reporter {
 
   onModuleInit() {
     if (scenario === 'defect') this.missing.call();
+    if (scenario === 'stopped-while-starting') process.emit('SIGTERM', 'SIGTERM');
   }
 
-  onModuleDestroy() {
+  async onModuleDestroy() {
+    // The shutdown must outlast the startup that it has interrupted.
+    if (scenario === 'stopped-while-starting') await sleep(500);
     return this.report('onModuleDestroy');
   }
 
@@ -136,4 +139,5 @@ if (scenario === 'hot-reload') {
   console.log(`handlers after close: ${process.listenerCount('SIGTERM')}`);
 }
 await run();
+console.log('runDaemon resolved');
 setInterval(app.get(Reporter).tick, 20);

@@ -162,6 +162,19 @@ describe('runDaemon', () => {
   });
 
   it.each([
+    ['defect', 1],
+    ['stopped-while-starting', 0],
+  ])('exits instead of resolving if the startup does not complete: %s', async (scenario, code) => {
+    await using cluster = await prepare(scenario);
+    const member = cluster.member(1);
+    member.spawn();
+    expect(await member.exit()).toEqual({ code, signal: null });
+    const log = await member.log(100);
+    expect(log).not.toContain('runDaemon resolved');
+    expect(log.match(/^Error: /gm) ?? []).toHaveLength(code);
+  });
+
+  it.each([
     [
       'plain-adapter',
       'Error: The adapter option of runDaemon must be a MicroclusterAdapter',

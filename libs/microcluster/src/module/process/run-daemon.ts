@@ -89,6 +89,8 @@ export interface RunDaemonOptions {
  * Runs the application until a signal or `POST /core/control/shutdown` stops it, then exits with one of
  * {@link EXIT_STATUS}.
  *
+ * Resolves once the application has started. If the startup fails or is interrupted, the process exits instead.
+ *
  * If `NOTIFY_SOCKET` is set, it notifies the service manager of readiness, status and shutdown, and sends watchdog
  * keep-alives if the service manager expects them.
  */
@@ -158,11 +160,14 @@ async function run(
     manager?.notify({ ready: true });
   } catch (error) {
     // A shutdown that interrupts the startup is not a failure.
-    if (stopping !== undefined) return;
-    const failure = withFileHint(error);
-    report(failure);
-    stop({ failure });
+    if (stopping === undefined) {
+      const failure = withFileHint(error);
+      report(failure);
+      stop({ failure });
+    }
   }
+  // A shutdown ends with the exit, so the caller does not continue with an application that is closing.
+  await stopping;
 }
 
 /** Why the process exits. */
