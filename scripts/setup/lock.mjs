@@ -23,6 +23,13 @@ const ADDRESS_BYTES = 108;
  * @returns {Promise<T>}
  */
 export async function withLock(folder, work, log) {
+  // Only Linux has abstract sockets. Every setup and build begins here, so this is also their check of the platform.
+  if (process.platform !== 'linux') {
+    throw new Error(
+      `Microcluster needs Linux, but this system is ${process.platform}; ` +
+        'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+    );
+  }
   const name = `microcluster-setup-${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`;
   const deadline = performance.now() + GIVE_UP_MS;
   let lock = await tryLock(name);

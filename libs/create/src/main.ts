@@ -46,6 +46,12 @@ async function main(signal: AbortSignal): Promise<void> {
   const { version } = JSON.parse(readFileSync(join(GENERATOR, 'package.json'), 'utf8'));
   if (values.help) return console.log(USAGE);
   if (values.version) return console.log(version);
+  if (process.platform !== 'linux') {
+    throw new CreateError(
+      `Microcluster needs Linux, but this system is ${process.platform}; ` +
+        'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+    );
+  }
   const [folder, ...others] = positionals;
   if (!folder || others.length > 0) {
     throw new CreateError(`Specify one folder for the project.\n\n${USAGE}`);

@@ -162,6 +162,18 @@ export const DQLITE_ERRORS = {
   /** The caller used the API incorrectly. */
   MISUSE: entry('{what}: {reason}', 'none', 'not-executed'),
   // The native node
+  UNSUPPORTED_PLATFORM: entry(
+    'Microcluster needs Linux, but this system is {platform}',
+    'none',
+    'not-executed',
+    'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+  ),
+  KOFFI_MISSING: entry(
+    'Cannot load the npm package koffi ({reason})',
+    'none',
+    'not-executed',
+    'reinstall node_modules on this platform, without --omit=optional',
+  ),
   LIBRARY_MISSING: entry(
     'libdqlite was not found (tried {tried})',
     'none',

@@ -22,6 +22,8 @@ export class DirectoryLock {
    *   `STATE_FILES` when the lock file cannot be opened or locked
    */
   static acquire(directory: string): DirectoryLock {
+    // Bound first, so that a failure leaves no file open.
+    const c = libc();
     const file = join(directory, LOCK_FILE);
     let fd: number;
     try {
@@ -30,8 +32,8 @@ export class DirectoryLock {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new DqliteError('STATE_FILES', { file, reason }, { cause });
     }
-    if (libc().flock(fd, LINUX.LOCK_EX_NB) !== 0) {
-      const errno = libc().errno();
+    if (c.flock(fd, LINUX.LOCK_EX_NB) !== 0) {
+      const errno = c.errno();
       closeSync(fd);
       if (errno === LINUX.EWOULDBLOCK) throw new DqliteError('DIRECTORY_LOCKED', { directory });
       // A network file system may not support locks. That is a different problem from another node holding the lock.

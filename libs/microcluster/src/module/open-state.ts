@@ -1,19 +1,24 @@
 /** Opens the state directory and loads this member's identity from it. */
 import { hostname } from 'node:os';
+import path from 'node:path';
+import { DqliteError } from '@microcluster/dqlite';
 import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
 import { requireMemberKeyPair } from '../cluster/start/holds-member.js';
+import { recordedEngine } from '../database/engine/recorded-engine.js';
 import type { EventLogger } from '../errors/log-events.js';
 import { groupId } from '../http/listeners/unix-socket.js';
 import { recoverAtStart } from '../operations/recovery/at-start.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { warnAboutReadableKeys } from '../state/certificates/exposed-keys.js';
 import { loadKeyPair, loadOrGenerateKeyPair } from '../state/certificates/key-pair-files.js';
+import { STATE_LAYOUT } from '../state/layout.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 
 /** Opens the state directory, and completes a pending recovery. */
 export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory> {
   const { stateDir, version, socketGroup, logger } = args;
+  await rejectUnsupportedPlatform(args);
   // Logged first, so that the operator always sees which state directory the daemon uses.
   logger.log({ event: 'starting', stateDir, version });
   const group = socketGroup === undefined ? undefined : await groupId(socketGroup);
@@ -28,6 +33,16 @@ export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory>
     throw error;
   }
   return directory;
+}
+
+/** Fails at startup instead of at the bootstrap. The embedded engine needs only POSIX, so tests can use it on macOS. */
+async function rejectUnsupportedPlatform({ engine, stateDir }: ParsedDaemonArgs): Promise<void> {
+  const { platform } = process;
+  if (platform === 'linux') return;
+  const name = engine ?? (await recordedEngine(path.join(stateDir, STATE_LAYOUT.database.name)));
+  if (name !== 'sqlite' || platform === 'win32') {
+    throw new DqliteError('UNSUPPORTED_PLATFORM', { platform });
+  }
 }
 
 /** Loads the key pairs. If the member has no key pair yet, generates one for the host name. */

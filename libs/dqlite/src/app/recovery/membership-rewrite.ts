@@ -59,6 +59,8 @@ function leftFilesUntouched(error: unknown): boolean {
   return isDqliteError(
     error,
     'DIRECTORY_LOCKED',
+    'UNSUPPORTED_PLATFORM',
+    'KOFFI_MISSING',
     'LIBRARY_MISSING',
     'LIBRARY_SYMBOL_MISSING',
     'NODE_STATE',
