@@ -1,13 +1,12 @@
 /** Checks that the manual's links resolve, its code compiles and its commands work. */
 import { readFile, readdir } from 'node:fs/promises';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { freeAddresses } from '../support/addresses.js';
 import { REPOSITORY } from '../support/programs.js';
 import { blocksBelow, blocksOf, codeBlocks, commandsOf } from './document.js';
-import { MINIMAL_SOURCES } from './minimal-project.js';
 import { Sandbox } from './sandbox.js';
 
 const LONG_TEST_MS = 800_000;
@@ -32,6 +31,8 @@ const DOCUMENTS = [
     .toSorted(),
 ];
 
+const FOR_USERS = DOCUMENTS.filter((path) => !path.startsWith('docs/internals/'));
+
 /** Documents whose code other specs compile and run. */
 const COMPILED_ELSEWHERE = new Set([
   'README.md',
@@ -52,6 +53,14 @@ async function scriptsOf(project: string): Promise<string[]> {
   const manifest = z.object({ scripts: z.record(z.string(), z.string()) }).parse(JSON.parse(text));
   return Object.keys(manifest.scripts);
 }
+
+/** The programs of our published packages. */
+const OUR_PROGRAMS = (await readdir(join(REPOSITORY, 'libs'))).flatMap((name) => {
+  const path = join(REPOSITORY, 'libs', name, 'package.json');
+  return existsSync(path) ? Object.keys(JSON.parse(readFileSync(path, 'utf8')).bin ?? {}) : [];
+});
+/** The programs of other packages that the reader's project has installed. */
+const OTHER_PROGRAMS = ['nest', 'openapi-typescript', 'rolldown', 'tsc', 'typeorm'];
 
 describe('every document', () => {
   it.each(DOCUMENTS)('%s links only to existing files', async (path) => {
@@ -75,6 +84,28 @@ describe('every document', () => {
     const text = await readFile(join(REPOSITORY, path), 'utf8');
     const named = [...text.matchAll(/npm run (\w[\w:-]*)/g)].map((match) => match[1] ?? '');
     expect(scripts).toEqual(expect.arrayContaining(named));
+  });
+
+  // For any other name, npx would download and run a stranger's package.
+  it.each(DOCUMENTS)('%s passes only programs of published packages to npx', async (path) => {
+    const text = await readFile(join(REPOSITORY, path), 'utf8');
+    const named = [...text.matchAll(/\bnpx (?:-\S+ )*(?!file:)([\w@/-]+)/g)].map((m) => m[1]);
+    expect([...OUR_PROGRAMS, ...OTHER_PROGRAMS]).toEqual(expect.arrayContaining(named));
+  });
+
+  it.each(FOR_USERS)('%s says so if its commands work only in a clone', async (path) => {
+    const text = (await readFile(join(REPOSITORY, path), 'utf8')).replaceAll(/<!--.*?-->/g, '');
+    const ofProjects = await scriptsOf('libs/create/template');
+    const scripts = (await scriptsOf('.')).filter((name) => !ofProjects.includes(name));
+    const command = new RegExp(`npm run (?:${scripts.join('|')})\\b|node (?:dist/microd|scripts)/`);
+    if (command.test(text)) expect(text).toMatch(/\bclone\b/);
+    // Not even a clone has this program on the PATH.
+    expect(text).not.toMatch(/(?:^|`|\$ )microd --/m);
+  });
+
+  it.each(DOCUMENTS)('%s has no main file that CommonJS cannot compile', async (path) => {
+    const text = await readFile(join(REPOSITORY, path), 'utf8');
+    expect(text).not.toMatch(/^await runDaemon\(/m);
   });
 
   // That page says which registries to trust.
@@ -176,6 +207,7 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
+    await sandbox.addDaemon();
     const blocks = await blocksBelow('docs/how-to/deploy.md', '## Move from one machine to many');
     const commands = [
       ...blocks.map(commandsOf),
@@ -187,16 +219,6 @@ it.concurrent(
     await sandbox.idle();
   },
 );
-
-it('the code in the README is an excerpt of the minimal application', async () => {
-  const excerpt = (await blocksOf('README.md', 'ts')).join('').split('\n');
-  const files = ['app.module.ts', 'main.ts'].map((file) =>
-    readFile(join(MINIMAL_SOURCES, file), 'utf8'),
-  );
-  const source = (await Promise.all(files)).join('').split('\n');
-  expect(excerpt.length).toBeGreaterThan(5);
-  expect(source).toEqual(expect.arrayContaining(excerpt));
-});
 
 it('the code in the guide to another service is an excerpt of the DNS example', async () => {
   const blocks = await blocksOf('docs/how-to/control-another-service.md', 'ts');

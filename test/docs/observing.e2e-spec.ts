@@ -63,6 +63,7 @@ it('the code of Monitor compiles as one application', async () => {
 
 it('the commands of Monitor show a healthy member', async () => {
   await using sandbox = await Sandbox.create();
+  await sandbox.addDaemon();
   const [metrics = '', core = ''] = await freeAddresses(2);
   const script = (await blocksOf(MONITOR, 'sh'))
     .join('\n')

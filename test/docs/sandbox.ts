@@ -32,6 +32,14 @@ const VITEST_CONFIG = `export default {
 };
 `;
 
+const DAEMON = `import { MicroclusterModule, runDaemon } from '@microcluster/nest';
+import { Module } from '@nestjs/common';
+
+class AppModule {}
+Module({ imports: [MicroclusterModule.forRoot({ version: '1.0.0' })] })(AppModule);
+await runDaemon(AppModule, { flags: true });
+`;
+
 export interface ScriptResult {
   readonly code: number | null;
   readonly output: string;
@@ -66,7 +74,7 @@ export class Sandbox implements AsyncDisposable {
       `#!/bin/sh
 program="$1"; shift
 case "$program" in
-  microctl|microd) exec "${process.execPath}" "${REPOSITORY}/dist/$program/main.js" "$@" ;;
+  microctl) exec "${process.execPath}" "${REPOSITORY}/dist/$program/main.js" "$@" ;;
   *) exec "${REPOSITORY}/node_modules/.bin/$program" "$@" ;;
 esac
 `,
@@ -88,7 +96,13 @@ esac
     await writeFile(join(this.directory, path), text);
   }
 
-  /** Replaces the folder and the ports in a document's commands with a private folder and free ports. */
+  /** Writes `dist/main.js`: an empty application with the standard flags, like a generated project's. */
+  async addDaemon(): Promise<void> {
+    await mkdir(join(this.directory, 'dist'));
+    await writeFile(join(this.directory, 'dist/main.js'), DAEMON);
+  }
+
+  /** Makes a document's commands use a private folder, free ports and the clone's example daemon. */
   async relocate(script: string): Promise<string> {
     const addresses = await freeAddresses(6);
     return addresses
@@ -96,7 +110,8 @@ esac
         const port = address.slice(address.indexOf(':') + 1);
         return text.replaceAll(`:900${at + 1}`, `:${port}`);
       }, script)
-      .replaceAll('/tmp/', `${this.directory}/`);
+      .replaceAll('/tmp/', `${this.directory}/`)
+      .replaceAll('node dist/microd/', `node '${REPOSITORY}'/dist/microd/`);
   }
 
   /** Runs shell commands in the folder, and stops at the first failure. Background processes keep running. */

@@ -116,7 +116,7 @@ export const MICROCLUSTER_ERRORS = {
   CONTROLLER_UNPLACED: entry(
     500,
     'The controller route {route} is served by no listener',
-    'tag its class with @CoreApi(), @ServeUnix() or @Server(), or list it in the resources of a server',
+    'declare a public server in MicroclusterModule, tag its class with @CoreApi(), @ServeUnix() or @Server(), or list it in the resources of a server',
   ),
   ROUTES_UNPLACED: entry(
     500,

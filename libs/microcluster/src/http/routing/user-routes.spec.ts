@@ -446,7 +446,7 @@ describe('startup checks', () => {
       }
     }
     await expect(starting([Lost])).rejects.toThrow(
-      /Lost\.get \(GET \/lost\/:id\) is served by no listener/,
+      /Lost\.get \(GET \/lost\/:id\) is served by no listener; declare a public server/,
     );
   });
 
