@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { buildConsoleUi } from './console-ui.mjs';
 import { withLock } from './setup/lock.mjs';
 import { run, tail } from './setup/run.mjs';
-import { root } from './setup.mjs';
+import { root, setUp } from './setup.mjs';
 
 const DATABASE_PROCESS = { 'database-process': 'libs/dqlite/dist/process/main.js' };
 /** Applications that tests start as daemons, by source path. */
@@ -57,6 +57,17 @@ const BUNDLES = {
  */
 export async function build({ log = console.log, tests = false } = {}) {
   await withLock(root, () => compileAndBundle(log, tests), log);
+}
+
+/**
+ * Runs the setup and the build. The build does not need the engine, so it does not wait for it.
+ *
+ * @param {Parameters<typeof setUp>[0] & {tests?: boolean}} [options]
+ */
+export async function setUpAndBuild({ log = console.log, tests = false, ...options } = {}) {
+  let built;
+  await setUp({ ...options, log, meanwhile: () => (built = compileAndBundle(log, tests)) });
+  await (built ?? build({ log, tests }));
 }
 
 async function compileAndBundle(log, tests) {

@@ -1,10 +1,8 @@
 /** Generates a project with this clone's packages: `npm run create -- DIR`. Runs the setup and the build first. */
-import { build } from './build.mjs';
-import { setUp } from './setup.mjs';
+import { setUpAndBuild } from './build.mjs';
 
 try {
-  await setUp({ embedded: false, interop: false });
-  await build();
+  await setUpAndBuild({ embedded: false, interop: false });
 } catch (error) {
   console.error(`Error: ${error.message}`);
   process.exit(1);

@@ -13,7 +13,7 @@ import { clusterDemo } from './demo/cluster-demo.mjs';
 import { createMembers } from './demo/members.mjs';
 import { Reporter } from './demo/reporter.mjs';
 import { singleMemberDemo } from './demo/single-member-demo.mjs';
-import { build } from './build.mjs';
+import { setUpAndBuild } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { hasDqlite, setUp } from './setup.mjs';
@@ -28,12 +28,9 @@ async function main() {
   });
   const log = (text) => reporter.note(text);
   // A cluster does not need the embedded engine, which is the slowest part of the setup.
-  if (flags.setup) await setUp({ log, embedded: flags.single });
+  if (flags.setup) await setUpAndBuild({ log, embedded: flags.single });
   const single = flags.single || !(await hasDqlite());
-  if (flags.setup) {
-    if (single && !flags.single) await setUp({ log });
-    await build({ log });
-  }
+  if (flags.setup && single && !flags.single) await setUp({ log });
 
   const { directory, keep } = openScratch('demo');
   // Node 22 and later would otherwise leave a compile cache in the system's temporary folder.

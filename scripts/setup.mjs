@@ -21,6 +21,7 @@ import { optionsOf } from './options.mjs';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
+import { progress } from './setup/progress.mjs';
 import {
   buildSqlite3,
   fetchSqlite3,
@@ -37,11 +38,13 @@ export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
  * Installs whatever is missing.
  *
  * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
- *   clocks?: boolean, inspection?: boolean, pinned?: 'required' | 'preferred' | 'skipped'}} [options]
+ *   clocks?: boolean, inspection?: boolean, pinned?: 'required' | 'preferred' | 'skipped',
+ *   meanwhile?: () => Promise<void>}} [options]
  *   `embedded` compiles sqlite3 for the embedded engine. `interop` installs Debian's dqlite tools for the
  *   interoperability tests. `faults` installs the tools for network namespaces, and `clocks` the C compiler for
  *   the clock faults. `inspection` installs the programs with which tests check packages, units and backups.
  *   `pinned` selects whether to build the pinned engine; `preferred` falls back to the distribution's library.
+ *   If anything is missing, `meanwhile` runs under the lock once the npm packages are installed, while the engine builds.
  * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} the available engines
  * @throws {Error} if the npm packages or a required engine cannot be installed
  */
@@ -53,12 +56,13 @@ export async function setUp({
   clocks = false,
   inspection = false,
   pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
+  meanwhile,
 } = {}) {
   assertNodeVersion();
   const whatIsWanted = () =>
     whatIsMissing({ embedded, interop, faults, clocks, inspection, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
-    await withLock(root, async () => install(await whatIsWanted(), pinned, log), log);
+    await withLock(root, async () => install(await whatIsWanted(), pinned, log, meanwhile), log);
   }
   return { dqlite: await hasDqlite(), sqlite: await sqlite3Works(root) };
 }
@@ -101,21 +105,23 @@ async function lacksAny(...programs) {
   return (await Promise.all(programs.map(hasProgram))).includes(false);
 }
 
-async function install(missing, pinned, log) {
+async function install(missing, pinned, log, meanwhile) {
+  const step = progress(log);
   const needs = Object.keys(SYSTEM_NEEDS).filter((name) => missing[name]);
-  const fromSystem = installFromSystem(needs, log);
+  const fromSystem = step('apt', installFromSystem(needs, log));
   // The engine is built in the cache, so it does not wait for the npm packages.
   const building = missing.engine
-    ? buildEngine(missing.engineCompiler ? fromSystem : undefined, log)
+    ? step('the engine', buildEngine(missing.engineCompiler ? fromSystem : undefined, log))
     : undefined;
   try {
     if (missing.packages) {
       log('installing npm packages');
-      await installPackages(root);
+      await step('npm', installPackages(root));
     }
     if (missing.sqlite3) await fetchSqlite3(root);
     await fromSystem;
-    if (missing.sqlite3 && !(await sqlite3Works(root))) await installSqlite3(log);
+    if (missing.sqlite3 && !(await sqlite3Works(root))) await step('sqlite3', installSqlite3(log));
+    await step('the build', meanwhile?.());
   } finally {
     await Promise.all([fromSystem, building]);
   }

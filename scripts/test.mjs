@@ -7,8 +7,8 @@
  *   npm test -- test/cli            the files that Vitest selects; all other arguments go to Vitest too
  */
 import { spawn } from 'node:child_process';
-import { build } from './build.mjs';
-import { root, setUp } from './setup.mjs';
+import { setUpAndBuild } from './build.mjs';
+import { root } from './setup.mjs';
 import { filesOf } from './test-groups.mjs';
 
 const log = (text) => console.log(text.replaceAll(/^/gm, '[setup] '));
@@ -34,9 +34,8 @@ async function selectsFiles(args) {
 
 let args;
 try {
-  await setUp({ log });
+  await setUpAndBuild({ log, tests: true });
   args = await vitestArguments(process.argv.slice(2));
-  await build({ log, tests: true });
 } catch (error) {
   console.error(`Error: ${error.message}`);
   process.exit(1);

@@ -22,16 +22,17 @@ export async function missingTools() {
   return tools.filter((_, at) => !found[at]);
 }
 
+/** Finds all libraries, and builds SQLite unless it is cached. `folder` is that of {@link findSystemLibraries}. */
+export async function findDependencies(folder) {
+  return withSqlite(await findSystemLibraries(folder), await cachedSqlite());
+}
+
 /**
- * Finds libuv and liblz4, and builds SQLite unless it is cached. If the headers of the first two are not installed,
- * unpacks the distribution's packages into `folder`.
+ * Finds libuv and liblz4. If their headers are not installed, unpacks the distribution's packages into `folder`.
  *
  * @param {string} folder
- * @param {Parameters<typeof cachedSqlite>[0]} [options]
- * @returns {Promise<{env: NodeJS.ProcessEnv, libraries: Library[], sqliteVersion: string}>}
- *   the environment for the compiler, and the files to bundle
  */
-export async function findDependencies(folder, options) {
+export async function findSystemLibraries(folder) {
   const root = (await hasHeaders()) ? '/' : await unpackPackages(folder);
   const triplet = root === '/' ? '' : (await runOrThrow('cc', ['-print-multiarch'])).trim();
   const libraryFolder = join(root, 'usr/lib', triplet);
@@ -44,10 +45,16 @@ export async function findDependencies(folder, options) {
     const license = join(root, 'usr/share/doc', dev, 'copyright');
     libraries.push({ soname, file: await realpath(file), ...(existsSync(license) && { license }) });
   }
+  return { root, triplet, libraryFolder, libraries };
+}
 
-  const sqlite = await cachedSqlite(options);
+/**
+ * @param {Awaited<ReturnType<typeof findSystemLibraries>>} system
+ * @param {import('./sqlite.mjs').Sqlite} sqlite
+ * @returns {{env: NodeJS.ProcessEnv, libraries: Library[]}} the environment for the compiler, and the files to bundle
+ */
+export function withSqlite({ root, triplet, libraryFolder, libraries }, sqlite) {
   const [file, license] = [SQLITE_SONAME, 'LICENSE.md'].map((name) => join(sqlite.folder, name));
-  libraries.push({ soname: SQLITE_SONAME, file, license });
   const searchPath = (variable, ...unpacked) =>
     [sqlite.folder, ...(root === '/' ? [] : unpacked), process.env[variable]]
       .filter(Boolean)
@@ -60,7 +67,7 @@ export async function findDependencies(folder, options) {
     LDFLAGS: `-L"$$PINNED_SQLITE" ${process.env['LDFLAGS'] ?? ''}`,
     PINNED_SQLITE: sqlite.folder,
   };
-  return { env, libraries, sqliteVersion: sqlite.version };
+  return { env, libraries: [...libraries, { soname: SQLITE_SONAME, file, license }] };
 }
 
 async function hasHeaders() {

@@ -4,9 +4,10 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runOrThrow } from '../../scripts/setup/run.mjs';
-import { findDependencies, missingTools } from './dependencies.mjs';
+import { findSystemLibraries, missingTools, withSqlite } from './dependencies.mjs';
 import { applyPatches, writeDiffs } from './apply-patches.mjs';
 import { LIBDQLITE, obtainSource, SQLITE, unpack } from './source.mjs';
+import { cachedSqlite } from './sqlite.mjs';
 
 export const RECIPE_FOLDER = dirname(fileURLToPath(import.meta.url));
 export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
@@ -25,19 +26,29 @@ export async function buildEnginePackage({ scratch, target, version, rebuild, lo
     );
   }
   const source = await obtainSource(scratch);
-  const { env, libraries, sqliteVersion } = await findDependencies(scratch, { rebuild, log });
-  log(`compiling libdqlite ${source.version} from ${source.origin} (once)`);
-
   const name = `dqlite-${source.version}`;
   const tree = join(scratch, name);
-  await prepareTree(source, tree, sqliteVersion);
-  for (const folder of ['lib', 'licenses', 'source']) {
-    await mkdir(join(target, folder), { recursive: true });
-  }
-  await runOrThrow('tar', ['-czf', join(target, 'source', `${name}.tar.gz`), '-C', scratch, name]);
-  await writeSeries(source, scratch, join(target, 'source', 'patches'));
-  const jobs = `--jobs=${availableParallelism()}`;
-  await runOrThrow('make', ['--silent', jobs, '-f', 'microcluster/Makefile'], { cwd: tree, env });
+  const make = ['--silent', `--jobs=${availableParallelism()}`, '-f', 'microcluster/Makefile'];
+  const compileObjects = async (sqlite) => {
+    const system = await findSystemLibraries(scratch);
+    log(`compiling libdqlite ${source.version} from ${source.origin} (once)`);
+    await prepareTree(source, tree, sqlite.version);
+    for (const folder of ['lib', 'licenses', 'source']) {
+      await mkdir(join(target, folder), { recursive: true });
+    }
+    const archive = join(target, 'source', `${name}.tar.gz`);
+    await runOrThrow('tar', ['-czf', archive, '-C', scratch, name]);
+    await writeSeries(source, scratch, join(target, 'source', 'patches'));
+    // SQLite is one file that takes longer than everything else, so these jobs must leave it a core.
+    const { env } = withSqlite(system, sqlite);
+    await runOrThrow('nice', ['-n', '5', 'make', ...make, 'objects'], { cwd: tree, env });
+    return system;
+  };
+  let compiled;
+  const compileOnce = (sqlite) => (compiled ??= compileObjects(sqlite));
+  const sqlite = await cachedSqlite({ rebuild, log, meanwhile: compileOnce });
+  const { env, libraries } = withSqlite(await compileOnce(sqlite), sqlite);
+  await runOrThrow('make', make, { cwd: tree, env });
 
   await copyFile(join(tree, 'libdqlite.so.0'), join(target, 'lib', 'libdqlite.so.0'));
   await copyFile(join(tree, 'LICENSE'), join(target, 'LICENSE'));
@@ -51,7 +62,7 @@ export async function buildEnginePackage({ scratch, target, version, rebuild, lo
     const text = await readFile(join(RECIPE_FOLDER, 'package', file), 'utf8');
     await writeFile(join(target, file), text.replaceAll('VERSION', source.version));
   }
-  const bundles = { libdqlite: source.version, sqlite: sqliteVersion };
+  const bundles = { libdqlite: source.version, sqlite: sqlite.version };
   await writeFile(join(target, 'package.json'), manifest(version, bundles));
 }
 

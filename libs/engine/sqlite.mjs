@@ -8,6 +8,8 @@ import { applyPatches } from './apply-patches.mjs';
 import { SQLITE_SERIES } from './series.mjs';
 import { obtainSource, SQLITE, unpack } from './source.mjs';
 
+/** @typedef {{folder: string, version: string}} Sqlite */
+
 /** Under SQLite's usual name, the loader would reuse the system's library in a process that has already loaded it. */
 export const SQLITE_SONAME = 'libsqlite3-pinned.so.0';
 
@@ -51,10 +53,12 @@ const COMPILE = [
 /**
  * Returns a folder with the library, its header and its license. Builds it first unless it is cached.
  *
- * @param {{rebuild?: boolean, log?: (text: string) => void}} [options]
- * @returns {Promise<{folder: string, version: string}>}
+ * @param {{rebuild?: boolean, log?: (text: string) => void, meanwhile?: (sqlite: Sqlite) => Promise<unknown>}} [options]
+ *   `meanwhile` runs during the compilation, if there is one. Its folder has only the header, and lasts until it
+ *   settles. Its failure is ignored, so that the library is still cached.
+ * @returns {Promise<Sqlite>}
  */
-export async function cachedSqlite({ rebuild = false, log = console.log } = {}) {
+export async function cachedSqlite({ rebuild = false, log = console.log, meanwhile } = {}) {
   const files = SQLITE_SERIES.flatMap(({ files = [] }) => files);
   const code = await Promise.all(
     files.map((file) => readFile(join(import.meta.dirname, 'c', file), 'utf8')),
@@ -65,13 +69,13 @@ export async function cachedSqlite({ rebuild = false, log = console.log } = {}) 
     .update(await readFile('/etc/os-release').catch(() => ''))
     .digest('hex');
   const cache = await cacheFolder(join(import.meta.dirname, '../..'));
-  const fill = (folders) => build({ ...folders, log });
+  const fill = (folders) => build({ ...folders, log, meanwhile });
   const name = `sqlite-${key.slice(0, 16)}`;
   const folder = await cacheEntry(cache, name, fill, { refresh: rebuild, log });
   return { folder, version: await readFile(join(folder, 'version'), 'utf8') };
 }
 
-async function build({ scratch, target, log }) {
+async function build({ scratch, target, log, meanwhile }) {
   const source = await obtainSource(scratch, { release: SQLITE });
   log(`compiling SQLite ${source.version} from ${source.origin} (once, about a minute)`);
   const cwd = join(scratch, 'tree');
@@ -81,9 +85,11 @@ async function build({ scratch, target, log }) {
   await runOrThrow('make', ['--silent', 'sqlite3.c'], { cwd });
   await applyPatches(cwd, SQLITE_SERIES);
   await writeFile(join(cwd, 'connection.c'), CONFIGURE_CONNECTION);
-  await runOrThrow('cc', [...COMPILE, '-o', join(target, SQLITE_SONAME)], { cwd });
-  await symlink(SQLITE_SONAME, join(target, 'libsqlite3.so'));
   for (const name of ['sqlite3.h', 'LICENSE.md'])
     await copyFile(join(cwd, name), join(target, name));
   await writeFile(join(target, 'version'), source.version);
+  const compiling = runOrThrow('cc', [...COMPILE, '-o', join(target, SQLITE_SONAME)], { cwd });
+  await Promise.allSettled([compiling, meanwhile?.({ folder: target, version: source.version })]);
+  await compiling;
+  await symlink(SQLITE_SONAME, join(target, 'libsqlite3.so'));
 }

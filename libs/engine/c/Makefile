@@ -17,5 +17,9 @@ libdqlite.so.0: $(SOURCES:.c=.o)
 	$(CC) -shared -pthread -o $@ $^ -Wl,-soname,$@ -Wl,-rpath,'$$ORIGIN' \
 		-Wl,--gc-sections,--no-undefined,-z,relro,-z,now $(LDFLAGS) -luv -llz4 -lsqlite3
 
+# Needs only SQLite's header, so it can run while SQLite compiles.
+.PHONY: objects
+objects: $(SOURCES:.c=.o)
+
 %.o: %.c
 	$(CC) $(FLAGS) $(CFLAGS) -c -o $@ $<
