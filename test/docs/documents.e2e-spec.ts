@@ -98,7 +98,7 @@ describe('every document', () => {
     const ofProjects = await scriptsOf('libs/create/template');
     const scripts = (await scriptsOf('.')).filter((name) => !ofProjects.includes(name));
     const command = new RegExp(`npm run (?:${scripts.join('|')})\\b|node (?:dist/microd|scripts)/`);
-    if (command.test(text)) expect(text).toMatch(/\bclone\b/);
+    expect(/\bclone\b/.test(text) ? [] : (command.exec(text) ?? [])).toEqual([]);
     // Not even a clone has this program on the PATH.
     expect(text).not.toMatch(/(?:^|`|\$ )microd --/m);
   });
