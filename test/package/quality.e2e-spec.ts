@@ -82,6 +82,21 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
   });
 });
 
+it.each([...LIBRARIES, 'libs/create', 'libs/tools'])(
+  'the source maps of %s contain their sources, which are not packed',
+  (folder) => {
+    const dist = join(REPOSITORY, folder, 'dist');
+    const maps = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((file) =>
+      file.endsWith('.map'),
+    );
+
+    expect(maps).not.toEqual([]);
+    expect(
+      maps.filter((file) => !JSON.parse(readFileSync(join(dist, file), 'utf8')).sourcesContent),
+    ).toEqual([]);
+  },
+);
+
 describe.each(['libs/create', 'libs/tools'])('the executable in %s', (folder) => {
   it('passes publint', async () => {
     expect(await lint(folder)).toEqual([]);
