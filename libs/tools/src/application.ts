@@ -34,15 +34,16 @@ export interface ApplicationRequest {
 
 /** Builds the project, and calls `use` before another command can build it again. */
 export async function withBuild(
-  { directory }: Project,
+  { directory, manifest }: Project,
   build: boolean,
   signal: AbortSignal,
   use: () => Promise<void>,
 ): Promise<void> {
   if (!build || isPartOfBuild(directory)) return use();
   await withBuildLock(directory, signal, console.warn, async () => {
-    const { isSuccess, description } = await runBuild(directory, signal, console.warn);
-    if (!isSuccess) throw new ToolError(`"npm run build" ${description}. Fix the build first.`);
+    if (manifest.scripts['build'] === undefined) return use();
+    const { isSuccess, description, command } = await runBuild(directory, signal, console.warn);
+    if (!isSuccess) throw new ToolError(`"${command}" ${description}. Fix the build first.`);
     await use();
   });
 }

@@ -58,7 +58,7 @@ export function createProgram(): Command {
   migration
     .command('check')
     .description('Fail if a migration is missing, loses data, or is wrongly marked with expand()')
-    .option('--no-build', 'do not run "npm run build" first')
+    .option('--no-build', 'do not run the build script first')
     .action(async (flags) => (await import('./commands/migration.js')).check(flags));
 
   const data = program
@@ -87,7 +87,7 @@ export function createProgram(): Command {
         ).env('STATE_DIR'),
       )
       .option('--exclude <table>', 'leave a table out (repeatable)', collect)
-      .option('--no-build', 'do not run "npm run build" first');
+      .option('--no-build', 'do not run the build script first');
   }
 
   program
@@ -95,7 +95,7 @@ export function createProgram(): Command {
     .description('Build a folder with the daemon, its command line and the engine')
     .option('--out <folder>', 'the output folder', 'bundle')
     .option('--node', 'include the running Node')
-    .option('--no-build', 'do not run "npm run build" first')
+    .option('--no-build', 'do not run the build script first')
     .action(async (flags) => (await import('./commands/bundle.js')).run(flags));
 
   program
@@ -107,7 +107,7 @@ export function createProgram(): Command {
         .choices(['xz', 'gzip', 'none'])
         .default('xz'),
     )
-    .option('--no-build', 'do not run "npm run build" first')
+    .option('--no-build', 'do not run the build script first')
     .action(async (flags) => (await import('./commands/deb.js')).run(flags));
 
   return program;

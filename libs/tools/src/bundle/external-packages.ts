@@ -107,6 +107,6 @@ export function requirePackage(name: string, from: string): InstalledPackage {
   const found = findPackage(name, from);
   if (found !== undefined) return found;
   throw new ToolError(
-    `The package ${name} is not installed. Add it to the project's dependencies, and run "npm install".`,
+    `The package ${name} is not installed. Add it to the project's dependencies, and install them.`,
   );
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { anySignal } from '@microcluster/nest/timers';
 import { consoleLink } from '../dev/console-link.js';
 import { DevCluster } from '../dev/dev-cluster.js';
-import { DevState, RESET_COMMAND, STATE_FOLDER } from '../dev/dev-state.js';
+import { DevState, resetCommand, STATE_FOLDER } from '../dev/dev-state.js';
 import { DAEMON } from '../dev/environment.js';
 import { printProblem, printStatus } from '../dev/output.js';
 import { planMembers, type PlanOptions } from '../dev/plan-members.js';
@@ -110,14 +110,14 @@ async function restart(
     printProblem(
       `The cluster did not start: ${(error as Error).message}\n` +
         `Waiting for a change. If you have removed or reordered a migration, restore it, or stop and run ` +
-        `"${RESET_COMMAND}" to delete the development data.`,
+        `"${resetCommand(project)}" to delete the development data.`,
     );
   }
   for (const migration of cluster.editedMigrations) {
     printProblem(
       `${migration} was edited after it was applied, and does not run again.\n` +
         `Revert the edit and append a new migration. If you have not released it yet, you can instead stop and run ` +
-        `"${RESET_COMMAND}", which deletes the development data.`,
+        `"${resetCommand(project)}", which deletes the development data.`,
     );
   }
 }

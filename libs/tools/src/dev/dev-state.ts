@@ -3,11 +3,11 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { scriptCommand } from '../package-manager.js';
 import { ToolError } from '../tool-error.js';
 import { migrationsSchema } from './applied-migrations.js';
 
 export const STATE_FOLDER = '.microcluster';
-export const RESET_COMMAND = 'npm run dev -- --reset';
 const RECORD_FILE = 'dev.json';
 /** The kernel's limit for the path of a Unix socket. */
 const MAX_SOCKET_PATH_BYTES = 107;
@@ -19,8 +19,13 @@ const recordSchema = z.object({
 });
 type DevRecord = z.infer<typeof recordSchema>;
 
+export function resetCommand(project: string): string {
+  return scriptCommand(project, 'dev', '--reset');
+}
+
 export class DevState {
   private constructor(
+    readonly project: string,
     /** The folder, or a link to it. The path is short enough for the control sockets. */
     readonly path: string,
     private readonly temporary: string | undefined,
@@ -34,15 +39,15 @@ export class DevState {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     // The folder holds private keys, and the project may have no .gitignore that names it.
     writeFileSync(join(folder, '.gitignore'), '*\n');
-    const record = readRecord(join(folder, RECORD_FILE));
+    const record = readRecord(project);
     if (Buffer.byteLength(join(folder, 'n1/control.socket')) <= MAX_SOCKET_PATH_BYTES) {
-      return new DevState(folder, undefined, record);
+      return new DevState(project, folder, undefined, record);
     }
     // Not in TMPDIR, which may be long too.
     const temporary = await mkdtemp('/tmp/microcluster-dev-');
     const link = join(temporary, 'state');
     await symlink(folder, link);
-    return new DevState(link, temporary, record);
+    return new DevState(project, link, temporary, record);
   }
 
   /** Synchronous, because all members report their migrations at the same time. */
@@ -58,13 +63,14 @@ export class DevState {
   }
 }
 
-function readRecord(file: string): DevRecord {
+function readRecord(project: string): DevRecord {
+  const file = join(project, STATE_FOLDER, RECORD_FILE);
   try {
     return recordSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { ports: [], migrations: [] };
     throw new ToolError(
-      `Cannot read ${file}. To delete the development data and start again, run "${RESET_COMMAND}".`,
+      `Cannot read ${file}. To delete the development data and start again, run "${resetCommand(project)}".`,
       { cause },
     );
   }

@@ -1,7 +1,7 @@
 /** Assigns each member its name, its state directory and its ports. */
 import { join } from 'node:path';
 import { ToolError } from '../tool-error.js';
-import { RESET_COMMAND, type DevState } from './dev-state.js';
+import { resetCommand, type DevState } from './dev-state.js';
 import { printStatus } from './output.js';
 import { freePorts, HOST, whyUnavailable } from './ports.js';
 
@@ -34,14 +34,14 @@ export async function planMembers(state: DevState, options: PlanOptions): Promis
   if (count < existing.length) {
     throw new ToolError(
       `The development cluster has ${existing.length} members. To delete its data and start with ${count}, run ` +
-        `"${RESET_COMMAND} --members ${count}".`,
+        `"${resetCommand(state.project)} --members ${count}".`,
     );
   }
   for (const [index, port] of existing.entries()) {
     if ((await whyUnavailable(port)) === undefined) continue;
     throw new ToolError(
       `Port ${port}, at which the other members reach n${index + 1}, is in use. Stop the program that uses it, or ` +
-        `run "${RESET_COMMAND}" to delete the data and choose other ports.`,
+        `run "${resetCommand(state.project)}" to delete the data and choose other ports.`,
     );
   }
   const http = await httpPorts(count, options.port, existing);

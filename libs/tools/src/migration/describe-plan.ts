@@ -1,4 +1,5 @@
 /** The output of the migration commands. */
+import { packageManagerOf, scriptCommand } from '../package-manager.js';
 import type { Project } from '../project.js';
 import type { MigrationFile } from './migration-file.js';
 import type { MigrationPlan } from './request-plan.js';
@@ -11,12 +12,13 @@ const EFFECTS = {
 } as const;
 
 /** What makes `microcluster migration check` fail. */
-export function describeProblems(plan: MigrationPlan, { manifest }: Project): string[] {
+export function describeProblems(plan: MigrationPlan, { directory, manifest }: Project): string[] {
   const faults = [...plan.falseClaims, ...plan.problems];
   if (plan.differences.length === 0) return faults;
+  const manager = packageManagerOf(directory);
   const command = manifest.scripts['migration:generate']?.includes('microcluster')
-    ? 'npm run migration:generate -- NAME'
-    : 'npx microcluster migration generate NAME';
+    ? scriptCommand(directory, 'migration:generate', 'NAME')
+    : `${manager === 'npm' ? 'npx' : manager} microcluster migration generate NAME`;
   return [
     ...faults,
     'The entities and the migrations differ. A migration has to:',
