@@ -138,6 +138,7 @@ export const GROUPS = {
       'lintian',
       'npm-11',
       'npm-12',
+      'pnpm',
       'systemd',
       'verdaccio',
     ],

@@ -30,5 +30,6 @@ export const CI_TOOLS = {
   'go-microcluster': goMicrocluster,
   'npm-11': fromNpm('npm@11.19.1', '22.13.1', 'npm-11'),
   'npm-12': fromNpm('npm@12.2.3', '26.15.1', 'npm-12'),
+  pnpm: fromNpm('pnpm@12.31.0', '26.15.1', 'pnpm'),
   verdaccio: fromNpm('verdaccio@6.10.4', '26.15.1', 'verdaccio'),
 };

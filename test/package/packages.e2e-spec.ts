@@ -3,9 +3,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERIES } from '../../libs/engine/series.mjs';
+import { blocksBelow } from '../docs/document.js';
 import { expectFailoverOutput } from '../docs/minimal-project.js';
 import { REPOSITORY, VERSION } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
+import { PNPM } from './npm-versions.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 const TIMEOUT_MS = 900_000;
@@ -131,10 +133,17 @@ describe('another project', () => {
     },
   );
 
-  it('installs the packages with pnpm, which allows only declared imports', limit, async () => {
-    const { code, output } = await project.inNewFolder(`
-      echo '{"private":true}' > package.json
-      npx --yes pnpm@10 add --config.hoist=false ${project.packages}/*.tgz @nestjs/terminus @nestjs/swagger
+  it.runIf(PNPM)(
+    'installs the packages with pnpm, which allows only declared imports',
+    limit,
+    async () => {
+      const [install] = await blocksBelow('docs/install.md', '## pnpm');
+      const { code, output } = await project.inNewFolder(`
+      PATH="${PNPM?.PATH}"
+      pnpm init
+      echo 'hoist: false' > pnpm-workspace.yaml
+      ${install.text.replace('/tmp/microcluster', project.packages)}
+      pnpm add --allow-build=@scarf/scarf @nestjs/terminus @nestjs/swagger
       ${USE_ENGINE}
       ${USE_PACKAGES}
       node --input-type=module --eval "
@@ -143,11 +152,12 @@ describe('another project', () => {
         console.log(typeof MicroclusterHealthIndicator, typeof serveOpenApi);
       "`);
 
-    expect(code, output).toBe(0);
-    expect(output.endsWith(`${ENGINE_WORKS}${PACKAGES_WORK}function function\n`), output).toBe(
-      true,
-    );
-  });
+      expect(code, output).toBe(0);
+      expect(output.endsWith(`${ENGINE_WORKS}${PACKAGES_WORK}function function\n`), output).toBe(
+        true,
+      );
+    },
+  );
 });
 
 describe("in the tutorial's project", () => {

@@ -1,0 +1,3 @@
+# pnpm rejects an install script that is not listed here. koffi needs none, because its binary is prebuilt.
+allowBuilds:
+  koffi: false
