@@ -9,6 +9,7 @@ const manifestSchema = z.object({
   name: z.string(),
   version: z.string().catch(''),
   license: z.string().optional().catch(undefined),
+  cpu: z.array(z.string()).catch([]),
   dependencies: versions,
   optionalDependencies: versions,
   peerDependencies: versions,

@@ -15,14 +15,13 @@ import {
 import { EXECUTABLE, type FileTree } from './file-tree.js';
 import { packageOf, type InstalledPackage } from './installed-package.js';
 import { licenseText, THIRD_PARTY_LICENSES, thirdPartyLicenses } from './licenses.js';
+import { hasNativeCode } from './native-code.js';
 import { copyNode, NODE } from './node-runtime.js';
 import { rejectPrivateFiles } from './private-files.js';
 import type { ShippingSettings } from './settings.js';
 
 /** The framework loads these at run time. Only the embedded engine needs sqlite3, so it is copied only on request. */
 const NEVER_BUNDLED = ['koffi', 'sqlite3'];
-/** A package that depends on one of these locates a binary relative to its own folder. */
-const ADDON_LOADERS = /^(bindings|node-gyp-build.*|prebuild-install|(@mapbox\/)?node-pre-gyp)$/;
 
 export interface BundleOptions {
   readonly project: Project;
@@ -130,8 +129,10 @@ function packagesIn(chunks: readonly OutputChunk[]): InstalledPackage[] {
 
 /** Not an error: many such packages are optional, or fall back to JavaScript. */
 function warnAboutAddons(bundled: readonly InstalledPackage[]): void {
-  for (const { name, dependencies } of bundled) {
-    if (!Object.keys(dependencies).some((dependency) => ADDON_LOADERS.test(dependency))) continue;
+  for (const found of bundled) {
+    const { name } = found;
+    // The engine is copied separately.
+    if (name === '@microcluster/dqlite' || !hasNativeCode(found)) continue;
     console.warn(
       `Warning: ${name} has a native binary, which is not in the bundle. If the application uses ${name}, add it to "microcluster.external" in package.json.`,
     );
