@@ -108,14 +108,18 @@ describe('every document', () => {
     expect(text).not.toMatch(/^await runDaemon\(/m);
   });
 
-  // That page says which registries to trust.
-  it.each(DOCUMENTS.filter((path) => path !== 'docs/install.md'))(
-    '%s does not install our unpublished packages from a registry',
-    async (path) => {
-      const commands = (await blocksOf(path, 'sh')).join('\n');
-      expect(commands).not.toMatch(/npm install .*@microcluster\//);
-    },
-  );
+  it("the main package's README has the install command of the manual", async () => {
+    const [install] = await blocksBelow('docs/install.md', '## From a registry');
+    expect(await blocksOf('libs/microcluster/README.md', 'sh')).toEqual([install.text]);
+  });
+
+  // These pages say which registries to trust.
+  it.each(
+    DOCUMENTS.filter((path) => !['docs/install.md', 'libs/microcluster/README.md'].includes(path)),
+  )('%s does not install our unpublished packages from a registry', async (path) => {
+    const commands = (await blocksOf(path, 'sh')).join('\n');
+    expect(commands).not.toMatch(/npm install .*@microcluster\//);
+  });
 
   it('has code that compiles', { timeout: LONG_TEST_MS }, async () => {
     await using sandbox = await Sandbox.create();
