@@ -2,7 +2,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { blocksOf } from '../docs/document.js';
+import { blocksBelow } from '../docs/document.js';
 import { MINIMAL_SOURCES } from '../docs/minimal-project.js';
 import { Sandbox } from '../docs/sandbox.js';
 import { freeAddresses } from '../support/addresses.js';
@@ -47,10 +47,10 @@ it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node'
   const root = join(project.directory, 'src/app.module.ts');
   const withJobs = (await readFile(root, 'utf8')).replace('imports: [', '$&JobsModule, ');
   await writeFile(root, `import { JobsModule } from './jobs.module.js';\n${withJobs}`);
-  const [config = ''] = await blocksOf(PAGE, 'js');
+  const blocks = await blocksBelow(PAGE, '### Bundle with Rolldown yourself');
+  // Skip the first command, because the repository already has Rolldown, and the variant for a git URL.
+  const [, config = '', make = '', , start = ''] = blocks.map(({ text }) => text);
   await writeFile(join(project.directory, 'rolldown.config.js'), config);
-  // Skip the first command: the repository already has Rolldown.
-  const [, make = '', start = ''] = await blocksOf(PAGE, 'sh');
   const built = await project.run(`npx tsc\n${make}`);
   expect(built.code, built.output).toBe(0);
 

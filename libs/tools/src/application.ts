@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { anySignal } from '@microcluster/nest/timers';
 import { Child } from './dev/child.js';
-import { DAEMON, inheritedEnvironment } from './dev/environment.js';
+import { inheritedEnvironment } from './dev/environment.js';
 import { withBuildLock } from './dev/project-lock.js';
 import { isPartOfBuild, runBuild } from './dev/run-build.js';
 import type { Project } from './project.js';
@@ -19,13 +19,10 @@ const STARTUP_ADVICE =
 /** Removes a folder when its input closes, even if this process gets SIGKILL. The application may still be writing. */
 const CLEANUP = 'read -r _; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
-const settingsSchema = z.object({ main: z.string() }).catch({ main: DAEMON });
 const failureSchema = z.object({ error: z.string() });
 
 export interface ApplicationRequest {
   readonly body: object;
-  /** Relative to the project. Default: the main file in its settings. */
-  readonly main?: string | undefined;
   /** Completes "before it had", such as `copied the data`. */
   readonly goal: string;
   /** Returns true if the message shows that the work has begun. From then on, only the signal limits the time. */
@@ -54,8 +51,8 @@ export async function askApplication(
   request: ApplicationRequest,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const settings = settingsSchema.parse(project.manifest['microcluster']);
-  const { body, goal, onMessage, main = settings.main } = request;
+  const { main } = project.programs;
+  const { body, goal, onMessage } = request;
   if (!existsSync(join(project.directory, main))) {
     throw new ToolError(
       `${main} does not exist. Build the project, or set "microcluster": { "main": "..." } in package.json.`,

@@ -11,12 +11,20 @@ const manifestSchema = z.looseObject({
   scripts: z.record(z.string(), z.string()).default({}),
 });
 
+/** `bundle` and `deb` validate these settings. The other commands ignore an invalid one. */
+const programsSchema = z.object({
+  main: z.string().catch('dist/main.js'),
+  cli: z.string().catch('dist/cli.js'),
+});
+
 export interface Project {
   /** The absolute path of the folder that holds `package.json`. */
   readonly directory: string;
   /** The package name without its scope, or the folder's name if the package has none. */
   readonly name: string;
   readonly manifest: z.infer<typeof manifestSchema>;
+  /** The compiled files of the daemon and of its command line, relative to the project. */
+  readonly programs: z.infer<typeof programsSchema>;
 }
 
 /** @throws {ToolError} if the folder has no valid `package.json` */
@@ -41,5 +49,6 @@ export async function readProject(directory: string = process.cwd()): Promise<Pr
     directory,
     name: manifest.name?.replace(/^@[^/]+\//, '') ?? basename(directory),
     manifest,
+    programs: programsSchema.catch(programsSchema.parse({})).parse(manifest['microcluster']),
   };
 }

@@ -3,7 +3,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
-import { extname } from 'node:path';
+import { dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { anySignal } from '../any-signal.js';
 import { detachSocket, type SocketHandle } from '../compat/node/sockets.js';
@@ -57,9 +57,6 @@ const ALLOCATOR = {
  * statements would then stop the node.
  */
 const THREAD_POOL = { UV_THREADPOOL_SIZE: '32' };
-
-/** The file name that a bundler must give to the entry point of the database process. */
-const BUNDLED = new URL(`./database-process${extname(import.meta.url)}`, import.meta.url);
 
 /** A running database process and the IPC channel to it. */
 export class DatabaseChild {
@@ -297,6 +294,9 @@ async function drainStderr({ stderr }: ChildProcess): Promise<void> {
  * file.
  */
 function databaseProgram(): string {
-  if (existsSync(BUNDLED)) return fileURLToPath(BUNDLED);
+  // Rspack and webpack would replace `new URL(name, import.meta.url)` with an import that fails.
+  const file = fileURLToPath(import.meta.url);
+  const bundled = join(dirname(file), `database-process${extname(file)}`);
+  if (existsSync(bundled)) return bundled;
   return createRequire(import.meta.url).resolve('@microcluster/dqlite/database-process');
 }

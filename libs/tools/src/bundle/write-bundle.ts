@@ -20,6 +20,7 @@ import { copyNode, NODE } from './node-runtime.js';
 import { rejectPrivateFiles } from './private-files.js';
 import type { ShippingSettings } from './settings.js';
 
+const NEST = '@microcluster/nest';
 /** The framework loads these at run time. Only the embedded engine needs sqlite3, so it is copied only on request. */
 const NEVER_BUNDLED = ['koffi', 'sqlite3'];
 
@@ -32,7 +33,7 @@ export interface BundleOptions {
 export async function writeBundle(bundle: FileTree, options: BundleOptions): Promise<void> {
   const { project, settings, includesNode } = options;
   const directory = realpathSync(project.directory);
-  const nest = requirePackage('@microcluster/nest', directory);
+  const nest = requirePackage(NEST, directory);
   const dqlite = requirePackage('@microcluster/dqlite', nest.directory);
 
   const externals = planPackages(settings.external, directory);
@@ -92,10 +93,13 @@ async function bundlePrograms(
     [cliName]: cli === undefined ? standardCli(project) : existing(project, cli, 'cli'),
   };
   const shared = { project, cliName, external: [...NEVER_BUNDLED, ...external] };
-  return [
-    ...(await bundleCode({ ...shared, entries: daemon })),
-    ...(await bundleCode({ ...shared, entries: commandLine })),
-  ];
+  const chunks = await bundleCode({ ...shared, entries: daemon });
+  if (!external.includes(NEST) && !packagesIn(chunks).some((found) => found.name === NEST)) {
+    console.warn(
+      `Warning: ${main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See "Nest monorepos" in the README of @microcluster/tools.`,
+    );
+  }
+  return [...chunks, ...(await bundleCode({ ...shared, entries: commandLine }))];
 }
 
 function standardCli(project: string): string {

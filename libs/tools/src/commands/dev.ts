@@ -6,7 +6,6 @@ import { anySignal } from '@microcluster/nest/timers';
 import { consoleLink } from '../dev/console-link.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevState, resetCommand, STATE_FOLDER } from '../dev/dev-state.js';
-import { DAEMON } from '../dev/environment.js';
 import { printProblem, printStatus } from '../dev/output.js';
 import { planMembers, type PlanOptions } from '../dev/plan-members.js';
 import { lockProject, withBuildLock } from '../dev/project-lock.js';
@@ -18,8 +17,6 @@ import { requestPlan } from '../migration/request-plan.js';
 import { readProject, type Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
 
-const COMMAND_LINE = 'dist/cli.js';
-
 export interface DevOptions extends PlanOptions {
   /** Deletes the cluster's data first. */
   readonly reset?: boolean;
@@ -27,9 +24,11 @@ export interface DevOptions extends PlanOptions {
 
 export async function run({ reset = false, ...options }: DevOptions): Promise<void> {
   const project = await readProject();
-  const { directory, manifest } = project;
+  const { directory, manifest, programs } = project;
   if (manifest.scripts['build'] === undefined) {
-    throw new ToolError(`package.json has no "build" script. Add one that writes ${DAEMON}.`);
+    throw new ToolError(
+      `package.json has no "build" script. Add one that writes ${programs.main}.`,
+    );
   }
   const stop = stopSignal();
   const unlock = await lockProject(directory);
@@ -45,17 +44,21 @@ export async function run({ reset = false, ...options }: DevOptions): Promise<vo
   }
 }
 
-async function develop(project: Project, cluster: DevCluster, stop: AbortSignal): Promise<void> {
-  const { directory } = project;
-  const sources = await SourceWatcher.start(directory);
+async function develop(
+  { directory, programs }: Project,
+  cluster: DevCluster,
+  stop: AbortSignal,
+): Promise<void> {
+  const sources = await SourceWatcher.start(directory, programs.main);
   try {
     while (!stop.aborted) {
       const superseded = anySignal(sources.nextChange(), stop);
       await withBuildLock(directory, superseded, printStatus, async () => {
-        if (!(await build(directory, cluster, superseded))) return;
+        const project = await build(directory, cluster, superseded);
+        if (project === undefined) return;
         const [problems] = await Promise.all([
           checkMigrations(project, superseded),
-          restart(directory, cluster, superseded, stop),
+          restart(project, cluster, superseded, stop),
         ]);
         // Printed last, because the members' logs would bury it.
         if (!superseded.aborted) problems.forEach(printProblem);
@@ -70,23 +73,37 @@ async function develop(project: Project, cluster: DevCluster, stop: AbortSignal)
   }
 }
 
-/** @returns whether there is new code to run */
-async function build(project: string, cluster: DevCluster, signal: AbortSignal): Promise<boolean> {
+/** @returns the project with its current settings, if there is new code to run */
+async function build(
+  directory: string,
+  cluster: DevCluster,
+  signal: AbortSignal,
+): Promise<Project | undefined> {
   printStatus('Building');
-  const { isSuccess, description } = await runBuild(project, signal, printStatus);
-  if (signal.aborted) return false;
-  if (isSuccess && existsSync(join(project, DAEMON))) return true;
+  const { isSuccess, description } = await runBuild(directory, signal, printStatus);
+  if (signal.aborted) return undefined;
+  let problem = `The build ${description}.`;
+  if (isSuccess) {
+    try {
+      const project = await readProject(directory);
+      const { main } = project.programs;
+      if (existsSync(join(directory, main))) return project;
+      problem = `The build did not write ${main}. If it writes another file, set "microcluster.main" in package.json.`;
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+  }
   printProblem(
-    `The build ${isSuccess ? `did not write ${DAEMON}` : description}. ` +
+    `${problem} ` +
       `${cluster.isRunning ? 'The members still run the previous code. ' : ''}Waiting for a change.`,
   );
-  return false;
+  return undefined;
 }
 
 /** @returns the lines to print */
 async function checkMigrations(project: Project, signal: AbortSignal): Promise<string[]> {
   try {
-    return describeProblems(await requestPlan(project, {}, signal, DAEMON), project);
+    return describeProblems(await requestPlan(project, {}, signal), project);
   } catch (error) {
     // Further lines repeat what the members have printed.
     return [`Cannot check the migrations: ${(error as Error).message.split('\n', 1).join()}`];
@@ -94,7 +111,7 @@ async function checkMigrations(project: Project, signal: AbortSignal): Promise<s
 }
 
 async function restart(
-  project: string,
+  project: Project,
   cluster: DevCluster,
   superseded: AbortSignal,
   stop: AbortSignal,
@@ -103,27 +120,27 @@ async function restart(
   await cluster.stop();
   if (superseded.aborted) return;
   try {
-    await cluster.start(superseded, stop);
+    await cluster.start(project.programs.main, superseded, stop);
     printStatus(await describeCluster(project, cluster, stop));
   } catch (error) {
     if (superseded.aborted) return;
     printProblem(
       `The cluster did not start: ${(error as Error).message}\n` +
         `Waiting for a change. If you have removed or reordered a migration, restore it, or stop and run ` +
-        `"${resetCommand(project)}" to delete the development data.`,
+        `"${resetCommand(project.directory)}" to delete the development data.`,
     );
   }
   for (const migration of cluster.editedMigrations) {
     printProblem(
       `${migration} was edited after it was applied, and does not run again.\n` +
         `Revert the edit and append a new migration. If you have not released it yet, you can instead stop and run ` +
-        `"${resetCommand(project)}", which deletes the development data.`,
+        `"${resetCommand(project.directory)}", which deletes the development data.`,
     );
   }
 }
 
 async function describeCluster(
-  project: string,
+  { directory, programs: { cli } }: Project,
   cluster: DevCluster,
   signal: AbortSignal,
 ): Promise<string> {
@@ -134,8 +151,8 @@ async function describeCluster(
   );
   const [first] = cluster.members;
   const stateDir = first?.stateDir ?? '';
-  const shown = stateDir === join(project, STATE_FOLDER, 'n1') ? `${STATE_FOLDER}/n1` : stateDir;
-  const program = existsSync(join(project, COMMAND_LINE)) ? `node ${COMMAND_LINE}` : 'microctl';
+  const shown = stateDir === join(directory, STATE_FOLDER, 'n1') ? `${STATE_FOLDER}/n1` : stateDir;
+  const program = existsSync(join(directory, cli)) ? `node ${cli}` : 'microctl';
   return [
     'The cluster is ready:',
     ...rows,

@@ -13,6 +13,7 @@ import { migrationFiles, parseName } from '../migration/migration-file.js';
 import { requestPlan, type MigrationPlan, type PlanRequest } from '../migration/request-plan.js';
 import { writeSources } from '../migration/write-sources.js';
 import { readProject, type Project } from '../project.js';
+import { sourceFolders } from '../source-folders.js';
 import { ToolError } from '../tool-error.js';
 
 export async function generate(name: string, request: PlanRequest): Promise<void> {
@@ -26,7 +27,7 @@ export async function generate(name: string, request: PlanRequest): Promise<void
     const report =
       plan.migrations.length === 0
         ? ['The entities and the migrations match. No migration was written.']
-        : write(project.directory, plan, words);
+        : write(project, plan, words);
     console.log([...report, ...describeUndeclared(plan)].join('\n'));
   });
 }
@@ -42,14 +43,19 @@ export async function check(flags: { readonly build: boolean }): Promise<void> {
 }
 
 /** @returns the lines to print */
-function write(project: string, plan: MigrationPlan, words: readonly string[]): string[] {
+function write(
+  { directory, programs }: Project,
+  plan: MigrationPlan,
+  words: readonly string[],
+): string[] {
   const names = plan.existing.map(({ name }) => name);
-  const list = findList(project, names);
-  const files = migrationFiles(plan, words, migrationFolder(list), Date.now());
+  const { application, libraries } = sourceFolders(directory, programs.main);
+  const list = findList(directory, [application, ...libraries], names);
+  const files = migrationFiles(plan, words, migrationFolder(list, application), Date.now());
   const source = list && appendToList(list, files);
   const edited = list && source !== undefined ? { path: list.path, source } : undefined;
   // The list comes last, so that it never names a missing file.
-  writeSources(project, edited ? [...files, edited] : files);
+  writeSources(directory, edited ? [...files, edited] : files);
   return [
     ...files.flatMap(describeFile),
     ...(edited ? [`Updated the list in ${edited.path}`] : describeAdditions(files)),

@@ -9,7 +9,7 @@ import {
 } from './applied-migrations.js';
 import { Child } from './child.js';
 import type { DevState } from './dev-state.js';
-import { DAEMON, inheritedEnvironment } from './environment.js';
+import { inheritedEnvironment } from './environment.js';
 import { formCluster } from './form-cluster.js';
 import { printMemberLine, printProblem } from './output.js';
 import type { MemberPlan } from './plan-members.js';
@@ -45,14 +45,15 @@ export class DevCluster {
   /**
    * Starts all members, and resolves when they form a cluster.
    *
+   * @param main the daemon's file, relative to the project
    * @param superseded aborts when the code has changed again
    * @param stop aborts when the tool exits
    */
-  async start(superseded: AbortSignal, stop: AbortSignal): Promise<void> {
+  async start(main: string, superseded: AbortSignal, stop: AbortSignal): Promise<void> {
     this.migrations = [];
     const crash = new AbortController();
     for (const member of this.members) {
-      const child = this.spawn(member);
+      const child = this.spawn(member, main);
       this.running.set(member, child);
       void this.reportCrash(member, child, crash);
     }
@@ -93,8 +94,8 @@ export class DevCluster {
     crash.abort(new Error(`${member.name} ${description}`));
   }
 
-  private spawn(member: MemberPlan): Child {
-    return new Child(process.execPath, ['--enable-source-maps', '--import', PRELOAD, DAEMON], {
+  private spawn(member: MemberPlan, main: string): Child {
+    return new Child(process.execPath, ['--enable-source-maps', '--import', PRELOAD, main], {
       cwd: this.project,
       env: {
         ...inheritedEnvironment(),

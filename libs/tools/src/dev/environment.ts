@@ -1,7 +1,5 @@
 /** How the tools run the project's daemon. */
 
-export const DAEMON = 'dist/main.js';
-
 /** Settings of a single deployed member, which several members on one machine cannot share. */
 const IGNORED_VARIABLES = [
   'MICROCLUSTER_ADDRESS',

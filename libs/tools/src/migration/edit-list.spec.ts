@@ -8,7 +8,7 @@ const MARK = "import { expand } from '@microcluster/nest';\n";
 const CLASS = "import { B } from './migrations/2-b.js';\n";
 
 function edited(text: string, names = ['A']): string | undefined {
-  const list = findList(folderWith({ 'src/list.ts': text }), names);
+  const list = findList(folderWith({ 'src/list.ts': text }), ['src'], names);
   return list && appendToList(list, [entry]);
 }
 
@@ -80,7 +80,11 @@ it('says what to add by hand', () => {
 it('ignores tests, and uses the folder of the other migrations', () => {
   const text = "import { A } from './db/1700000000000-a.js'; f([A]);";
 
-  const list = findList(folderWith({ 'src/app.ts': text, 'src/app.spec.ts': text }), ['A']);
+  const list = findList(
+    folderWith({ 'src/app.ts': text, 'src/app.spec.ts': text }),
+    ['src'],
+    ['A'],
+  );
 
-  expect(migrationFolder(list)).toBe('src/db');
+  expect(migrationFolder(list, 'src')).toBe('src/db');
 });

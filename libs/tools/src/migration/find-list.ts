@@ -4,7 +4,6 @@ import { basename, dirname, join } from 'node:path';
 import { parseSync, Visitor, type ESTree } from 'rolldown/utils';
 import { isSource } from '../dev/source-watcher.js';
 
-const DEFAULT_FOLDER = 'src/migrations';
 const LIST_NAME = /(?:migrations|extensionsSchema)$/i;
 
 export interface MigrationList {
@@ -16,14 +15,25 @@ export interface MigrationList {
 }
 
 /**
+ * @param folders the source folders of the application and its libraries
  * @param names the names of the migrations that the running application has
  * @returns `undefined` unless exactly one array fits
  */
-export function findList(project: string, names: readonly string[]): MigrationList | undefined {
-  if (!existsSync(join(project, 'src'))) return undefined;
-  const lists = readdirSync(join(project, 'src'), { recursive: true, encoding: 'utf8' })
-    .map((name) => join('src', name))
-    .filter((path) => path.endsWith('.ts') && isSource(path))
+export function findList(
+  project: string,
+  folders: readonly string[],
+  names: readonly string[],
+): MigrationList | undefined {
+  const paths = folders
+    .filter((folder) => existsSync(join(project, folder)))
+    .flatMap((folder) =>
+      readdirSync(join(project, folder), { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(folder, name),
+      ),
+    );
+  // A library's folder can be inside that of the application.
+  const lists = [...new Set(paths)]
+    .filter((path) => path.endsWith('.ts') && isSource(path, folders))
     .flatMap((path) => listsIn(path, readFileSync(join(project, path), 'utf8'), names));
   const exact = lists.filter(({ array }) => endsWith(array, names.at(-1)));
   const best = exact.length > 0 ? exact : lists;
@@ -31,15 +41,16 @@ export function findList(project: string, names: readonly string[]): MigrationLi
 }
 
 /** The folder that holds the project's migration files. */
-export function migrationFolder(list: MigrationList | undefined): string {
-  if (list === undefined) return DEFAULT_FOLDER;
+export function migrationFolder(list: MigrationList | undefined, application: string): string {
+  const standard = join(application, 'migrations');
+  if (list === undefined) return standard;
   const files = importsOf(list)
     .filter(({ source }) => source.value.startsWith('.'))
     .map(({ source }) => join(dirname(list.path), source.value));
   const sibling = [list.path, ...files].findLast(
     (path) => /^\d{13}/.test(basename(path)) || basename(dirname(path)) === 'migrations',
   );
-  return sibling === undefined ? DEFAULT_FOLDER : dirname(sibling);
+  return sibling === undefined ? standard : dirname(sibling);
 }
 
 export function importsOf({ program }: MigrationList): ESTree.ImportDeclaration[] {

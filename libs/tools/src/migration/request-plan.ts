@@ -58,8 +58,7 @@ export async function requestPlan(
   project: Project,
   body: PlanRequest,
   signal: AbortSignal,
-  main?: string,
 ): Promise<MigrationPlan> {
   const goal = 'compared the entities with the migrations';
-  return planSchema.parse(await askApplication(project, { body, goal, main }, signal));
+  return planSchema.parse(await askApplication(project, { body, goal }, signal));
 }
