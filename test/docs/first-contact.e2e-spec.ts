@@ -1,33 +1,22 @@
 /** The first code and commands that a reader copies from the manual. */
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { blocksOf } from './document.js';
-import { MINIMAL_SOURCES } from './minimal-project.js';
 import { Sandbox } from './sandbox.js';
-
-/** The file that the README's example imports. It knows nothing about the framework. */
-async function ordinaryNotes(): Promise<string> {
-  const files = ['note.entity.ts', 'migrations.ts', 'notes.controller.ts'].map((file) =>
-    readFile(join(MINIMAL_SOURCES, file), 'utf8'),
-  );
-  const source = (await Promise.all(files)).join('');
-  return `// src/notes.ts\n${source.replaceAll(/^.*(?:CoreApi|ServeUnix|note\.entity).*\n/gm, '')}`;
-}
 
 it("the README's example serves an ordinary controller", async () => {
   await using sandbox = await Sandbox.create();
   const [web = ''] = await freeAddresses(1);
   const [example = ''] = await blocksOf('README.md', 'ts');
-  await sandbox.addSource(await ordinaryNotes());
   await sandbox.addSource(`// src/main.ts\n${example.replace('0.0.0.0:3000', web)}`);
   const script = await sandbox.relocate(`
     npx tsc
     STATE_DIR=/tmp/state node dist/main.js &
     npx microctl --state-dir /tmp/state waitready --timeout 60
     npx microctl --state-dir /tmp/state init n1 127.0.0.1:9001 --bootstrap
-    curl -sS --max-time 60 --json '{"text":"hello"}' http://${web}/1.0/notes
+    curl -sS --max-time 60 --json '{"text":"hello"}' http://${web}/notes
     npx microctl --state-dir /tmp/state shutdown`);
 
   const { code, output } = await sandbox.run(script);
