@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Sandbox } from './sandbox.js';
 
-const MINIMAL_SOURCES = join(import.meta.dirname, 'minimal-project', 'src');
+export const MINIMAL_SOURCES = join(import.meta.dirname, 'minimal-project', 'src');
 
 /** Shell commands that copy the application into the current project, and run it through a failover. */
 export async function failoverScript(sandbox: Sandbox): Promise<string> {

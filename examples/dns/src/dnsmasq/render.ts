@@ -11,7 +11,7 @@ const DIRECTIVES: Record<RecordType, (name: string, value: string) => string> = 
   A: (name, address) => `host-record=${name},${address}`,
   AAAA: (name, address) => `host-record=${name},${address}`,
   CNAME: (name, target) => `cname=${name},${target}`,
-  MX: (name, value) => `mx-host=${name},${value.split(' ').reverse().join()}`,
+  MX: (name, value) => `mx-host=${name},${value.split(' ').toReversed().join()}`,
   SRV: (name, value) => {
     const [priority, weight, port, target] = value.split(' ');
     return `srv-host=${name},${target},${port},${priority},${weight}`;
