@@ -79,7 +79,7 @@ for dropped in $configured_units; do
 done
 
 for each in $other_units $unit; do
-  case "$each" in *@*) continue ;; esac
+  case "$each" in *'@*'*) continue ;; esac
   # This is true on the first installation, and until the operator disables the unit.
   if deb-systemd-helper --quiet was-enabled "$each"; then
     deb-systemd-helper enable "$each" >/dev/null || true
