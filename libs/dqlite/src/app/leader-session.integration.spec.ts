@@ -52,7 +52,8 @@ it('reads the member list over one connection, which follows the leader and clos
       .map(({ address }) => address)
       .toSorted();
   // The member also keeps one connection to each other voter, to confirm its copy for local reads.
-  const connectionsUnder = (leader) => [first.address, second.address, leader.address].toSorted();
+  const connectionsUnder = (...leaders) =>
+    [first, second, ...leaders].map(({ address }) => address).toSorted();
 
   const before = dialed.length;
   for (let reads = 0; reads < 50; reads += 1) expect(await app.members()).toHaveLength(3);
@@ -62,7 +63,8 @@ it('reads the member list over one connection, which follows the leader and clos
 
   await first.app.transfer(second.app.id);
   expect(await app.leader()).toMatchObject({ address: second.address });
-  await expect.poll(open).toEqual(connectionsUnder(second));
+  // The search keeps its connection to the former leader, which is still a voter.
+  await expect.poll(open).toEqual(connectionsUnder(first, second));
 
   await app.close();
   await expect.poll(open).toEqual([]);
