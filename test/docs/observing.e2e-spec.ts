@@ -1,4 +1,4 @@
-/** Checks the monitoring and deployment guides: their systemd units, commands, code and alerts. */
+/** Checks the documented systemd units, and the monitoring guide's commands, code and alerts. */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-const SYSTEMD = 'docs/how-to/deploy.md';
+const SYSTEMD = 'libs/tools/README.md';
 const MONITOR = 'docs/how-to/monitor.md';
 
 describe('the systemd units', () => {
