@@ -86,7 +86,7 @@ describe('every document', () => {
     expect(scripts).toEqual(expect.arrayContaining(named));
   });
 
-  // For any other name, npx would download and run a stranger's package.
+  // For any other name, npx would download and run an unrelated package.
   it.each(DOCUMENTS)('%s passes only programs of published packages to npx', async (path) => {
     const text = await readFile(join(REPOSITORY, path), 'utf8');
     const named = [...text.matchAll(/\bnpx (?:-\S+ )*(?!file:)([\w@/-]+)/g)].map((m) => m[1]);
