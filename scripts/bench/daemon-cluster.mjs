@@ -54,7 +54,7 @@ export async function startDaemonCluster(directory, { places, voters = 3 } = {})
 }
 
 /** Bootstraps the first of the running daemons, joins the others, and waits until enough are voters. */
-export async function formCluster(members, voters = 3) {
+export async function formCluster(members, voters = members.length < 3 ? 1 : 3) {
   const [first, ...joiners] = members;
   await first.control('init', first.name, first.address, '--bootstrap');
   for (const joiner of joiners) {
