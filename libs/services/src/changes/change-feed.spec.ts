@@ -66,7 +66,10 @@ describe('a watch', () => {
     const notices = [];
     get(ClusterBus).on('services.changes', (notice) => notices.push(notice));
     await sql('INSERT INTO devices (id) VALUES (1)');
-    await expect.poll(() => notices).toHaveLength(1);
+    // A write during the startup can cause an earlier notice.
+    const { revision } = await get(ChangeLog).head();
+    await expect.poll(() => notices.at(-1)?.revision).toBe(revision);
+    notices.length = 0;
     await next();
     const reads = vi.spyOn(get(ChangeLog), 'progressSince');
 
@@ -79,7 +82,7 @@ describe('a watch', () => {
     await sql(`INSERT INTO log VALUES ('unwatched')`);
     await expect.poll(() => reads.mock.settledResults[0]?.type).toBe('fulfilled');
 
-    expect(notices).toHaveLength(1);
+    expect(notices).toEqual([]);
     await sql('INSERT INTO devices (id) VALUES (4)');
     expect(ids(await next())).toEqual([4]);
   });
