@@ -20,7 +20,7 @@ const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/cluster/hooks/nest-hooks.spec.ts',
   'libs/microcluster/src/database/application/application-data-source.spec.ts',
   'libs/microcluster/src/database/engine/move-to-dqlite.spec.ts',
-  'libs/microcluster/src/database/schema/historic-databases.spec.ts',
+  'libs/microcluster/src/database/migrations/apply/historic-databases.spec.ts',
   'libs/microcluster/src/http/listeners/listener-set.spec.ts',
   'libs/microcluster/src/module/lifecycle.spec.ts',
   'libs/microcluster/src/operations/backup/backup.spec.ts',

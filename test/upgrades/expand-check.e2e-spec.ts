@@ -2,9 +2,9 @@
 import { EntitySchema, TableColumn, type EntitySchemaOptions, type QueryRunner } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { databasesOn, ENGINES } from '../../libs/dqlite/test/typeorm-contract/engines.fixture.js';
-import { breakingChanges } from '../../libs/microcluster/src/database/compatibility/breaking-changes.js';
-import { describeChange } from '../../libs/microcluster/src/database/compatibility/constraint-changes.js';
-import { readSchemaSnapshot } from '../../libs/microcluster/src/database/compatibility/schema-snapshot.js';
+import { breakingChanges } from '../../libs/microcluster/src/database/migrations/expand-check/breaking-changes.js';
+import { describeChange } from '../../libs/microcluster/src/database/migrations/expand-check/constraint-changes.js';
+import { readSchemaSnapshot } from '../../libs/microcluster/src/database/migrations/expand-check/schema-snapshot.js';
 
 type Change = Partial<EntitySchemaOptions<Record<string, unknown>>>;
 

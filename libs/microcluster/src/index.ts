@@ -84,8 +84,8 @@ export {
   type ManagementRequest,
   type ManagementRouteOptions,
   type MemberRequest,
-} from './operations/features/decorators.js';
-export { NeedsProvider } from './operations/features/needs-provider.js';
+} from './extension-api/decorators.js';
+export { NeedsProvider } from './extension-api/needs-provider.js';
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-routes/core-route.js';
@@ -93,8 +93,8 @@ export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';
-export { LocalFiles } from './operations/features/local-files.js';
-export { LocalWrites } from './operations/features/local-writes.js';
+export { LocalFiles } from './extension-api/local-files.js';
+export { LocalWrites } from './extension-api/local-writes.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {
@@ -136,8 +136,8 @@ export type {
 export type { FeatureOptions } from './settings/features.js';
 export { DATABASE_EPOCH_SQL } from './database/tables/database-epoch.js';
 export type { ExternalUpdate, SchemaUpdate, SqlExecutor } from './settings/schema-update.js';
-export { expectSchema } from './database/migration-checks/expect-schema.js';
-export { verifyValues } from './database/migration-checks/verify-values.js';
+export { expectSchema } from './database/migrations/data-checks/expect-schema.js';
+export { verifyValues } from './database/migrations/data-checks/verify-values.js';
 export { contract, expand } from './settings/migration-marks.js';
-export { applicationTables, type ApplicationTable } from './database/schema/application-tables.js';
+export { applicationTables, type ApplicationTable } from './database/tables/application-tables.js';
 export { parsePreview, previewSql } from './database/sql/value-preview.js';

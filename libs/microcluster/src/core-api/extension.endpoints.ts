@@ -9,9 +9,9 @@ import {
   type CoreRequest,
   type CoreRouteDefinition,
 } from '../http/core-routes/core-route.js';
-import type { ManagementRequest, MemberRequest } from '../operations/features/decorators.js';
-import { ExtensionCommands } from '../operations/features/extension-commands.js';
-import type { ExtensionMethod } from '../operations/features/extension-methods.js';
+import type { ManagementRequest, MemberRequest } from '../extension-api/decorators.js';
+import { ExtensionCommands } from '../extension-api/extension-commands.js';
+import type { ExtensionMethod } from '../extension-api/extension-methods.js';
 import {
   commandCallSchema,
   commandGroupsSchema,

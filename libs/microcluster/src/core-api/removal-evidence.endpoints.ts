@@ -10,7 +10,7 @@ import {
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { DATABASE_TIMEOUT_MS } from '../operations/doctor/report-builder.js';
-import { SharedCall } from '../operations/doctor/shared-call.js';
+import { SharedCall } from '../async/shared-call.js';
 import { fingerprintOf } from '../state/certificates/inspect.js';
 import { readLostMembers } from '../state/lost-members.js';
 import { StateDirectory } from '../state/state-directory.js';

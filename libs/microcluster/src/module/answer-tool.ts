@@ -5,12 +5,12 @@ import { Readable } from 'node:stream';
 import type { ModulesContainer } from '@nestjs/core';
 import { z } from 'zod';
 import { EngineSlot } from '../database/engine/engine-slot.js';
-import { withCopy } from '../database/migration-dry-run/database-copy.js';
+import { withCopy } from '../database/migrations/dry-run/database-copy.js';
 import {
   planMigrations,
   type MigrationPlan,
   type PlanRequest,
-} from '../database/migration-generator/plan-migrations.js';
+} from '../database/migrations/generator/plan-migrations.js';
 import { errorMessage } from '../errors/causes.js';
 import { buildExtensions } from '../protocol/extensions.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';

@@ -5,8 +5,8 @@ import { ClusterBus } from '../cluster/bus/cluster-bus.js';
 import { BUS_PATH } from '../cluster/bus/frames.js';
 import { managementRoute, memberRoute } from '../core-api/extension.endpoints.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
-import { ExtensionCommands } from '../operations/features/extension-commands.js';
-import { ExtensionMethods } from '../operations/features/extension-methods.js';
+import { ExtensionCommands } from '../extension-api/extension-commands.js';
+import { ExtensionMethods } from '../extension-api/extension-methods.js';
 
 @Injectable()
 export class ExtensionBinder {

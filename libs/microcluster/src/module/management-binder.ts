@@ -5,7 +5,7 @@ import { Authorizer } from '../http/authorization/authorizer.js';
 import type { ManagementFile } from '../http/routing/management-dispatch.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { ManagementServer } from '../http/servers/management-server.js';
-import { ExtensionMethods } from '../operations/features/extension-methods.js';
+import { ExtensionMethods } from '../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../protocol/scopes.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 

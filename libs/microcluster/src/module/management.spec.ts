@@ -9,7 +9,7 @@ import {
   CliGroup,
   ManagementRoute,
   type ManagementRequest,
-} from '../operations/features/decorators.js';
+} from '../extension-api/decorators.js';
 import { TestApplication } from './application.fixture.js';
 import { MicroclusterModule } from './microcluster.module.js';
 

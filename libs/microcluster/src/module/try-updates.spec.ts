@@ -6,7 +6,7 @@ import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { Injectable, Module, type OnModuleInit } from '@nestjs/common';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ENGINES } from '../database/engine/engines.fixture.js';
-import { applyMigrations } from '../database/schema/migrations.js';
+import { applyMigrations } from '../database/migrations/apply/migrations.js';
 import { sessionsOf } from '../database/sql/typeorm-session.js';
 import { takeBackup } from '../operations/backup/take-backup.js';
 import { contract, expand } from '../settings/migration-marks.js';

@@ -9,12 +9,12 @@ import { MicroclusterClient } from '../client/microcluster-client.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import type { UpgradeTrial } from '../cluster/upgrade/upgrade-trials.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
-import { hasApplied } from '../database/schema/migrations.js';
-import { withCopy } from '../database/migration-dry-run/database-copy.js';
+import { hasApplied } from '../database/migrations/apply/migrations.js';
+import { withCopy } from '../database/migrations/dry-run/database-copy.js';
 import {
   DryRunProgress,
   type DryRunStatus,
-} from '../database/migration-dry-run/dry-run-progress.js';
+} from '../database/migrations/dry-run/dry-run-progress.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';

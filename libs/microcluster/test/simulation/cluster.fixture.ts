@@ -3,7 +3,7 @@
  * it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { applyMigrations } from '../../src/database/schema/migrations.js';
+import { applyMigrations } from '../../src/database/migrations/apply/migrations.js';
 import type { FixtureSession } from '../../src/database/sql/sqlite-session.fixture.js';
 import { ExposedKeysTable } from '../../src/database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../src/database/tables/formation-tables.js';

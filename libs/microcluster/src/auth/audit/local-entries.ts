@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { EventLogger } from '../../errors/log-events.js';
 import { auditEntrySchema, type AuditEntry } from '../../protocol/audit.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 
 /**

@@ -10,7 +10,7 @@ import {
 } from '../../database/tables/credentials-tables.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 import { sessionClaimsSchema } from './session-claims.js';
 

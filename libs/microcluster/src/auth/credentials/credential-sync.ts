@@ -7,7 +7,7 @@ import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { Revocation } from '../../database/tables/credentials-tables.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { CredentialPeers } from './credential-peers.js';
 import type { CredentialStore } from './credential-store.js';
 

@@ -9,7 +9,7 @@ import { openTables } from '../../cluster/records/tables.fixture.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { ApiTokens } from './api-tokens.js';
 import { CredentialStore } from './credential-store.js';
 import { CredentialSync } from './credential-sync.js';

@@ -5,7 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
-import { Pacer } from '../peers/pacer.js';
+import { Pacer } from '../../async/pacer.js';
 import type { Peers } from '../peers/peers.js';
 import { DropLog } from './drop-log.js';
 import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';

@@ -9,7 +9,7 @@ import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
-import type { Pacer } from '../peers/pacer.js';
+import type { Pacer } from '../../async/pacer.js';
 import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 

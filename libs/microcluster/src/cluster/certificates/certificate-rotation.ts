@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { keyPairSchema, type WireKeyPair } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Failpoints } from '../member/failpoints.js';
 import { answersOf, type PeerAnswer, type Peers } from '../peers/peers.js';

@@ -9,7 +9,7 @@ import { generateKeyPair, type KeyPair } from '../../state/certificates/generate
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';

@@ -14,7 +14,7 @@ import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf, isSameCertificate } from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';

@@ -1,7 +1,7 @@
 /** Records which members have missed the rotation of an additional server's certificate. It survives restarts. */
 import { z } from 'zod';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 
 const file = new StateFile<MembersByCertificate>({

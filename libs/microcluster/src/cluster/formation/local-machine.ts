@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
 import type { ParsedFormation } from '../../settings/formation-settings.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';

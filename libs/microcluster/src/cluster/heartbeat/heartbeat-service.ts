@@ -12,7 +12,7 @@ import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterClock } from '../clock/cluster-clock.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
-import { askPaced } from '../peers/pacer.js';
+import { askPaced } from '../../async/pacer.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';

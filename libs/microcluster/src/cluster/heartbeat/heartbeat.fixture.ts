@@ -1,6 +1,6 @@
 /** Member rows, and a cluster of heartbeat services that share one database and a virtual clock. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { applyMigrations } from '../../database/schema/migrations.js';
+import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import type { SqlSession } from '../../database/sql/sql-session.js';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';

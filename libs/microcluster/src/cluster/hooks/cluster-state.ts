@@ -6,7 +6,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EntityManager } from 'typeorm';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
-import type { Release } from '../../database/schema/check-versions.js';
+import type { Release } from '../../database/migrations/apply/check-versions.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';

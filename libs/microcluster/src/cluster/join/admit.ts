@@ -5,7 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
-import { checkRelease, type Release } from '../../database/schema/check-versions.js';
+import { checkRelease, type Release } from '../../database/migrations/apply/check-versions.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { statusOf } from '../../errors/error-mapping.js';

@@ -1,6 +1,6 @@
 /** The last step of a join. After it, the leader no longer removes the member as a failed join. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { checkRelease, type Release } from '../../database/schema/check-versions.js';
+import { checkRelease, type Release } from '../../database/migrations/apply/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';

@@ -7,7 +7,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
-import type { Release } from '../../database/schema/check-versions.js';
+import type { Release } from '../../database/migrations/apply/check-versions.js';
 import { toError } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { explain, identifyReason } from '../../errors/hints.js';

@@ -8,7 +8,7 @@ import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { DaemonConfig, DaemonConfigPatch, ServerConfigs } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { Peers } from '../peers/peers.js';
 import type { Failpoints } from './failpoints.js';

@@ -19,7 +19,7 @@ import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbo
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterTime } from '../clock/decide-time.js';
 import { readClock } from '../clock/read-clock.js';
-import { askPaced } from './pacer.js';
+import { askPaced } from '../../async/pacer.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
 
 /** The result of a call to one member. */

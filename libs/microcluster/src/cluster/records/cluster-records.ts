@@ -1,6 +1,6 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
-import { readSchemaState, type SchemaState } from '../../database/schema/schema-state.js';
+import { readSchemaState, type SchemaState } from '../../database/migrations/apply/schema-state.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';

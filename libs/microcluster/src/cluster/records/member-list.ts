@@ -10,7 +10,7 @@ import type { ClusterMember } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { DatabaseStatus } from '../member/life-cycle.js';
-import { paced } from '../peers/pacer.js';
+import { paced } from '../../async/pacer.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { Peers } from '../peers/peers.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';

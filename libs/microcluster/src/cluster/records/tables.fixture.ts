@@ -1,5 +1,5 @@
 /** The framework's tables in a separate test database. */
-import { applyMigrations } from '../../database/schema/migrations.js';
+import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import {
   openFixtureSession,
   type FixtureSession,

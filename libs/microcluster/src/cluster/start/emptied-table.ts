@@ -1,5 +1,5 @@
 /** Repairs a member table whose rows were all deleted by hand. A removal never leaves it empty. */
-import type { Release } from '../../database/schema/check-versions.js';
+import type { Release } from '../../database/migrations/apply/check-versions.js';
 import type { MembersTable } from '../../database/tables/members-table.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 

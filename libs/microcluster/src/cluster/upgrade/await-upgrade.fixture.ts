@@ -3,12 +3,12 @@ import {
   checkRelease,
   type MemberRelease,
   type UpgradePhase,
-} from '../../database/schema/check-versions.js';
+} from '../../database/migrations/apply/check-versions.js';
 import {
   schemaOf,
   type MemberState,
   type SchemaState,
-} from '../../database/schema/schema-state.js';
+} from '../../database/migrations/apply/schema-state.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { PENDING } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';

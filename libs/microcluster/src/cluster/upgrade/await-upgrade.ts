@@ -2,7 +2,7 @@
  * The upgrade protocol at startup: compare releases, wait for members that are behind, migrate, and compare again
  * (protocol.md, "Schema versions").
  */
-import type { UpgradePhase } from '../../database/schema/check-versions.js';
+import type { UpgradePhase } from '../../database/migrations/apply/check-versions.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
 /** A waiting member checks again after this many milliseconds, even without a notice. */

@@ -1,6 +1,6 @@
 /** Applies pending `contract` migrations on the leader, once every member serves with a release that has them. */
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import type { OwnerVersions, SchemaState } from '../../database/schema/schema-state.js';
+import type { OwnerVersions, SchemaState } from '../../database/migrations/apply/schema-state.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Peers } from '../peers/peers.js';
 import { RECHECK_MS } from './await-upgrade.js';

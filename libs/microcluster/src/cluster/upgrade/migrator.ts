@@ -3,8 +3,8 @@ import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import {
   measureDeletions,
   type DryRunResult,
-} from '../../database/migration-dry-run/deleted-data.js';
-import type { DryRunProgress } from '../../database/migration-dry-run/dry-run-progress.js';
+} from '../../database/migrations/dry-run/deleted-data.js';
+import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import {
   applyMigrations,
   hasApplied,
@@ -12,9 +12,9 @@ import {
   type AppliedMigrations,
   type MigrationOptions,
   type SchemaTarget,
-} from '../../database/schema/migrations.js';
-import { featureProblems } from '../../database/schema/feature-problems.js';
-import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
+} from '../../database/migrations/apply/migrations.js';
+import { featureProblems } from '../../database/migrations/apply/feature-problems.js';
+import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
 import type { SqlSession } from '../../database/sql/sql-session.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
-import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
+import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import { Features, parseFeature } from '../../settings/features.js';

@@ -1,20 +1,20 @@
 /** Decides whether a member serves, waits or is rejected, and which migrations it applies. Pure. */
 import { isDeepStrictEqual } from 'node:util';
-import { checkFeatures } from '../../database/schema/check-features.js';
+import { checkFeatures } from '../../database/migrations/apply/check-features.js';
 import {
   checkRelease,
   isHalfJoined,
   type Release,
   type UpgradePhase,
   type VersionCheck,
-} from '../../database/schema/check-versions.js';
+} from '../../database/migrations/apply/check-versions.js';
 import {
   hasOlder,
   schemaOf,
   type MemberState,
   type OwnerVersions,
   type SchemaState,
-} from '../../database/schema/schema-state.js';
+} from '../../database/migrations/apply/schema-state.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { extensionsEqual } from '../../protocol/extensions.js';
 import type { MigrationKind } from '../../settings/migration-marks.js';

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { isHalfJoined } from '../../database/schema/check-versions.js';
-import { schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
+import { isHalfJoined } from '../../database/migrations/apply/check-versions.js';
+import { schemaOf, type SchemaState } from '../../database/migrations/apply/schema-state.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { STATE_LAYOUT } from '../../state/layout.js';

@@ -7,12 +7,16 @@ import { Readable } from 'node:stream';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { withCopy } from '../../database/migration-dry-run/database-copy.js';
-import { timestampOf } from '../../database/schema/migration-order.js';
-import { migrationName, ownerLabel } from '../../database/schema/migrations.js';
-import { hasOlder, schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
-import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { withCopy } from '../../database/migrations/dry-run/database-copy.js';
+import { timestampOf } from '../../database/migrations/apply/migration-order.js';
+import { migrationName, ownerLabel } from '../../database/migrations/apply/migrations.js';
+import {
+  hasOlder,
+  schemaOf,
+  type SchemaState,
+} from '../../database/migrations/apply/schema-state.js';
+import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import type { Expansion } from '../../database/tables/compatibility-table.js';
 import { errorMessage } from '../../errors/causes.js';

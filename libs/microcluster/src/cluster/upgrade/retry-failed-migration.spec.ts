@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
+import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
 import { FailedMigrations } from './failed-migrations.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import { UpgradeNotices } from './upgrade-notices.js';

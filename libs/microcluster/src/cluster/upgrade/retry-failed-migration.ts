@@ -1,6 +1,6 @@
 /** Handles a release whose migration fails on the cluster's data. */
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
-import { isMigrationFault } from '../../database/migration-dry-run/migration-fault.js';
+import { isMigrationFault } from '../../database/migrations/dry-run/migration-fault.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { RECHECK_MS } from './await-upgrade.js';
 import type { FailedMigrations } from './failed-migrations.js';

@@ -6,7 +6,7 @@ import {
   openFixtureSession,
   type FixtureSession,
 } from '../../database/sql/sqlite-session.fixture.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { VirtualCluster } from '../heartbeat/heartbeat.fixture.js';
 import { OBSTACLE_TIMEOUT_MS, UpdateTurns, type PeerState } from './schema-auto-update-turns.js';
 

@@ -10,7 +10,7 @@ import type { EventLogger } from '../../errors/log-events.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile } from '../../state/state-file.js';
-import { askPaced } from '../peers/pacer.js';
+import { askPaced } from '../../async/pacer.js';
 import type { Peers } from '../peers/peers.js';
 
 /** How long one turn, or one member that is not ready, delays this member. */

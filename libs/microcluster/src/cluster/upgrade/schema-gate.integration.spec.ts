@@ -7,7 +7,7 @@ import { ForwardingConnection } from '@microcluster/dqlite/internal';
 import { ConsoleLogger } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
-import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
+import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { parseDaemonArgs } from '../../settings/parse-daemon-args.js';

@@ -13,23 +13,29 @@ import {
   type MemberRelease,
   type UpgradePhase,
   type VersionCheck,
-} from '../../database/schema/check-versions.js';
-import { applyGlobalPatch, hasGlobalPatch } from '../../database/schema/global-patch.js';
-import { restoreSchemaVersions } from '../../database/schema/lost-versions.js';
-import { exchangeReleases, storedVersions } from '../../database/schema/release-exchange.js';
-import { guardSchema, isRejectedByGuard } from '../../database/schema/schema-guard.js';
+} from '../../database/migrations/apply/check-versions.js';
+import { applyGlobalPatch, hasGlobalPatch } from '../../database/migrations/apply/global-patch.js';
+import { restoreSchemaVersions } from '../../database/migrations/apply/lost-versions.js';
+import {
+  exchangeReleases,
+  storedVersions,
+} from '../../database/migrations/apply/release-exchange.js';
+import { guardSchema, isRejectedByGuard } from '../../database/migrations/apply/schema-guard.js';
 import {
   announceRelease,
   readSchemaState,
   ruleOutRollback,
   type SchemaState,
-} from '../../database/schema/schema-state.js';
-import type { AppliedMigrations, MigrationOptions } from '../../database/schema/migrations.js';
+} from '../../database/migrations/apply/schema-state.js';
+import type {
+  AppliedMigrations,
+  MigrationOptions,
+} from '../../database/migrations/apply/migrations.js';
 import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
-import type { DryRunProgress } from '../../database/migration-dry-run/dry-run-progress.js';
+import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import { errorMessage } from '../../errors/causes.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';

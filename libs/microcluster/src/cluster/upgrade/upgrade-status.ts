@@ -1,7 +1,7 @@
 /** Describes the state of an upgrade for the status, the doctor and the probes. Pure. */
-import { isHalfJoined } from '../../database/schema/check-versions.js';
-import { migrationName } from '../../database/schema/migrations.js';
-import { schemaOf, type SchemaState } from '../../database/schema/schema-state.js';
+import { isHalfJoined } from '../../database/migrations/apply/check-versions.js';
+import { migrationName } from '../../database/migrations/apply/migrations.js';
+import { schemaOf, type SchemaState } from '../../database/migrations/apply/schema-state.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
 import type { MigrationLists } from './migrator.js';
 import type { EarlierRelease } from './release-history.js';

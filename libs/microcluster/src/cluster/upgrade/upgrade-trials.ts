@@ -1,15 +1,15 @@
 /** Tries an upgrade on a copy of the cluster's database. */
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
-import type { DryRunResult } from '../../database/migration-dry-run/deleted-data.js';
-import type { DryRunProgress } from '../../database/migration-dry-run/dry-run-progress.js';
-import { dryRunMigrations, type DryRunDeps } from '../../database/migration-dry-run/dry-run.js';
-import { isHalfJoined } from '../../database/schema/check-versions.js';
+import type { DryRunResult } from '../../database/migrations/dry-run/deleted-data.js';
+import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
+import { dryRunMigrations, type DryRunDeps } from '../../database/migrations/dry-run/dry-run.js';
+import { isHalfJoined } from '../../database/migrations/apply/check-versions.js';
 import {
   hasOlder,
   readSchemaState,
   schemaOf,
   type SchemaState,
-} from '../../database/schema/schema-state.js';
+} from '../../database/migrations/apply/schema-state.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Migrator } from './migrator.js';
 import { pendingVersions, planUpgrade, type MarkedRelease } from './plan-upgrade.js';

@@ -7,7 +7,7 @@ import {
 } from '@microcluster/dqlite';
 import { poseAsDataSource } from '@microcluster/dqlite/internal';
 import { isTestProcess } from '../../settings/test-process.js';
-import { TABLE_REGISTRY } from '../schema/table-registry.js';
+import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { executorOf } from '../sql/typeorm-session.js';
 import { FeaturesTable } from '../tables/features-table.js';
 import type { GatedEngine } from './gated-engine.js';

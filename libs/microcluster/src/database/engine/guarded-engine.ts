@@ -13,7 +13,7 @@ import type {
   TransactionMode,
 } from '@microcluster/dqlite';
 import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
-import { TABLE_REGISTRY } from '../schema/table-registry.js';
+import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { foldName } from '../sql/sql-literals.js';
 
 /** Checked before each write. */

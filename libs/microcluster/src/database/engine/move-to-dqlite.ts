@@ -5,9 +5,9 @@ import { SqliteEngine, type SqlConnection, type SqlEngine } from '@microcluster/
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
-import { findDamage } from '../schema/find-damage.js';
-import { readContents } from '../schema/read-contents.js';
-import { writeContents } from '../schema/write-contents.js';
+import { findDamage } from '../copy/find-damage.js';
+import { readContents } from '../copy/read-contents.js';
+import { writeContents } from '../copy/write-contents.js';
 import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
 import { recordEngine } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
-import { applyMigrations } from '../schema/migrations.js';
+import { applyMigrations } from '../migrations/apply/migrations.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 import { MembersTable, type NewMember } from './members-table.js';
 import { TokensTable, type StoredToken } from './tokens-table.js';

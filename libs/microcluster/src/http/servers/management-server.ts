@@ -12,7 +12,7 @@ import type { ManagementSettings } from '../../settings/management-settings.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import type { ListenerSet } from '../listeners/listener-set.js';

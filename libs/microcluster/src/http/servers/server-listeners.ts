@@ -7,7 +7,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { SerialQueue } from '../../state/serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { FORMATION_LISTENER, PRE_INIT_LISTENER } from '../access/listener-names.js';
 import type { ListenerSet } from '../listeners/listener-set.js';

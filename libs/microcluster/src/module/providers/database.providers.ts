@@ -11,7 +11,7 @@ import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
-import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
+import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { buildExtensions } from '../../protocol/extensions.js';
 import { Features } from '../../settings/features.js';

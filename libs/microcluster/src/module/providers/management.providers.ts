@@ -8,7 +8,7 @@ import { Authorizer } from '../../http/authorization/authorizer.js';
 import { Credentials } from '../../http/authorization/credentials.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
-import { ExtensionMethods } from '../../operations/features/extension-methods.js';
+import { ExtensionMethods } from '../../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { resolveManagement } from '../../settings/management-settings.js';

@@ -12,7 +12,7 @@ import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
-import { ExtensionChecks } from '../../operations/features/extension-checks.js';
+import { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import {
   MAX_EVENT_LOOP_DELAY_MS,

@@ -9,7 +9,7 @@ import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { EntityCheck } from '../../operations/doctor/entity-check.js';
 import { ReportBuilder } from '../../operations/doctor/report-builder.js';
-import { ExtensionChecks } from '../../operations/features/extension-checks.js';
+import { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';

@@ -1,9 +1,12 @@
 /** Reads the records of a backup in any format version. */
 import { createReadStream } from 'node:fs';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
-import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
-import { migrationHistory, type MigrationHistory } from '../../database/schema/migration-order.js';
-import { readContents, schemaObjects } from '../../database/schema/read-contents.js';
+import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
+import {
+  migrationHistory,
+  type MigrationHistory,
+} from '../../database/migrations/apply/migration-order.js';
+import { readContents, schemaObjects } from '../../database/copy/read-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
 import { CompatibilityTable, type Expansion } from '../../database/tables/compatibility-table.js';
 import { invalidBackupError } from './backup-format.js';

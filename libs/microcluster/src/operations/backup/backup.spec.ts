@@ -20,9 +20,9 @@ import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/int
 import type { QueryRunner } from 'typeorm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
-import { applyMigrations } from '../../database/schema/migrations.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
+import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
 import { writeBackupFile } from './write-backup-file.js';

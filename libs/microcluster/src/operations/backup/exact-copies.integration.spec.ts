@@ -10,26 +10,26 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { moveToDqlite } from '../../database/engine/move-to-dqlite.js';
 import { openStandaloneNode } from '../../database/engine/standalone-node.js';
-import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
+import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import {
   describeDatabase,
   generatedDatabase,
   type GeneratedDatabase,
-} from '../../database/schema/generated-database.fixture.js';
+} from '../../database/copy/generated-database.fixture.js';
 import {
   OUTDATED_ROWS,
   redefine,
   type OutdatedRows,
-} from '../../database/schema/outdated-rows.fixture.js';
-import { readContents } from '../../database/schema/read-contents.js';
-import { applyMigrations } from '../../database/schema/migrations.js';
-import { dumpDatabase } from '../../database/schema/sql-dump.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { dropContents } from '../../database/schema/write-contents.js';
+} from '../../database/copy/outdated-rows.fixture.js';
+import { readContents } from '../../database/copy/read-contents.js';
+import { applyMigrations } from '../../database/migrations/apply/migrations.js';
+import { dumpDatabase } from '../../database/copy/sql-dump.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
+import { dropContents } from '../../database/copy/write-contents.js';
 import { withConnection } from '../../database/sql/any-connection.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
-import { withCopy } from '../../database/migration-dry-run/database-copy.js';
+import { withCopy } from '../../database/migrations/dry-run/database-copy.js';
 import { importDatabase } from '../import/import-database.js';
 import { restoreBackup } from './restore-backup.js';
 import { takeBackup } from './take-backup.js';

@@ -1,19 +1,19 @@
 /** Replaces the application's tables with those in a backup, in one transaction. */
 import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
-import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
-import { findDamage } from '../../database/schema/find-damage.js';
-import { schemaObjects } from '../../database/schema/read-contents.js';
-import { withoutSchemaGuard } from '../../database/schema/schema-guard.js';
-import type { OwnerVersions } from '../../database/schema/schema-state.js';
-import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
+import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
+import { findDamage } from '../../database/copy/find-damage.js';
+import { schemaObjects } from '../../database/copy/read-contents.js';
+import { withoutSchemaGuard } from '../../database/migrations/apply/schema-guard.js';
+import type { OwnerVersions } from '../../database/migrations/apply/schema-state.js';
+import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import {
   dropContents,
   writeContents,
   type WrittenContents,
-} from '../../database/schema/write-contents.js';
+} from '../../database/copy/write-contents.js';
 import {
   executorOn,
   type AnyConnection,

@@ -1,15 +1,18 @@
 /** Decides whether a backup fits the cluster, and what restoring it replaces. It changes nothing. */
 import type { SqlEngine } from '@microcluster/dqlite';
-import type { SchemaObject } from '../../database/schema/contents.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
 import {
   areDifferentMigrations,
   migrationHistory,
   type MigrationHistory,
-} from '../../database/schema/migration-order.js';
-import { schemaObjects } from '../../database/schema/read-contents.js';
-import { readSchemaState, type OwnerVersions } from '../../database/schema/schema-state.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { shadowTablesOf } from '../../database/schema/virtual-tables.js';
+} from '../../database/migrations/apply/migration-order.js';
+import { schemaObjects } from '../../database/copy/read-contents.js';
+import {
+  readSchemaState,
+  type OwnerVersions,
+} from '../../database/migrations/apply/schema-state.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
+import { shadowTablesOf } from '../../database/copy/virtual-tables.js';
 import {
   executorOn,
   type AnyConnection,

@@ -3,7 +3,7 @@ import {
   schemaOf,
   type OwnerVersions,
   type SchemaState,
-} from '../../database/schema/schema-state.js';
+} from '../../database/migrations/apply/schema-state.js';
 import {
   APPLICATION,
   oldestCompatible,

@@ -8,11 +8,11 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
 import { reserveOf } from '../../database/engine/decide-space.js';
-import type { ContentsRecord } from '../../database/schema/contents.js';
-import { readContents } from '../../database/schema/read-contents.js';
-import { TABLE_REGISTRY, type TableRegistry } from '../../database/schema/table-registry.js';
-import { migrationHistory } from '../../database/schema/migration-order.js';
-import { writeContents } from '../../database/schema/write-contents.js';
+import type { ContentsRecord } from '../../database/copy/contents.js';
+import { readContents } from '../../database/copy/read-contents.js';
+import { TABLE_REGISTRY, type TableRegistry } from '../../database/tables/table-registry.js';
+import { migrationHistory } from '../../database/migrations/apply/migration-order.js';
+import { writeContents } from '../../database/copy/write-contents.js';
 import {
   executorOn,
   type AnyConnection,

@@ -13,7 +13,7 @@ import { readMemberCredentials, type MemberCredentials } from '../../client/memb
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readClock } from '../../cluster/clock/read-clock.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
-import { askPaced } from '../../cluster/peers/pacer.js';
+import { askPaced } from '../../async/pacer.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { findSystemProblem } from '../../errors/hints.js';

@@ -10,7 +10,7 @@ import {
   type EntityMismatch,
 } from '../../database/application/entity-mismatches.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { SharedCall } from './shared-call.js';
+import { SharedCall } from '../../async/shared-call.js';
 
 /** Long enough for an election right after the start. */
 const QUERY_TIMEOUT_MS = 15_000;

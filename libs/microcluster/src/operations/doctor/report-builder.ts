@@ -32,7 +32,7 @@ import type { EntityCheck } from './entity-check.js';
 import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { describeCertificate } from './reported-certificate.js';
-import { SharedCall } from './shared-call.js';
+import { SharedCall } from '../../async/shared-call.js';
 import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */

@@ -5,7 +5,7 @@ import { fetchSplitEvidence, type SplitEvidence } from '../../cluster/peers/spli
 import { routeTo, type Routes } from '../../settings/network-routes.js';
 import { isDistrusted, reportersOf } from './fact-queries.js';
 import type { MemberFacts, SplitMember } from './facts.js';
-import { SharedCall } from './shared-call.js';
+import { SharedCall } from '../../async/shared-call.js';
 
 const TIMEOUT_MS = 2_000;
 

@@ -1,7 +1,7 @@
 /** Copies the rows of a table into an existing table, whose definition may differ. */
-import { readAhead } from '../../database/schema/read-ahead.js';
-import { readRows } from '../../database/schema/read-contents.js';
-import { insertRows } from '../../database/schema/write-contents.js';
+import { readAhead } from '../../database/copy/read-ahead.js';
+import { readRows } from '../../database/copy/read-contents.js';
+import { insertRows } from '../../database/copy/write-contents.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { foldName, quoteAlways, quoteName } from '../../database/sql/sql-literals.js';
 import { tableShape, type TableColumn, type TableShape } from '../../database/sql/table-shape.js';

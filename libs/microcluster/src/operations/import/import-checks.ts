@@ -1,6 +1,6 @@
 /** Counts rows and orphans, to detect an import that lost a row or broke a reference. */
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { isVirtualTable, shadowTablesOf } from '../../database/copy/virtual-tables.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { quoteName } from '../../database/sql/sql-literals.js';
 import { importConflict } from './import-plan.js';

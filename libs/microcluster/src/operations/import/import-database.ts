@@ -6,16 +6,16 @@ import {
   hasAutoincrement,
   type ContentsRecord,
   type SchemaObject,
-} from '../../database/schema/contents.js';
+} from '../../database/copy/contents.js';
 import {
   readCounters,
   readHeaderFields,
   readRows,
   schemaObjects,
   selectWholeTable,
-} from '../../database/schema/read-contents.js';
-import { isVirtualTable } from '../../database/schema/virtual-tables.js';
-import { replaceCounters, writeContents } from '../../database/schema/write-contents.js';
+} from '../../database/copy/read-contents.js';
+import { isVirtualTable } from '../../database/copy/virtual-tables.js';
+import { replaceCounters, writeContents } from '../../database/copy/write-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
 import {
   BULK_STATEMENT_TIMEOUT_MS,

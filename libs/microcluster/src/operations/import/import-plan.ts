@@ -1,9 +1,9 @@
 /** Decides from two schemas what an import does with each object of the file. */
 import { sqlTokens } from '@microcluster/dqlite/internal';
-import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
+import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
+import { isVirtualTable, shadowTablesOf } from '../../database/copy/virtual-tables.js';
 import { foldName } from '../../database/sql/sql-literals.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 

@@ -1,7 +1,7 @@
 /** Runs a SQL script of any size from a file. */
 import { createReadStream } from 'node:fs';
-import { rejectClusterTableChange } from '../../database/schema/cluster-tables.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { rejectClusterTableChange } from '../../database/tables/cluster-tables.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { withConnection, type ConnectionSource } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { scriptStatements, type ScriptStatement } from '../../database/sql/script-statements.js';

@@ -1,6 +1,6 @@
 /** Finds the stored generated columns of a file for which the cluster has computed other values. */
-import { readRows } from '../../database/schema/read-contents.js';
-import { valueLists } from '../../database/schema/write-contents.js';
+import { readRows } from '../../database/copy/read-contents.js';
+import { valueLists } from '../../database/copy/write-contents.js';
 import { foldName, quoteAlways, quoteName } from '../../database/sql/sql-literals.js';
 import { tableShape, type TableShape } from '../../database/sql/table-shape.js';
 import type { ImportConnections } from './fill-table.js';

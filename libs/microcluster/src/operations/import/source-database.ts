@@ -1,6 +1,6 @@
 /** Opens the daemon's private copy of the database that is imported. */
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
-import { findDamage } from '../../database/schema/find-damage.js';
+import { findDamage } from '../../database/copy/find-damage.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';

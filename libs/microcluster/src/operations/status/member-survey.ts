@@ -6,7 +6,7 @@ import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { askPaced } from '../../cluster/peers/pacer.js';
+import { askPaced } from '../../async/pacer.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { clusterMemberOf } from '../../cluster/records/member-list.js';

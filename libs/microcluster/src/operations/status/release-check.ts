@@ -7,7 +7,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { describeReleases } from '../doctor/describe-releases.js';
 import { localReleaseState, releaseStateOf } from '../doctor/release-state.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
-import { SharedCall } from '../doctor/shared-call.js';
+import { SharedCall } from '../../async/shared-call.js';
 import type { HealthCheck } from '../health/health-report.js';
 import { ClusterStatus } from './cluster-status.js';
 

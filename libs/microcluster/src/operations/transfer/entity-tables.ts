@@ -1,9 +1,9 @@
 /** The tables of the entities, as the cluster and as the server name them. */
 import type { DataSource, EntityMetadata } from 'typeorm';
 import { requireApi } from '../../compat/require-api.js';
-import { isSameName, named } from '../../database/migration-generator/schema-model.js';
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { isSameName, named } from '../../database/migrations/generator/schema-model.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { CatalogTable, ServerTable } from './catalog.js';
 

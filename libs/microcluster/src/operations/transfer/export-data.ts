@@ -1,9 +1,9 @@
 /** Copies the rows of the entities from a backup of the cluster into PostgreSQL, in one transaction. */
-import { isSameName, named } from '../../database/migration-generator/schema-model.js';
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { readCounters, schemaObjects } from '../../database/schema/read-contents.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { shadowTablesOf } from '../../database/schema/virtual-tables.js';
+import { isSameName, named } from '../../database/migrations/generator/schema-model.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { readCounters, schemaObjects } from '../../database/copy/read-contents.js';
+import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
+import { shadowTablesOf } from '../../database/copy/virtual-tables.js';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
 import { quoteAlways } from '../../database/sql/sql-literals.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';

@@ -1,12 +1,12 @@
 /** Copies the rows of the entities from PostgreSQL or MySQL into a SQLite file, which a member then imports. */
 import { StoredText } from '@microcluster/dqlite';
 import { sqlTokens } from '@microcluster/dqlite/internal';
-import { isSameName, named } from '../../database/migration-generator/schema-model.js';
-import type { SchemaObject } from '../../database/schema/contents.js';
-import { readAhead } from '../../database/schema/read-ahead.js';
-import { parseSchemaObjects, SCHEMA_QUERY } from '../../database/schema/read-contents.js';
-import { unlockGeneratedColumns } from '../../database/schema/stored-rows.js';
-import { insertRows, replaceCounters } from '../../database/schema/write-contents.js';
+import { isSameName, named } from '../../database/migrations/generator/schema-model.js';
+import type { SchemaObject } from '../../database/copy/contents.js';
+import { readAhead } from '../../database/copy/read-ahead.js';
+import { parseSchemaObjects, SCHEMA_QUERY } from '../../database/copy/read-contents.js';
+import { unlockGeneratedColumns } from '../../database/copy/stored-rows.js';
+import { insertRows, replaceCounters } from '../../database/copy/write-contents.js';
 import { executorOn, type AnyConnection } from '../../database/sql/any-connection.js';
 import { tableShape } from '../../database/sql/table-shape.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';

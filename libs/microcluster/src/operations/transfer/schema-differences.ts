@@ -1,6 +1,6 @@
 /** Compares a table of the source with the cluster's table and its entity, without I/O. */
 import { Table, type TableColumn } from 'typeorm';
-import { mentions, named } from '../../database/migration-generator/schema-model.js';
+import { mentions, named } from '../../database/migrations/generator/schema-model.js';
 import { quoteText } from '../../database/sql/sql-literals.js';
 import type {
   CatalogColumn,

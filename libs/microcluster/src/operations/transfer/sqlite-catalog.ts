@@ -1,7 +1,7 @@
 /** Describes a table of a SQLite database. */
 import { nameOf, parseCreateTable } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
-import { isSameName } from '../../database/migration-generator/schema-model.js';
+import { isSameName } from '../../database/migrations/generator/schema-model.js';
 import { executorOn, type AnyConnection } from '../../database/sql/any-connection.js';
 import { groupKeys, type CatalogTable, type Collation } from './catalog.js';
 

@@ -6,7 +6,7 @@ import { Address } from '../../protocol/address.js';
 import { isLoopback, ownIps } from '../../protocol/member-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
-import type { ExtensionChecks } from '../features/extension-checks.js';
+import type { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { cacheReport } from '../health/cache-report.js';
 import { healthReport, type HealthReport } from '../health/health-report.js';
 import type { Health } from '../health/health.js';

@@ -4,7 +4,7 @@ import type { EventLogger, WarningEvent } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { fingerprintOf } from '../certificates/inspect.js';
-import { SerialQueue } from '../serial-queue.js';
+import { SerialQueue } from '../../async/serial-queue.js';
 import { AnnouncedCertificates } from './announced-certificates.js';
 import { DirectoryWatcher } from './directory-watcher.js';
 import {

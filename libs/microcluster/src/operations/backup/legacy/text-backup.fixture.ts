@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import type { SqlEngine } from '@microcluster/dqlite';
-import { readContents } from '../../../database/schema/read-contents.js';
+import { readContents } from '../../../database/copy/read-contents.js';
 import { cellLiteralSql, quoteName } from '../../../database/sql/sql-literals.js';
 import { tableShape } from '../../../database/sql/table-shape.js';
 import type { BackupHeader } from '../backup-format.js';

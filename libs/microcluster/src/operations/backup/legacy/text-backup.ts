@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
-import { SEQUENCES, type ContentsRecord } from '../../../database/schema/contents.js';
+import { SEQUENCES, type ContentsRecord } from '../../../database/copy/contents.js';
 import { MicroclusterError } from '../../../errors/microcluster-error.js';
 import {
   endSchema,

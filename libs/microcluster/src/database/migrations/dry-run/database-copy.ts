@@ -1,0 +1,59 @@
+/** A private copy of a database, in a directory that the caller deletes. */
+import path from 'node:path';
+import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import { openStandaloneNode, type StandaloneNode } from '../../engine/standalone-node.js';
+import type { ContentsRecord } from '../../copy/contents.js';
+import { removeSchemaGuard } from '../apply/schema-guard.js';
+import { writeContents } from '../../copy/write-contents.js';
+import { inBulkTransaction } from '../../sql/bulk-transaction.js';
+
+/** The address of the copy's node. Nothing listens on it. */
+const ADDRESS = '127.0.0.1:1';
+
+/**
+ * Runs `work` on a new database with the contents of `records`.
+ *
+ * @param directory an empty directory
+ * @param name the engine for the copy, which should be the one that the real migrations will run on
+ */
+export async function withCopy<T>(
+  directory: string,
+  name: SqlEngine['name'],
+  records: AsyncIterable<ContentsRecord>,
+  signal: AbortSignal,
+  work: (copy: SqlEngine) => Promise<T>,
+): Promise<T> {
+  const copy = await openEmpty(directory, name, signal);
+  // Kill the node on abort. Otherwise it would not stop until its current statement had finished.
+  signal.addEventListener('abort', copy.abandon, { once: true });
+  try {
+    await fill(copy.sql, records, signal);
+    return await work(copy.sql);
+  } finally {
+    signal.removeEventListener('abort', copy.abandon);
+    copy.abandon();
+    await copy.close();
+  }
+}
+
+async function openEmpty(
+  directory: string,
+  name: SqlEngine['name'],
+  signal: AbortSignal,
+): Promise<StandaloneNode> {
+  if (name === 'dqlite') return openStandaloneNode(directory, ADDRESS, signal);
+  const sql = new SqliteEngine({ file: path.join(directory, 'copy.db') });
+  await sql.open();
+  return { sql, close: () => sql.close(), abandon: () => undefined };
+}
+
+async function fill(
+  sql: SqlEngine,
+  records: AsyncIterable<ContentsRecord>,
+  signal: AbortSignal,
+): Promise<void> {
+  await inBulkTransaction(sql, signal, async (connection, callOptions) => {
+    await writeContents(connection, records, () => true, callOptions);
+    await removeSchemaGuard(connection, callOptions);
+  });
+}

@@ -1,0 +1,73 @@
+/** Finds the decorated methods of the application's providers and controllers. */
+import { Injectable } from '@nestjs/common';
+import { DiscoveryService } from '@nestjs/core';
+import { ActiveProviders } from '../cluster/hooks/active-providers.js';
+import { ConfigurationError } from '../errors/expected-failure.js';
+import { witnessRejection } from '../errors/witness-rejection.js';
+import { extensionsOf, type Extension } from './decorators.js';
+
+/** A decorated method, bound to its instance. */
+export type ExtensionMethod<Kind extends Extension['kind']> = Extension & {
+  readonly kind: Kind;
+  readonly instance: object;
+  readonly call: (...args: unknown[]) => Promise<unknown>;
+};
+
+/**
+ * What a witness offers of providers that it has not started. An authenticator is not among them, because it might
+ * accept any caller before it has loaded its keys.
+ */
+const FOR_OPERATORS = new Set<Extension['kind']>([
+  'command',
+  'management-route',
+  'management-files',
+]);
+
+@Injectable()
+export class ExtensionMethods {
+  private found: readonly ExtensionMethod<Extension['kind']>[] | undefined;
+
+  constructor(
+    private readonly discovery: DiscoveryService,
+    private readonly active: ActiveProviders,
+  ) {}
+
+  /**
+   * Call this only after Nest has created all providers.
+   *
+   * @throws TypeError if a decorated class is request-scoped
+   */
+  of<Kind extends Extension['kind']>(kind: Kind): ExtensionMethod<Kind>[] {
+    this.found ??= this.scan();
+    return this.found.filter((method): method is ExtensionMethod<Kind> => method.kind === kind);
+  }
+
+  private scan(): ExtensionMethod<Extension['kind']>[] {
+    const instances = new Set<object>();
+    for (const wrapper of [...this.discovery.getProviders(), ...this.discovery.getControllers()]) {
+      const instance: unknown = wrapper.instance;
+      if (typeof instance !== 'object' || instance === null) continue;
+      const [first] = extensionsOf(instance);
+      if (first === undefined) continue;
+      if (!wrapper.isDependencyTreeStatic() || wrapper.isTransient) {
+        throw new ConfigurationError(
+          `The daemon cannot call ${instance.constructor.name}.${String(first.key)}(), because the class is ` +
+            'request-scoped or transient. Move the method to a provider with the default scope',
+        );
+      }
+      instances.add(instance);
+    }
+    const isActive = this.active.filter();
+    return [...instances].flatMap((instance) =>
+      extensionsOf(instance).flatMap(({ key, ...extension }) => {
+        const isOffered = isActive(instance) || FOR_OPERATORS.has(extension.kind);
+        const call = async (...args: unknown[]): Promise<unknown> => {
+          if (!isOffered) throw witnessRejection();
+          return Reflect.apply(Reflect.get(instance, key), instance, args);
+        };
+        // A member route stays, so that its caller learns the reason.
+        return isOffered || extension.kind === 'route' ? { ...extension, instance, call } : [];
+      }),
+    );
+  }
+}

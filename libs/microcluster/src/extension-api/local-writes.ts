@@ -1,0 +1,23 @@
+/** Tells a library when this member has written to the database. */
+import { Injectable } from '@nestjs/common';
+import { EngineSlot } from '../database/engine/engine-slot.js';
+
+/** Injectable anywhere in an application that imports `MicroclusterModule`. */
+@Injectable()
+export class LocalWrites {
+  /** @internal */
+  constructor(private readonly slot: EngineSlot) {}
+
+  /**
+   * Calls `listener` after each write of this member that may have committed. That includes failed writes, because
+   * their outcome can be unknown. Read the database to learn what has changed.
+   *
+   * @param listener delays the writer, so it must be fast and must not throw
+   * @returns a function that unsubscribes
+   */
+  onWrite(listener: () => void): () => void {
+    return this.slot.observe(({ writes, outcome }) => {
+      if (writes && outcome !== 'rolled-back') listener();
+    });
+  }
+}
