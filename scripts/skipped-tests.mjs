@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
  */
 export const ALLOWED_SKIPS = [
   {
-    file: 'test/move/move.e2e-spec.ts',
+    file: 'test/address-change/address-change.e2e-spec.ts',
     name: 'five members',
     reason: 'it runs at night, with ALL_FAILPOINTS=1',
   },

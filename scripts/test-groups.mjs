@@ -86,7 +86,7 @@ export const GROUPS = {
       'test/failpoints/',
       'test/formation/',
       'test/membership/',
-      'test/move/',
+      'test/address-change/',
     ],
     tools: ['keepalived'],
   },

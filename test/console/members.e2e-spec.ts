@@ -156,9 +156,9 @@ it('keeps the last state when the serving member dies, and continues on another'
   page,
   logIn,
 }) => {
-  const handOvers = page.waitForResponse(/hand-overs$/);
+  const sessionTransfers = page.waitForResponse(/hand-overs$/);
   await logIn({ name: 'erin' });
-  await (await handOvers).finished();
+  await (await sessionTransfers).finished();
   await expect(headline(page)).toShow('3 of 3 members online');
 
   await cluster.member(1).kill();

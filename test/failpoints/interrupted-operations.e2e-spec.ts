@@ -194,7 +194,7 @@ describe('with three members', () => {
     await four.cluster.stop(other);
     await four.cluster.start(other);
     const reached = new Set([1, 2, 3, 4].flatMap((number) => [...four.failpoints(number).reached]));
-    // `test/move` kills daemons at the failpoints of a move.
+    // `test/address-change` kills daemons at the failpoints of a move.
     expect(FAILPOINTS.filter((point) => !reached.has(point))).toEqual(FAILPOINTS_BY_OPERATION.move);
   });
 });

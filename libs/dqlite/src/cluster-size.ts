@@ -4,7 +4,7 @@
 const SMALL_CLUSTER = 7;
 /** Up to this size, it costs little if every member attempts the same write. */
 const FREE_CONTENDERS = 3;
-const ALWAYS_ON_DUTY = 2;
+const PERMANENT_COLLECTORS = 2;
 /** Our tests lower both thresholds with this variable, which daemons and database processes inherit. */
 const TEST_THRESHOLD = Number(process.env['MICROCLUSTER_TEST_SIZE_THRESHOLD']) || Infinity;
 
@@ -26,7 +26,7 @@ export function scaledMs(minMs: number, perMemberMs: number, members: number): n
  * Whether a member runs a periodic task that contacts all others. In a small cluster, all members do. In a larger one,
  * the first members by name do, once they are ready. Each further one takes over if no member on duty contacts it.
  */
-export function isOnDuty(member: {
+export function isCollector(member: {
   /** Its index among all `members`, ordered by name. It waits one interval for each member before it. */
   readonly position: number;
   readonly members: number;
@@ -36,5 +36,5 @@ export function isOnDuty(member: {
 }): boolean {
   const { position, members, isReady, silentIntervals } = member;
   if (isSmallCluster(members)) return true;
-  return isReady && (position < ALWAYS_ON_DUTY || silentIntervals > position);
+  return isReady && (position < PERMANENT_COLLECTORS || silentIntervals > position);
 }

@@ -88,7 +88,7 @@ export {
 export { NeedsProvider } from './extension-api/needs-provider.js';
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
-export type { RequestAuthorization } from './http/core-routes/core-route.js';
+export type { RequestAuthorization } from './http/core-router/core-route.js';
 export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';

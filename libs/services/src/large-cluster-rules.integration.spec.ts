@@ -5,9 +5,9 @@ import { describe, expect, it, vi } from 'vitest';
 vi.stubEnv('MICROCLUSTER_TEST_SIZE_THRESHOLD', '1');
 
 it('treats three members as a large cluster', async () => {
-  const { excessContenders, isOnDuty } = await import('@microcluster/nest/timers');
+  const { excessContenders, isCollector } = await import('@microcluster/nest/timers');
   expect(excessContenders(3)).toBe(2);
-  expect(isOnDuty({ position: 2, members: 3, isReady: true, silentIntervals: 0 })).toBe(false);
+  expect(isCollector({ position: 2, members: 3, isReady: true, silentIntervals: 0 })).toBe(false);
 });
 
 describe('failover', async () => void (await import('./failover.integration.spec.js')));

@@ -1,5 +1,5 @@
 /** Decides whether this member collects the samples of all others, or copies them from a collector. It does no I/O. */
-import { isOnDuty } from '@microcluster/nest/timers';
+import { isCollector } from '@microcluster/nest/timers';
 
 /** How long a member waits before it takes over, for each member before it. */
 const TAKEOVER_SLOTS_PER_POSITION = 2;
@@ -32,7 +32,7 @@ export class Collectors {
       if (this.round - round > RECENT_SLOTS) this.probedAt.delete(name);
     }
     const silentIntervals = this.silentRounds / TAKEOVER_SLOTS_PER_POSITION;
-    const collects = isOnDuty({ position, members, isReady: isOpen, silentIntervals });
+    const collects = isCollector({ position, members, isReady: isOpen, silentIntervals });
     return collects ? undefined : [...this.probedAt.keys()].sort();
   }
 }

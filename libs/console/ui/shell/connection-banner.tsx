@@ -18,7 +18,7 @@ const MAX_LINKS = 4;
 export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element {
   const overview = useOverview().data;
   // The links must be loaded while the member still responds.
-  const handOvers = useLoader(
+  const sessionTransfers = useLoader(
     session.kind === 'session' ? 'hand-overs' : undefined,
     (signal) => request<HandOver[]>('POST', 'core/1.0/sessions/current/hand-overs', { signal }),
     { everyMs: RENEW_MS },
@@ -30,7 +30,7 @@ export function ConnectionBanner({ session }: { readonly session: Session }): JS
   for (const { name, management_url: url } of members) {
     if (url !== null && name !== overview?.member) links.set(name, url);
   }
-  for (const { member, url, expires_at: expiry } of handOvers.data ?? []) {
+  for (const { member, url, expires_at: expiry } of sessionTransfers.data ?? []) {
     if (Date.parse(expiry) > now.value + clockOffsetMs.value) links.set(member, url);
   }
   const rank = (member: string): number =>

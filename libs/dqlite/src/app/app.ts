@@ -25,7 +25,7 @@ import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
-import { Rounds } from './rounds.js';
+import { RoleManager } from './role-manager.js';
 import { startNode } from './start-node.js';
 import { findSuccessor, untilPromotionIsKnown } from './transfer.js';
 import { resignAsWitness } from './witness.js';
@@ -82,7 +82,7 @@ export class DqliteApp {
       retryDelayMs,
       onError,
     });
-    const rounds = new Rounds({
+    const roleManager = new RoleManager({
       context,
       joining: plan.joining,
       onReady: ({ role }) => {
@@ -93,7 +93,11 @@ export class DqliteApp {
       },
       onRemoved: () => this.#stopAfterRemoval(),
     });
-    this.#loop = new RoundLoop({ round: (signal) => rounds.run(signal), retryDelayMs, onError });
+    this.#loop = new RoundLoop({
+      round: (signal) => roleManager.run(signal),
+      retryDelayMs,
+      onError,
+    });
     this.#witnessLoop = new RoundLoop({
       round: async (signal) =>
         context.options.witness ? resignAsWitness(context, dial, this.#loop, signal) : undefined,

@@ -79,7 +79,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'dial':
       try {
-        send({ type: 'dialed', request: message.request }, runner.openEngine());
+        send({ type: 'dialed', request: message.request }, runner.connectToNode());
       } catch (error) {
         send({ type: 'failed', request: message.request, ...serializeError(error) });
       }

@@ -13,13 +13,13 @@ import { timeLimit } from '../time-limit.js';
 import { performance, sleep } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
-import { openEngineForClient, openEngineForPeer } from './peers/engine-port.js';
-import { EngineRequests } from './engine-requests.js';
-import { InboundGate } from './peers/inbound-gate.js';
-import { RaftWorkarounds } from './compat/raft-workarounds.js';
+import { connectAsClient, connectAsPeer } from './peers/node-port.js';
+import { NodeRequests } from './node-requests.js';
+import { InboundConnections } from './peers/inbound-connections.js';
+import { RaftWorkarounds } from './raft-workarounds/raft-workarounds.js';
 import { NodeListener } from './peers/node-listener.js';
-import { readView, type LocalNode } from './compat/local-node.js';
-import type { PeerDial } from './compat/peer-connection.js';
+import { readView, type LocalNode } from './raft-workarounds/local-node.js';
+import type { PeerDial } from './raft-workarounds/peer-connection.js';
 import { leaderPollOver, dialOver } from './peers/peer-dial.js';
 import { PeerDialer } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
@@ -29,7 +29,7 @@ import { successorsOf } from './successors.js';
 const DRAIN_MS = 2_000;
 const DRAIN_POLL_MS = 5;
 /** The timeout of requests to the local engine. A leadership transfer takes up to an election timeout. */
-const ENGINE_MS = 8_000;
+const NODE_TIMEOUT_MS = 8_000;
 
 /** The components of a running node. */
 interface Running {
@@ -37,7 +37,7 @@ interface Running {
   readonly options: NodeStartOptions;
   readonly dial: PeerDial;
   readonly dialer: PeerDialer;
-  readonly gate: InboundGate | undefined;
+  readonly inbound: InboundConnections | undefined;
   readonly listener: NodeListener | undefined;
   readonly workarounds: RaftWorkarounds;
 }
@@ -89,24 +89,24 @@ export class NodeRunner {
   }
 
   /** Opens a socket to the engine that can be passed to another process. @throws DqliteError `NOT_OPEN` */
-  openEngine(): Socket {
+  connectToNode(): Socket {
     const { node } = this.#require();
-    return openEngineForClient(node.bindAddress);
+    return connectAsClient(node.bindAddress);
   }
 
   /** Opens a stream to the engine for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
   async dialLocal(signal: AbortSignal): Promise<Duplex> {
     const { node } = this.#require();
     return node.bindAddress.startsWith('@')
-      ? openEngineForClient(node.bindAddress)
+      ? connectAsClient(node.bindAddress)
       : dialTcp(node.bindAddress, signal);
   }
 
   /** Takes ownership of an inbound socket. Closes it unless a node is running in `tunnel` mode. */
   acceptRaw(socket: Socket, head: Buffer): void {
-    const gate = this.#running?.gate;
-    if (gate === undefined) socket.destroy();
-    else gate.accept(socket, head);
+    const inbound = this.#running?.inbound;
+    if (inbound === undefined) socket.destroy();
+    else inbound.accept(socket, head);
   }
 
   /**
@@ -118,10 +118,10 @@ export class NodeRunner {
     const trust = new Trust(source);
     const earlier = this.#trust;
     this.#trust = trust;
-    const { gate, dialer } = this.#running ?? {};
-    if (gate === undefined || dialer === undefined) return;
-    gate.trust = trust;
-    gate.connections.closeWhere((fingerprint) => !trust.trustsPeer(fingerprint));
+    const { inbound, dialer } = this.#running ?? {};
+    if (inbound === undefined || dialer === undefined) return;
+    inbound.trust = trust;
+    inbound.connections.closeWhere((fingerprint) => !trust.trustsPeer(fingerprint));
     // All members serve the same certificate, so an outbound connection does not identify its peer. If any peer has
     // lost trust, close all outbound connections. The next message to a remaining peer reconnects.
     const isPeerRemoved = earlier !== undefined && !trust.keepsPeersOf(earlier);
@@ -172,7 +172,7 @@ export class NodeRunner {
   async giveUpLeadership(resumed: AbortSignal): Promise<void> {
     const running = this.#require();
     const { address } = running.options;
-    const signal = timeLimit(ENGINE_MS);
+    const signal = timeLimit(NODE_TIMEOUT_MS);
     const { leader, members } = await readView(await this.dialLocal(signal), signal);
     if (leader.address !== address || members.length === 1) return;
     // Outside a tunnel, a voter with a hung application responds too, and would return leadership without end.
@@ -196,8 +196,8 @@ export class NodeRunner {
   async #transferLeadership(running: Running, id: bigint): Promise<boolean> {
     // A result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
     this.#disconnectClients(running);
-    const signal = timeLimit(ENGINE_MS);
-    const engine = new EngineRequests(await this.dialLocal(signal), signal);
+    const signal = timeLimit(NODE_TIMEOUT_MS);
+    const engine = new NodeRequests(await this.dialLocal(signal), signal);
     try {
       await engine.transferLeadership(id);
       return true;
@@ -221,18 +221,18 @@ export class NodeRunner {
       id: options.id,
       address,
       directory: options.directory,
-      openEngine: (signal) => this.dialLocal(signal),
-      openEngineForPeer: () => openEngineForPeer(bound()),
+      connectToNode: (signal) => this.dialLocal(signal),
+      connectAsPeer: () => connectAsPeer(bound()),
       dial,
       pollLeader: leaderPollOver(transport, trust),
     };
     const workarounds = new RaftWorkarounds(findLibrary().profile, localNode, dialer, latencyMs);
     const gated = { bindAddress: bound, ...workarounds.inbound };
-    let gate: InboundGate | undefined;
+    let inbound: InboundConnections | undefined;
     let listener: NodeListener | undefined;
     if (transport.kind === 'tunnel') {
       this.#trust = new Trust(transport);
-      gate = new InboundGate(this.#trust, gated);
+      inbound = new InboundConnections(this.#trust, gated);
     } else if (!isDirect) {
       listener = new NodeListener(gated, transport.kind === 'tls' ? transport : undefined);
     }
@@ -242,12 +242,12 @@ export class NodeRunner {
       bindAddress: isDirect ? address : '@',
       connect: transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? proxied(to) : proxied,
     });
-    return { node, options, dial, dialer, gate, listener, workarounds };
+    return { node, options, dial, dialer, inbound, listener, workarounds };
   }
 
   /** Disconnects local and remote SQL clients. Raft peers stay connected. */
   #disconnectClients(running: Running): void {
-    running.gate?.connections.closeWhere((_, kind) => kind !== 'raft');
+    running.inbound?.connections.closeWhere((_, kind) => kind !== 'raft');
     running.listener?.connections.closeWhere((_, kind) => kind !== 'raft');
     this.#disconnectLocalClients(running);
   }
@@ -260,12 +260,12 @@ export class NodeRunner {
   async #drain(running: Running): Promise<void> {
     this.#isDraining = true;
     running.workarounds.close();
-    const { node, gate, listener } = running;
+    const { node, inbound, listener } = running;
     const end = performance.now() + DRAIN_MS;
     if (!node.bindAddress.startsWith('@')) silenceListener(node.bindAddress);
-    await Promise.all([gate?.connections.drainClients(), listener?.connections.drainClients()]);
+    await Promise.all([inbound?.connections.drainClients(), listener?.connections.drainClients()]);
     this.#disconnectClients(running);
-    gate?.close();
+    inbound?.close();
     await listener?.close();
     shutdownAccepted(node.bindAddress, 'all');
     while (countAccepted(node.bindAddress, 'all') > 0 && performance.now() < end) {
@@ -278,7 +278,7 @@ export class NodeRunner {
     try {
       await running.node.stop();
     } finally {
-      running.gate?.close();
+      running.inbound?.close();
       running.dialer.close();
       await running.listener?.close();
       if (this.#running === running) this.#running = undefined;

@@ -10,7 +10,7 @@ import { RawClient } from '../native/raw-client.fixture.js';
 import { dialTcp } from '../transport/dial.js';
 import { timeLimit } from '../time-limit.js';
 import { DqliteProcess } from './dqlite-process.js';
-import { preamble } from './compat/raft-messages.js';
+import { preamble } from './raft-workarounds/raft-messages.js';
 
 const NUMBERS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { sleep as pause } from '../timers.js';
-import { EngineRequests } from './engine-requests.js';
+import { NodeRequests } from './node-requests.js';
 
 /** The longest interval between two probes, in milliseconds. */
 const PROBE_INTERVAL_MS = 1_000;
@@ -26,7 +26,7 @@ export class StallWatch {
   readonly #options: StallWatchOptions;
   readonly #closing = new AbortController();
   #dialing: AbortController | undefined;
-  #engine: EngineRequests | undefined;
+  #engine: NodeRequests | undefined;
   #isProbing = false;
   #unresponsiveMs = 0;
   #waitingIndex = 0n;
@@ -73,7 +73,7 @@ export class StallWatch {
     const { signal } = this.#closing;
     this.#isProbing = true;
     try {
-      this.#engine ??= new EngineRequests(await this.#dial(), signal);
+      this.#engine ??= new NodeRequests(await this.#dial(), signal);
       await this.#engine.leader();
       const index = await this.#options.waitingIndex(signal);
       this.#unresponsiveMs = 0;

@@ -1,8 +1,8 @@
 /** Finds the voters to which a leader with a hung application can transfer leadership. */
 import { WITNESS_WEIGHT } from '../app/roles/cluster-state.js';
 import { timeLimit } from '../time-limit.js';
-import type { PeerDial } from './compat/peer-connection.js';
-import { EngineRequests, type EngineMember } from './engine-requests.js';
+import type { PeerDial } from './raft-workarounds/peer-connection.js';
+import { NodeRequests, type RaftMember } from './node-requests.js';
 
 /** How long a voter has to accept a connection and respond. */
 const PROBE_MS = 2_000;
@@ -17,15 +17,15 @@ const PROBE_MS = 2_000;
  */
 export async function* successorsOf(
   leader: string,
-  members: readonly EngineMember[],
+  members: readonly RaftMember[],
   dial: PeerDial,
-): AsyncGenerator<EngineMember> {
+): AsyncGenerator<RaftMember> {
   const position = members.findIndex(({ address }) => address === leader);
   const others = [...members.slice(position + 1), ...members.slice(0, position)];
   const probes = others
     .filter(({ isVoter }) => isVoter)
     .map((voter) => ({ voter, probe: weightOf(voter.address, dial) }));
-  const unsuited: EngineMember[] = [];
+  const unsuited: RaftMember[] = [];
   for (const { voter, probe } of probes) {
     const weight = await probe;
     if (weight === undefined) continue;
@@ -39,7 +39,7 @@ export async function* successorsOf(
 async function weightOf(address: string, dial: PeerDial): Promise<bigint | undefined> {
   const signal = timeLimit(PROBE_MS);
   try {
-    const engine = new EngineRequests((await dial(address, signal)).stream, signal);
+    const engine = new NodeRequests((await dial(address, signal)).stream, signal);
     return await engine.weight().finally(() => engine.close());
   } catch {
     return undefined;

@@ -5,7 +5,7 @@ import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
-import { preamble } from '../../src/process/compat/raft-messages.js';
+import { preamble } from '../../src/process/raft-workarounds/raft-messages.js';
 import {
   clientOf,
   insertMegabytes,

@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { ApiTokens } from '../auth/credentials/api-tokens.js';
 import { auditable, bearerToken } from '../auth/credentials/formats.js';
 import { Tickets } from '../auth/credentials/tickets.js';

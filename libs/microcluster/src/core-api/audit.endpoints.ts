@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { UNIX_LISTENER } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { AuditTrail } from '../auth/audit/audit-trail.js';
 import { AUDIT_PATH, auditPageSchema, MAX_AUDIT_PAGE, type AuditPage } from '../protocol/audit.js';
 

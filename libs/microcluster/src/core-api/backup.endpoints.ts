@@ -6,10 +6,10 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
 import { BackupDownloads } from '../operations/backup/backup-downloads.js';
 import { restoreBackup } from '../operations/backup/restore-backup.js';
 import {
@@ -46,7 +46,7 @@ export class BackupEndpoints {
     private readonly runtime: MemberRuntime,
     private readonly daemon: Daemon,
     private readonly identity: MemberIdentity,
-    private readonly schema: SchemaGate,
+    private readonly schema: UpgradeCoordinator,
     private readonly state: StateDirectory,
     private readonly scheduled: ScheduledBackups,
     private readonly features: Features,

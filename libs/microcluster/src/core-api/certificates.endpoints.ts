@@ -11,7 +11,7 @@ import {
   CORE_LISTENER,
   PRE_INIT_LISTENER,
 } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { keyPairSchema, rotationReplySchema } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';

@@ -10,7 +10,7 @@ import { Removal } from '../cluster/removal/removal.js';
 import { type MicroclusterError, isMicroclusterError } from '../errors/microcluster-error.js';
 import { databaseNotOpen } from '../http/access/decide-access.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
 import { Address } from '../protocol/address.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../protocol/envelope.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';

@@ -4,7 +4,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { Peers } from '../cluster/peers/peers.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { compact, localStorage, type CompactionDeps } from '../operations/compaction/compaction.js';
 import {
   memberStorageSchema,

@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../cluster/certificates/identity-rotation.js';
 import { Membership } from '../cluster/join/membership.js';
 import { Daemon } from '../cluster/member/daemon.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { controlSchema, keyPairSchema } from '../protocol/schemas.js';
 

@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { DaemonConfiguration } from '../cluster/member/daemon-configuration.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import {

@@ -9,7 +9,7 @@ import {
   type CoreRequest,
   EMPTY_REPLY,
   type RawReply,
-} from '../http/core-routes/core-route.js';
+} from '../http/core-router/core-route.js';
 import { checkDqliteVersion } from '../http/listeners/tunnel.js';
 
 @Injectable()

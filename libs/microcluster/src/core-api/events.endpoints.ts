@@ -2,8 +2,8 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Injectable } from '@nestjs/common';
 import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
-import type { CoreUpgrade } from '../http/core-routes/core-upgrades.js';
+import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
+import type { CoreUpgrade } from '../http/core-router/core-upgrades.js';
 import { EventStreams } from '../operations/events/event-streams.js';
 import { EventWebSockets } from '../operations/events/event-web-sockets.js';
 import { EVENT_STREAM_HEADERS, serverSentEvents } from '../operations/events/server-sent-events.js';

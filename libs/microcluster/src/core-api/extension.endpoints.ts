@@ -8,7 +8,7 @@ import {
   defineCoreRoute,
   type CoreRequest,
   type CoreRouteDefinition,
-} from '../http/core-routes/core-route.js';
+} from '../http/core-router/core-route.js';
 import type { ManagementRequest, MemberRequest } from '../extension-api/decorators.js';
 import { ExtensionCommands } from '../extension-api/extension-commands.js';
 import type { ExtensionMethod } from '../extension-api/extension-methods.js';

@@ -4,10 +4,10 @@ import { Inject, Injectable } from '@nestjs/common';
 import { readRoster } from '../cluster/formation/admissions.js';
 import { FORMATION } from '../cluster/formation/formation-status.js';
 import type { Formation } from '../cluster/formation/formation.js';
-import { ClusterRecords } from '../cluster/records/cluster-records.js';
+import { CoreTables } from '../cluster/records/core-tables.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CORE_LISTENER, FORMATION_LISTENER } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import {
   channelBindingOf,
   FORMATION_PATH,
@@ -22,7 +22,7 @@ import { parseValue } from '../protocol/parse-body.js';
 export class FormationEndpoints {
   constructor(
     @Inject(FORMATION) private readonly formation: Formation | null,
-    private readonly records: ClusterRecords,
+    private readonly records: CoreTables,
   ) {}
 
   /** The shared secret authenticates the caller, whose certificate is unknown. */

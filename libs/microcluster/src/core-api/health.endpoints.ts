@@ -9,7 +9,7 @@ import {
   PRE_INIT_LISTENER,
   UNIX_LISTENER,
 } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
 import {
   failuresOf,
   healthReport,

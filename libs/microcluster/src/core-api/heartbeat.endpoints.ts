@@ -8,7 +8,7 @@ import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { UNIX_LISTENER } from '../http/access/listener-names.js';
 import type { RequestContext } from '../http/access/request-context.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { heartbeatInfoSchema } from '../protocol/schemas.js';
 

@@ -7,7 +7,7 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { failedWith } from '../errors/failed-with.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { goObject } from '../protocol/go-object.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { textSchema } from '../protocol/scalars.js';

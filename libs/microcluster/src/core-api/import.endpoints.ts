@@ -9,7 +9,7 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { errorMessage } from '../errors/causes.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { importDatabase } from '../operations/import/import-database.js';
 import {
   DATABASE_FILES,

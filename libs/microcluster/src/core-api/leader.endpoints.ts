@@ -5,7 +5,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { transferLeadership } from '../cluster/leadership/transfer-leadership.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { leaderReplySchema, leaderRequestSchema, type LeaderReply } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';

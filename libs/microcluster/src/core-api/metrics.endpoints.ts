@@ -6,7 +6,7 @@ import {
   defineCoreRoute,
   type CoreRouteDefinition,
   RawReply,
-} from '../http/core-routes/core-route.js';
+} from '../http/core-router/core-route.js';
 import type { Metrics } from '../operations/metrics/metrics.js';
 
 /** Path of the metrics in the Core API. */

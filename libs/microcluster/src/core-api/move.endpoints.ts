@@ -3,11 +3,11 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { reportOn } from '../cluster/move/move-checks.js';
-import { MoveCoordinator } from '../cluster/move/move-coordinator.js';
+import { reportOn } from '../cluster/address-change/move-checks.js';
+import { MoveCoordinator } from '../cluster/address-change/move-coordinator.js';
 import { Peers } from '../cluster/peers/peers.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseMemberAddress } from '../protocol/member-address.js';
 import {
   MOVE_ANNOUNCEMENT_PATH,

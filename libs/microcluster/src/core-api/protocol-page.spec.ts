@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
-import type { CoreRouteDefinition } from '../http/core-routes/core-route.js';
+import type { CoreRouteDefinition } from '../http/core-router/core-route.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { TestApplication } from '../module/application.fixture.js';
 

@@ -1,16 +1,16 @@
 /** Tells a rejected member whether the cluster has removed it (protocol.md, "Restart"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
-import { ClusterRecords } from '../cluster/records/cluster-records.js';
+import { CoreTables } from '../cluster/records/core-tables.js';
 import {
   REMOVAL_EVIDENCE_PATH,
   removalEvidenceSchema,
   type RemovalEvidence,
 } from '../cluster/start/removal-evidence.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { DATABASE_TIMEOUT_MS } from '../operations/doctor/report-builder.js';
-import { SharedCall } from '../async/shared-call.js';
+import { SingleFlight } from '../async/single-flight.js';
 import { fingerprintOf } from '../state/certificates/inspect.js';
 import { readLostMembers } from '../state/lost-members.js';
 import { StateDirectory } from '../state/state-directory.js';
@@ -19,12 +19,12 @@ import { TrustStore } from '../state/trust/trust-store.js';
 @Injectable()
 export class RemovalEvidenceEndpoints {
   /** Requests share a read, so that untrusted clients cost the leader one query at a time. */
-  private readonly table = new SharedCall(() => this.readFingerprints());
+  private readonly table = new SingleFlight(() => this.readFingerprints());
 
   constructor(
     private readonly state: StateDirectory,
     private readonly trust: TrustStore,
-    private readonly records: ClusterRecords,
+    private readonly records: CoreTables,
   ) {}
 
   /** The response does not depend on the certificate's dates, or on this member's clock. */

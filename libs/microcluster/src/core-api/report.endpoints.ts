@@ -7,14 +7,18 @@ import {
   splitEvidenceSchema,
   type SplitEvidence,
 } from '../cluster/peers/split-evidence.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { integerParameter } from '../http/core-routes/query-parameters.js';
-import { PRESENCE_PATH, presenceSchema, type Presence } from '../operations/doctor/presence.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
+import { integerParameter } from '../http/core-router/query-parameters.js';
+import {
+  SUMMARY_PATH,
+  memberSummarySchema,
+  type MemberSummary,
+} from '../operations/doctor/member-summary.js';
 import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
-import { DiagnosisDuty } from '../operations/status/diagnosis-duty.js';
+import { CollectorElection } from '../operations/status/collector-election.js';
 import { MemberSurvey } from '../operations/status/member-survey.js';
-import { StatusMemory } from '../operations/status/status-memory.js';
+import { ProblemHistory } from '../operations/status/problem-history.js';
 import { encodeValue } from '../protocol/parse-body.js';
 
 const HOUR_MS = 3_600_000;
@@ -25,8 +29,8 @@ export class ReportEndpoints {
   constructor(
     private readonly reports: ReportBuilder,
     private readonly survey: MemberSurvey,
-    private readonly memory: StatusMemory,
-    private readonly duty: DiagnosisDuty,
+    private readonly memory: ProblemHistory,
+    private readonly election: CollectorElection,
   ) {}
 
   /** The findings of libraries may contain application data, so the scope `status` is not enough. */
@@ -58,17 +62,17 @@ export class ReportEndpoints {
     });
   }
 
-  @CoreRoute('GET', PRESENCE_PATH, {
+  @CoreRoute('GET', SUMMARY_PATH, {
     allowedBeforeInit: true,
     doc: {
       summary: 'Report the state of the local database node',
       query: { background: 'Present if the caller diagnoses the cluster in the background.' },
-      reply: presenceSchema,
+      reply: memberSummarySchema,
     },
   })
-  presence({ query }: CoreRequest): Promise<Presence> {
-    if (query.has('background')) this.duty.recordDiagnosis();
-    return this.survey.presence();
+  summary({ query }: CoreRequest): Promise<MemberSummary> {
+    if (query.has('background')) this.election.recordDiagnosis();
+    return this.survey.summary();
   }
 
   @CoreRoute('GET', SPLIT_EVIDENCE_PATH, {

@@ -3,11 +3,11 @@ import { Inject, Injectable } from '@nestjs/common';
 import { FormationStatus } from '../cluster/formation/formation-status.js';
 import { HOST_NAMES_PATH } from '../cluster/join/host-names.js';
 import { Daemon } from '../cluster/member/daemon.js';
-import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { specificError } from '../errors/specific-error.js';
 import { CLUSTER_LISTENERS, UNIX_LISTENER } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { serverSchema } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
@@ -19,7 +19,7 @@ export class ServerEndpoints {
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly daemon: Daemon,
     private readonly identity: MemberIdentity,
-    private readonly schema: SchemaGate,
+    private readonly schema: UpgradeCoordinator,
     private readonly formation: FormationStatus,
   ) {}
 

@@ -5,11 +5,11 @@ import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../errors/microcluster-error.js';
 import type { Actor } from '../http/authorization/actor.js';
 import { Authorizer } from '../http/authorization/authorizer.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { CredentialSync } from '../auth/credentials/credential-sync.js';
 import { FailedLogins } from '../auth/credentials/failed-logins.js';
 import { auditable, bearerToken, pastedCode, PREFIXES } from '../auth/credentials/formats.js';
-import { HandOvers } from '../auth/credentials/hand-overs.js';
+import { SessionTransfers } from '../auth/credentials/session-transfers.js';
 import { LoginLinks } from '../auth/credentials/login-links.js';
 import type { SessionClaims } from '../auth/credentials/session-claims.js';
 import { SessionDirectory } from '../auth/credentials/session-directory.js';
@@ -41,7 +41,7 @@ export class SessionsEndpoints {
 
   constructor(
     private readonly links: LoginLinks,
-    private readonly handOvers: HandOvers,
+    private readonly sessionTransfers: SessionTransfers,
     private readonly sessions: Sessions,
     private readonly directory: SessionDirectory,
     private readonly sync: CredentialSync,
@@ -73,7 +73,7 @@ export class SessionsEndpoints {
     const isHandOver = code.startsWith(PREFIXES.handOver);
     const detail = isHandOver ? 'hand-over' : 'login link';
     const redemption = isHandOver
-      ? this.handOvers.redeem(code)
+      ? this.sessionTransfers.redeem(code)
       : this.links.redeem(code, request.signal);
     const { token, claims } = await redemption.catch(async (error: unknown) => {
       if (isMicroclusterError(error, 'UNAUTHENTICATED')) await this.countFailure(request, detail);
@@ -122,7 +122,7 @@ export class SessionsEndpoints {
   })
   async issueHandOvers(request: CoreRequest): Promise<HandOver[]> {
     const session = this.sessionOf(request);
-    return session === undefined ? [] : this.handOvers.issue(session, request.signal);
+    return session === undefined ? [] : this.sessionTransfers.issue(session, request.signal);
   }
 
   @CoreRoute('GET', SESSIONS_PATH, {

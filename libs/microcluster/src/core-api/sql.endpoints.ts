@@ -15,7 +15,7 @@ import {
   CoreRoute,
   type CoreRequest,
   type CoreRouteOptions,
-} from '../http/core-routes/core-route.js';
+} from '../http/core-router/core-route.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../protocol/schemas.js';
 import { sqlPreviewSchema } from '../protocol/sql-preview.js';

@@ -2,8 +2,8 @@
 import { Injectable } from '@nestjs/common';
 import { Peers } from '../cluster/peers/peers.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { integerParameter } from '../http/core-routes/query-parameters.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
+import { integerParameter } from '../http/core-router/query-parameters.js';
 import { applyFix, describeFix } from '../operations/doctor/apply-fix.js';
 import { enginesOf } from '../operations/doctor/check-database-processes.js';
 import { releasesOf } from '../operations/doctor/describe-releases.js';

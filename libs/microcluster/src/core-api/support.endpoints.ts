@@ -1,6 +1,6 @@
 /** `GET /core/internal/support`, for `microctl support`. Go Microcluster has no such endpoint. */
 import { Inject, Injectable } from '@nestjs/common';
-import { CoreRoute } from '../http/core-routes/core-route.js';
+import { CoreRoute } from '../http/core-router/core-route.js';
 import { EventLog } from '../operations/events/event-log.js';
 import { Metrics } from '../operations/metrics/metrics.js';
 import { isAllowedMetric } from '../operations/support/allowlist.js';

@@ -2,11 +2,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Peers } from '../cluster/peers/peers.js';
-import type { ClusterRecords } from '../cluster/records/cluster-records.js';
+import type { CoreTables } from '../cluster/records/core-tables.js';
 import { errorMessage } from '../errors/causes.js';
 import { isClientError } from '../errors/client-error.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import type { EndpointMethod } from '../http/core-routes/core-route.js';
+import type { EndpointMethod } from '../http/core-router/core-route.js';
 import { Address } from '../protocol/address.js';
 import type { MemberIdentity } from '../state/member-identity.js';
 import { forwardedHeaders } from './forwarded-headers.js';
@@ -28,7 +28,7 @@ export interface TargetedRequest {
 
 export interface TargetProxyDeps {
   readonly identity: Pick<MemberIdentity, 'name'>;
-  readonly records: Pick<ClusterRecords, 'read'>;
+  readonly records: Pick<CoreTables, 'read'>;
   readonly peers: Pick<Peers, 'with' | 'connect'>;
   /** Called before this member acknowledges a request that may have written on the target. */
   readonly onForwardedWrite?: () => void;

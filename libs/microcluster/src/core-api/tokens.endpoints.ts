@@ -7,11 +7,11 @@ import { z } from 'zod';
 import { ClusterClock } from '../cluster/clock/cluster-clock.js';
 import { encodeTokenOf } from '../cluster/join/encode-token.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../cluster/records/cluster-records.js';
+import { CoreTables } from '../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../cluster/records/consistency-check.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { millisecondsOf } from '../protocol/duration.js';
 import { generateTokenSecret } from '../protocol/join-token.js';
 import { parseTokenName } from '../protocol/member-name.js';
@@ -24,7 +24,7 @@ import { TrustStore } from '../state/trust/trust-store.js';
 @Injectable()
 export class TokensEndpoints {
   constructor(
-    private readonly records: ClusterRecords,
+    private readonly records: CoreTables,
     private readonly identity: MemberIdentity,
     private readonly trust: TrustStore,
     private readonly runtime: MemberRuntime,

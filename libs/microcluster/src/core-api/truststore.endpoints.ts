@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../cluster/certificates/identity-rotation.js';
 import { TrustPropagation } from '../cluster/peers/trust-propagation.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { announcedCertificateSchema, clusterMemberLocalSchema } from '../protocol/schemas.js';
 

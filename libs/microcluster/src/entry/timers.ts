@@ -4,7 +4,11 @@
  * that work from overloading a large cluster.
  */
 export { anySignal } from '@microcluster/dqlite/internal/any-signal';
-export { excessContenders, isOnDuty, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
+export {
+  excessContenders,
+  isCollector,
+  scaledMs,
+} from '@microcluster/dqlite/internal/cluster-size';
 export { inRootContext } from '@microcluster/dqlite/internal/root-context';
 export {
   clearTimeout,

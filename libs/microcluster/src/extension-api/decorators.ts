@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import 'reflect-metadata';
 import { requireTopic, type ClusterMessageInfo } from '../cluster/bus/cluster-bus.js';
 import { ConfigurationError } from '../errors/expected-failure.js';
-import type { EndpointMethod, RequestAuthorization } from '../http/core-routes/core-route.js';
+import type { EndpointMethod, RequestAuthorization } from '../http/core-router/core-route.js';
 import type { ManagementFile } from '../http/routing/management-dispatch.js';
 import type { Severity } from '../operations/doctor/finding.js';
 

@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import type { RequestAuthorization } from '../http/core-routes/core-route.js';
+import type { RequestAuthorization } from '../http/core-router/core-route.js';
 import {
   commandGroupsSchema,
   type CommandGroup,

@@ -26,7 +26,7 @@ export class LocalFiles {
   /** @internal */
   constructor(
     private readonly state: StateDirectory,
-    private readonly life: DaemonState,
+    private readonly lifecycle: DaemonState,
   ) {}
 
   /** Returns `undefined` if there is no such file. */
@@ -37,7 +37,7 @@ export class LocalFiles {
   /** Replaces the file atomically. Does nothing while the daemon belongs to no cluster. */
   async write(name: string, text: string): Promise<void> {
     const file = this.pathOf(name);
-    if (!this.life.hasMemberState) return;
+    if (!this.lifecycle.hasMemberState) return;
     const directory = path.dirname(file);
     await mkdir(directory, { mode: STATE_LAYOUT.localFiles.mode, recursive: true });
     await removeTemporaryFiles(directory, ABANDONED_MS);

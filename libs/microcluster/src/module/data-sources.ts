@@ -35,14 +35,14 @@ export async function createInternalDataSource(deps: DataSourceDeps): Promise<Dq
 
 /** Creates the application's data source, whose queries are gated until the database is open. */
 export async function createApplicationDataSource(
-  deps: DataSourceDeps & { readonly hookGate: LifecycleHookGate; readonly life: DaemonState },
+  deps: DataSourceDeps & { readonly hookGate: LifecycleHookGate; readonly lifecycle: DaemonState },
 ): Promise<ApplicationDataSource> {
-  const { slot, hookGate, life } = deps;
+  const { slot, hookGate, lifecycle } = deps;
   const gate = new GatedEngine({
     engine: slot.current,
     admits: (signal) => hookGate.admits(signal),
     waitInBackground: (reason, signal) => hookGate.waitInBackground(reason, signal),
-    reason: () => (hookGate.beforeHooks ? TOO_EARLY : life.databaseStatus().text),
+    reason: () => (hookGate.beforeHooks ? TOO_EARLY : lifecycle.databaseStatus().text),
   });
   const dataSource = await ApplicationDataSource.create(gate, settingsOf(deps));
   suggestPortedFrom(dataSource, (advice) =>

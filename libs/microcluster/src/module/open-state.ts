@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import { DqliteError } from '@microcluster/dqlite';
 import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
-import { requireMemberKeyPair } from '../cluster/start/holds-member.js';
+import { requireMemberKeyPair } from '../cluster/start/is-initialized.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
 import type { EventLogger } from '../errors/log-events.js';
 import { groupId } from '../http/listeners/unix-socket.js';

@@ -6,8 +6,8 @@ import type { Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
-import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
-import type { UpgradeTrial } from '../cluster/upgrade/upgrade-trials.js';
+import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
+import type { UpgradeDryRunResult } from '../cluster/upgrade/upgrade-dry-run.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
 import { hasApplied } from '../database/migrations/apply/migrations.js';
 import { withCopy } from '../database/migrations/dry-run/database-copy.js';
@@ -80,8 +80,8 @@ async function dryRunIn(
     const name = recorded ?? engine;
     const records = progress.copying(backupContents(file, file, name, signal));
     return await withCopy(copy, name, records, signal, async (sql) => {
-      const trial = await app.get(SchemaGate).tryOn(sql, progress, signal);
-      return [summarize(trial), ...describeKind(trial), ...describeDeletions(trial)].join('\n');
+      const dryRun = await app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
+      return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
     });
   } finally {
     await app.close();
@@ -126,12 +126,12 @@ function describeStatus({ step, rows, seconds }: DryRunStatus): string {
   return `[${seconds} s] ${step}${rows === undefined ? '' : `: ${rows} rows`}`;
 }
 
-function describeDeletions({ deleted }: UpgradeTrial): string[] {
+function describeDeletions({ deleted }: UpgradeDryRunResult): string[] {
   if (deleted.length === 0) return [];
   return ['The upgrade deletes this data:', ...deleted.map((it) => `  - ${it}`)];
 }
 
-function summarize({ applied, ms }: UpgradeTrial): string {
+function summarize({ applied, ms }: UpgradeDryRunResult): string {
   if (!hasApplied(applied)) return 'No migrations are pending for this release';
   const { internal, external, features = [] } = applied;
   const numbers = [
@@ -145,7 +145,7 @@ function summarize({ applied, ms }: UpgradeTrial): string {
   );
 }
 
-function describeKind({ applied, waitingReason, hasContracts }: UpgradeTrial): string[] {
+function describeKind({ applied, waitingReason, hasContracts }: UpgradeDryRunResult): string[] {
   if (waitingReason !== undefined) {
     return [`This is a waiting upgrade, with a pause in service, because ${waitingReason}`];
   }

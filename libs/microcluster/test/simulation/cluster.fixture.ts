@@ -13,7 +13,7 @@ import { ReservationsTable } from '../../src/database/tables/reservations-table.
 import { TokensTable } from '../../src/database/tables/tokens-table.js';
 import type { JoinToken } from '../../src/protocol/join-token.js';
 import type { KeyPair } from '../../src/state/certificates/generate.js';
-import type { Tables } from '../../src/cluster/records/cluster-records.js';
+import type { Tables } from '../../src/cluster/records/core-tables.js';
 import { join, start } from './joiner.fixture.js';
 import { SimulatedMember, type World } from './member.fixture.js';
 import { SimulatedReplication } from './replication.fixture.js';
@@ -250,8 +250,8 @@ export class SimulatedCluster {
   }
 
   /** Tracks an operation. It may fail, but it must finish. */
-  private follow({ life }: SimulatedMember, operation: Promise<void>): void {
-    const settled = Promise.race([operation.catch(() => undefined), life.over]);
+  private follow({ lifecycle }: SimulatedMember, operation: Promise<void>): void {
+    const settled = Promise.race([operation.catch(() => undefined), lifecycle.over]);
     this.running.add(settled);
     void settled.finally(() => this.running.delete(settled));
   }

@@ -9,7 +9,7 @@ import { announce } from '../../src/cluster/join/announce.js';
 import { completeJoin } from '../../src/cluster/join/complete-join.js';
 import { Failpoints } from '../../src/cluster/member/failpoints.js';
 import { StepRun, type Step } from '../../src/cluster/member/steps.js';
-import type { ClusterRecords } from '../../src/cluster/records/cluster-records.js';
+import type { CoreTables } from '../../src/cluster/records/core-tables.js';
 import { RELEASE, type SimulatedMember, type World } from './member.fixture.js';
 
 const FAILED = 'no member admitted the joiner';
@@ -41,7 +41,7 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
     {
       done: 'join:database-opened',
       run: () =>
-        world.scheduler.effect(member.life, `${member.name} becomes a node`, () => {
+        world.scheduler.effect(member.lifecycle, `${member.name} becomes a node`, () => {
           member.hasDatabase = true;
           world.replication.join(member.address);
         }),
@@ -59,7 +59,7 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
       async run() {
         member.isJournaled = false;
         const { certificate } = member.identity.server;
-        const records: Pick<ClusterRecords, 'writeEarly'> = {
+        const records: Pick<CoreTables, 'writeEarly'> = {
           writeEarly: (work) => member.write(work),
         };
         await completeJoin(records, certificate, RELEASE, new Date(world.now()));

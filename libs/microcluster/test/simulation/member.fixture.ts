@@ -1,5 +1,5 @@
 /** One simulated member: its disk, its process, and the real services that run in it. */
-import type { ReplicationMembers } from '../../src/database/engine/engine-runtime.js';
+import type { ReplicationMembers } from '../../src/database/engine/database-runtime.js';
 import { MicroclusterError } from '../../src/errors/microcluster-error.js';
 import { parseValue, encodeValue } from '../../src/protocol/parse-body.js';
 import {
@@ -17,12 +17,12 @@ import { admit } from '../../src/cluster/join/admit.js';
 import { Failpoints } from '../../src/cluster/member/failpoints.js';
 import { Peers } from '../../src/cluster/peers/peers.js';
 import { TrustPropagation } from '../../src/cluster/peers/trust-propagation.js';
-import type { Tables } from '../../src/cluster/records/cluster-records.js';
+import type { Tables } from '../../src/cluster/records/core-tables.js';
 import { compareRecords } from '../../src/cluster/records/compare-records.js';
 import { MembershipQueue } from '../../src/cluster/records/membership-queue.js';
 import { PendingResponses } from '../../src/cluster/removal/pending-responses.js';
 import { Reaper } from '../../src/cluster/removal/reaper.js';
-import { NetworkEffects } from '../../src/cluster/removal/removal-effects.js';
+import { RemovalCalls } from '../../src/cluster/removal/removal-calls.js';
 import { Removal } from '../../src/cluster/removal/removal.js';
 import { UpgradeNotices } from '../../src/cluster/upgrade/upgrade-notices.js';
 import { SimulatedClient, type Caller, type SimulatedRequest } from './network.fixture.js';
@@ -74,7 +74,7 @@ export class SimulatedMember {
   /** On disk: whether there is a database. */
   hasDatabase = false;
   phase: MemberPhase = 'none';
-  life = new Life();
+  lifecycle = new Life();
   services: Services;
 
   constructor(
@@ -87,7 +87,7 @@ export class SimulatedMember {
   }
 
   get isUp(): boolean {
-    return !this.life.isOver;
+    return !this.lifecycle.isOver;
   }
 
   /** Whether its engine runs. */
@@ -96,19 +96,19 @@ export class SimulatedMember {
   }
 
   crash(): void {
-    this.life.end();
+    this.lifecycle.end();
   }
 
   /** Starts a new process on the same disk. */
   boot(): void {
-    this.life = new Life();
+    this.lifecycle = new Life();
     this.services = this.assemble();
     this.phase = 'none';
   }
 
   /** Imitates `forgetMember`. */
   forget(): Promise<void> {
-    return this.world.scheduler.effect(this.life, `${this.name} forgets`, () => {
+    return this.world.scheduler.effect(this.lifecycle, `${this.name} forgets`, () => {
       this.trust.clear();
       this.hasDatabase = false;
       this.contacted = [];
@@ -124,7 +124,7 @@ export class SimulatedMember {
 
   write<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
     const { scheduler, replication, transaction } = this.world;
-    return scheduler.effect(this.life, `a transaction of ${this.name}`, () => {
+    return scheduler.effect(this.lifecycle, `a transaction of ${this.name}`, () => {
       const isNode = replication.members().some(({ address }) => address === this.address);
       if (!isNode || !this.hasDatabase) throw new Error(`${this.name} has no database`);
       return transaction(work);
@@ -198,11 +198,11 @@ export class SimulatedMember {
   }
 
   private assemble() {
-    const { world, identity, trust, life } = this;
+    const { world, identity, trust, lifecycle } = this;
     const args = { timeouts: TIMEOUTS, heartbeatIntervalMs: INTERVAL, stateDir: '/nonexistent' };
     const peers = new SimulatedPeers(this.caller(), identity, trust);
     const propagation = new TrustPropagation(trust, peers);
-    const runtime = { opened: this.engine(life) };
+    const runtime = { opened: this.engine(lifecycle) };
     const queue = new MembershipQueue(64);
     const failpoints = new Failpoints();
     const hooks = { run: () => Promise.resolve() };
@@ -220,7 +220,7 @@ export class SimulatedMember {
       hooks,
       isOpen: () => true,
     };
-    const effects = new NetworkEffects(common);
+    const effects = new RemovalCalls(common);
     const shared = { ...common, effects, records, queue, failpoints, logger: silentLogger };
     const schema = RELEASE;
     const admission = {
@@ -258,17 +258,17 @@ export class SimulatedMember {
     };
   }
 
-  private engine(life: Life): ReplicationMembers {
+  private engine(lifecycle: Life): ReplicationMembers {
     const { scheduler, replication } = this.world;
     return {
       leader: async () => replication.leader(),
       members: async () => replication.members(),
       removeMember: (id) =>
-        scheduler.effect(life, `node ${id} is removed`, () => {
+        scheduler.effect(lifecycle, `node ${id} is removed`, () => {
           replication.remove(id);
         }),
       transferLeadership: () =>
-        scheduler.effect(life, 'leadership is transferred', () => {
+        scheduler.effect(lifecycle, 'leadership is transferred', () => {
           replication.transfer();
         }),
     };
@@ -295,7 +295,7 @@ export class SimulatedMember {
     const { scheduler, memberAt } = this.world;
     return {
       scheduler,
-      life: this.life,
+      lifecycle: this.lifecycle,
       identity: this.identity.clientIdentity,
       listenerAt: (address) => {
         const member = memberAt(address);

@@ -31,7 +31,7 @@ export class EffectFailed extends Error {
 }
 
 interface Pending {
-  readonly life: Life;
+  readonly lifecycle: Life;
   readonly settle: (outcome: Outcome) => Promise<void>;
 }
 
@@ -40,25 +40,25 @@ export class Scheduler {
   private pending: Pending[] = [];
 
   get isIdle(): boolean {
-    this.pending = this.pending.filter(({ life }) => !life.isOver);
+    this.pending = this.pending.filter(({ lifecycle }) => !lifecycle.isOver);
     return this.pending.length === 0;
   }
 
-  /** Queues an effect. The promise never settles once `life` has ended. */
-  effect<T>(life: Life, what: string, work: () => T | Promise<T>): Promise<T> {
+  /** Queues an effect. The promise never settles once `lifecycle` has ended. */
+  effect<T>(lifecycle: Life, what: string, work: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const settle = async (outcome: Outcome) => {
         if (outcome === 'failed') return reject(new EffectFailed(what, outcome));
         try {
           const value = await work();
-          if (life.isOver) return;
+          if (lifecycle.isOver) return;
           if (outcome === 'lost') reject(new EffectFailed(what, outcome));
           else resolve(value);
         } catch (error) {
-          if (!life.isOver) reject(error instanceof Error ? error : new Error(String(error)));
+          if (!lifecycle.isOver) reject(error instanceof Error ? error : new Error(String(error)));
         }
       };
-      this.pending.push({ life, settle });
+      this.pending.push({ lifecycle, settle });
     });
   }
 

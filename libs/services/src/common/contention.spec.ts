@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { Deferral } from './contention.js';
+import { JitteredDelay } from './contention.js';
 
 const deferralAmong = (members) =>
-  new Deferral({ trustedMembers: Array.from({ length: members }) });
+  new JitteredDelay({ trustedMembers: Array.from({ length: members }) });
 const draw = (...values) => {
   const random = vi.spyOn(Math, 'random');
   for (const value of values) random.mockReturnValueOnce(value);

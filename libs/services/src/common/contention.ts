@@ -19,7 +19,7 @@ export function contentionDelayMs({ trustedMembers }: Cluster, attemptMs: number
  * Defers a write that all members find due at the same time. Most would wait for the write lock only to learn that
  * another member was faster. At a busy leader, leases expire behind that queue, which makes further writes due.
  */
-export class Deferral {
+export class JitteredDelay {
   private current:
     | { readonly work: number; readonly delayMs: number; readonly until: number }
     | undefined;

@@ -3,7 +3,7 @@ import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loop.js';
-import { Deferral } from '../common/contention.js';
+import { JitteredDelay } from '../common/contention.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { decideExpiry, type Observations } from './decide-expiry.js';
@@ -17,7 +17,7 @@ export class LeaseExpiry {
   /** A failed read leaves these unchanged, so an election does not prolong a lease. */
   private observations: Observations = new Map();
   private readonly expiries: { inc(): void };
-  private readonly deferral: Deferral;
+  private readonly delay: JitteredDelay;
 
   constructor(
     private readonly table: LeaseTable,
@@ -28,7 +28,7 @@ export class LeaseExpiry {
     metrics: ServiceMetrics,
     cluster: ClusterState,
   ) {
-    this.deferral = new Deferral(cluster);
+    this.delay = new JitteredDelay(cluster);
     this.expiries = metrics.counter({
       name: 'microcluster_leases_expired_total',
       help: 'Leases that this member has removed because their holder stopped renewing them.',
@@ -51,7 +51,7 @@ export class LeaseExpiry {
     const now = performance.now();
     const { observations, expired, nextReadMs } = decideExpiry(this.observations, rows, now);
     this.observations = observations;
-    const deferredMs = expired[0] ? this.deferral.remainingMs(expired[0].token, now) : 0;
+    const deferredMs = expired[0] ? this.delay.remainingMs(expired[0].token, now) : 0;
     if (deferredMs > 0) return Math.min(deferredMs, nextReadMs, POLL_INTERVAL_MS);
     await Promise.all(
       expired.map(async (row) => {

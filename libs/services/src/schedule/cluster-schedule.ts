@@ -112,9 +112,10 @@ export class ClusterSchedule {
     const isReset = await this.database.transaction(async () => {
       const { now, rows } = await this.table.read();
       const row = rows.find((candidate) => candidate.name === name);
-      if (row === undefined || Math.max(row.mark, ...row.periods.flat()) <= now) return false;
+      if (row === undefined || Math.max(row.lastClaimedTime, ...row.periods.flat()) <= now)
+        return false;
       await this.table.storePeriods(name, periodsUntil(row.periods, now));
-      return this.table.rewind(name, row.mark, Math.min(row.mark, now));
+      return this.table.rewind(name, row.lastClaimedTime, Math.min(row.lastClaimedTime, now));
     });
     this.bus.emit(SCHEDULE_CHANGED);
     return isReset;
@@ -140,7 +141,7 @@ export class ClusterSchedule {
     const job = this.jobs.byName.get(name);
     const [last = null] = await this.table.runs(name, 1);
     const periods = row?.periods ?? [];
-    const waitsUntil = Math.max(row?.mark ?? now, endOfPeriodAt(periods, now) ?? now);
+    const waitsUntil = Math.max(row?.lastClaimedTime ?? now, endOfPeriodAt(periods, now) ?? now);
     let state: ScheduledJobInfo['state'] = row?.paused === true ? 'paused' : 'active';
     if (job?.isDisabled !== false) state = job === undefined ? 'unknown' : 'disabled';
     const next =

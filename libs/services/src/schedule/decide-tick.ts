@@ -7,7 +7,7 @@ const MAX_COUNTED = 1_000;
 export interface TickFacts {
   readonly timetable: Timetable;
   /** All planned times up to this one have been dealt with. */
-  readonly mark: number;
+  readonly lastClaimedTime: number;
   readonly now: number;
   /** If no due time is earlier than this, all of them are run. Otherwise only the latest one can be. */
   readonly catchUpFrom: number;
@@ -35,12 +35,12 @@ export type TickDecision =
 
 export function decideTick({
   timetable,
-  mark,
+  lastClaimedTime,
   now,
   catchUpFrom,
   maxLateMs,
 }: TickFacts): TickDecision {
-  const first = timetable.next(mark);
+  const first = timetable.next(lastClaimedTime);
   if (first > now) return { kind: 'wait', until: first };
   const canCatchUp = first >= Math.max(catchUpFrom, now - maxLateMs);
   const time = canCatchUp ? first : latestTime(timetable, first, now);

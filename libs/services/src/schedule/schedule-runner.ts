@@ -45,7 +45,7 @@ export class ScheduleRunner {
   /** Claims a planned time and starts its run, unless another member is faster. The history changes in the same commit. */
   async claim(
     job: ScheduledJob,
-    { mark, periods }: ScheduleRow,
+    { lastClaimedTime, periods }: ScheduleRow,
     { time, shouldRun, missed }: TickDecision & { kind: 'claim' },
   ): Promise<void> {
     const { name } = job;
@@ -55,7 +55,7 @@ export class ScheduleRunner {
       'schedule',
       this.settings.leaseTtlMs,
       async (insertLease) => {
-        isClaimed = await this.table.advance(name, mark, time);
+        isClaimed = await this.table.advance(name, lastClaimedTime, time);
         if (!isClaimed) return;
         await this.table.storePeriods(
           name,

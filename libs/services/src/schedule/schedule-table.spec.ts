@@ -9,7 +9,7 @@ import { createPeriods, createSchedules, ScheduleTable } from './schedule-table.
 const HOUR_MS = 3_600_000;
 
 /** Starts with the job `tick`, whose last claimed time is `mark`. */
-async function start(mark = 0) {
+async function start(lastClaimedTime = 0) {
   const feature = MicroclusterModule.forFeature({
     name: 'schedule',
     migrations: [createSchedules, createPeriods],
@@ -18,11 +18,11 @@ async function start(mark = 0) {
     imports: [LeasesModule, feature],
     providers: [ScheduleTable],
   });
-  await sql(`INSERT INTO cluster_schedules VALUES ('tick', 'every 1 ms', ?, 0)`, [mark]);
+  await sql(`INSERT INTO cluster_schedules VALUES ('tick', 'every 1 ms', ?, 0)`, [lastClaimedTime]);
   const table = get(ScheduleTable);
   return {
     table,
-    currentMark: async () => (await table.read()).rows[0].mark,
+    claimedTime: async () => (await table.read()).rows[0].lastClaimedTime,
     outcomes: async () => (await table.runs('tick', 10)).map(({ outcome }) => outcome).toReversed(),
     expire: (lease) => sql('DELETE FROM cluster_leases WHERE token = ?', [lease]),
     /** @returns the run's lease */
@@ -41,29 +41,29 @@ async function start(mark = 0) {
 }
 
 it('claims a time only from the current mark, once it is due, and unless the job is paused', async () => {
-  const { table, currentMark } = await start();
+  const { table, claimedTime } = await start();
   expect(await table.advance('tick', 0, 10)).toBe(true);
   expect(await table.advance('tick', 0, 20)).toBe(false);
   expect(await table.advance('tick', 10, Date.now() + HOUR_MS)).toBe(false);
   await table.pause('tick');
   expect(await table.advance('tick', 10, 20)).toBe(false);
-  expect(await currentMark()).toBe(10);
+  expect(await claimedTime()).toBe(10);
 });
 
 it('does not move a mark back after the clock has gone back', async () => {
-  const mark = Date.now() + HOUR_MS;
-  const { table, currentMark } = await start(mark);
+  const lastClaimedTime = Date.now() + HOUR_MS;
+  const { table, claimedTime } = await start(lastClaimedTime);
   await table.register('tick', 'every 2 ms');
   await table.pause('tick');
   await table.resume('tick');
-  expect(await currentMark()).toBe(mark);
+  expect(await claimedTime()).toBe(lastClaimedTime);
 });
 
 it('skips no due time for a command that changes nothing', async () => {
-  const { table, currentMark } = await start();
+  const { table, claimedTime } = await start();
   await table.register('tick', 'every 1 ms');
   await table.resume('tick');
-  expect(await currentMark()).toBe(0);
+  expect(await claimedTime()).toBe(0);
 });
 
 it('interrupts only the run that has lost its lease, which then cannot store an outcome', async () => {

@@ -27,7 +27,7 @@ export interface RunInfo {
 export interface ScheduleRow {
   readonly name: string;
   readonly expression: string;
-  readonly mark: number;
+  readonly lastClaimedTime: number;
   /** The planned times that have started. */
   readonly periods: readonly Period[];
   readonly paused: boolean;
@@ -123,10 +123,10 @@ export class ScheduleTable {
     );
     return {
       now: Number(row?.now),
-      rows: rows.map(([name, expression, mark, paused, lastMember, periods]) => ({
+      rows: rows.map(([name, expression, lastClaimedTime, paused, lastMember, periods]) => ({
         name,
         expression,
-        mark,
+        lastClaimedTime,
         periods,
         paused: paused === 1,
         lastMember,

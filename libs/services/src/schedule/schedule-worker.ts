@@ -7,7 +7,7 @@ import {
   POLL_INTERVAL_MS,
   type BackgroundLoop,
 } from '../common/background-loop.js';
-import { Deferral } from '../common/contention.js';
+import { JitteredDelay } from '../common/contention.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { decideTick } from './decide-tick.js';
@@ -30,9 +30,12 @@ export class ScheduleWorker {
   private readonly loop: BackgroundLoop;
   private readonly registered = new Set<string>();
   /** For each job, the mark that this member is waiting for another member to advance. */
-  private readonly watched = new Map<string, { readonly mark: number; readonly since: number }>();
-  private readonly deferredClaims = new Map<string, Deferral>();
-  private readonly deferredAbandoned: Deferral;
+  private readonly watched = new Map<
+    string,
+    { readonly lastClaimedTime: number; readonly since: number }
+  >();
+  private readonly deferredClaims = new Map<string, JitteredDelay>();
+  private readonly deferredAbandoned: JitteredDelay;
   /** On the monotonic clock. */
   private startedAt = 0;
 
@@ -46,7 +49,7 @@ export class ScheduleWorker {
     bus: ClusterBus,
     leases: LeaseNotices,
   ) {
-    this.deferredAbandoned = new Deferral(cluster);
+    this.deferredAbandoned = new JitteredDelay(cluster);
     this.loop = loops.create(() => this.step());
     bus.on(SCHEDULE_CHANGED, () => this.loop.wake());
     leases.onEnded(({ reason }) => reason !== 'released' && this.loop.wake());
@@ -99,13 +102,16 @@ export class ScheduleWorker {
       if (row?.expression !== timetable.expression)
         await this.table.register(name, timetable.expression);
       this.registered.add(name);
-      this.warnAboutTimes(job, row?.expression === timetable.expression ? row.mark : now);
+      this.warnAboutTimes(
+        job,
+        row?.expression === timetable.expression ? row.lastClaimedTime : now,
+      );
       return 0;
     }
     if (row.paused) return Infinity;
-    const rewound = rewoundMark(row.periods, row.mark, now);
+    const rewound = rewoundMark(row.periods, row.lastClaimedTime, now);
     if (rewound !== undefined) {
-      if (await this.table.rewind(name, row.mark, rewound))
+      if (await this.table.rewind(name, row.lastClaimedTime, rewound))
         this.logger.warn(
           `The scheduled job "${name}" continues from an earlier time, because the clock has gone back`,
         );
@@ -115,7 +121,7 @@ export class ScheduleWorker {
     const catchUpFrom = Math.ceil(now - (job.overlap ? Math.min(CATCH_UP_MS, activeMs) : 0));
     const decision = decideTick({
       timetable: withoutPeriods(timetable, row.periods),
-      mark: row.mark,
+      lastClaimedTime: row.lastClaimedTime,
       now,
       catchUpFrom,
       maxLateMs,
@@ -133,22 +139,25 @@ export class ScheduleWorker {
   /** The member that has run a job last claims its next time first. The others follow only if it does not. */
   private untilTurnMs(row: ScheduleRow, readAt: number, dueInMs: number): number {
     if (this.hasRunLast(row)) return dueInMs;
-    const deferral = this.deferredClaims.get(row.name) ?? new Deferral(this.cluster);
-    this.deferredClaims.set(row.name, deferral);
-    return deferral.remainingMs(row.mark, readAt, dueInMs);
+    const delay = this.deferredClaims.get(row.name) ?? new JitteredDelay(this.cluster);
+    this.deferredClaims.set(row.name, delay);
+    return delay.remainingMs(row.lastClaimedTime, readAt, dueInMs);
   }
 
   private hasRunLast({ lastMember }: ScheduleRow): boolean {
     return lastMember === this.cluster.name;
   }
 
-  private warnAboutTimes({ name, timetable, needsZone }: ScheduledJob, mark: number): void {
+  private warnAboutTimes(
+    { name, timetable, needsZone }: ScheduledJob,
+    lastClaimedTime: number,
+  ): void {
     const job = `The scheduled job "${name}"`;
-    if (timetable.next(mark) === Infinity) {
+    if (timetable.next(lastClaimedTime) === Infinity) {
       this.logger.warn(
         `${job} will never run, because "${timetable.expression}" has no future time. Correct the schedule, or set disabled: true in @Cron()`,
       );
-    } else if (needsZone(mark)) {
+    } else if (needsZone(lastClaimedTime)) {
       this.logger.warn(
         `${job} runs in UTC, whereas Nest would use this member's time zone. Set timeZone in @Cron()`,
       );
@@ -156,10 +165,10 @@ export class ScheduleWorker {
   }
 
   /** If the mark stays where it is, no other member is running, and the planned times were missed in an outage. */
-  private remainingYieldMs({ name, mark }: ScheduleRow, uptimeMs: number): number {
+  private remainingYieldMs({ name, lastClaimedTime }: ScheduleRow, uptimeMs: number): number {
     const known = this.watched.get(name);
-    const since = known?.mark === mark ? known.since : uptimeMs;
-    this.watched.set(name, { mark, since });
+    const since = known?.lastClaimedTime === lastClaimedTime ? known.since : uptimeMs;
+    this.watched.set(name, { lastClaimedTime, since });
     return since + YIELD_MS - uptimeMs;
   }
 }

@@ -265,7 +265,11 @@ describe('@OncePerCluster', () => {
     await sql(`INSERT INTO cluster_schedules VALUES ('Jobs.tick', ?, 0, 0)`, [YEARLY]);
     const job = get(ScheduledJobs).byName.get('Jobs.tick');
     const claim = () =>
-      get(ScheduleRunner).claim(job, { mark: 0, periods: [] }, { time: 1, shouldRun: true });
+      get(ScheduleRunner).claim(
+        job,
+        { lastClaimedTime: 0, periods: [] },
+        { time: 1, shouldRun: true },
+      );
     await Promise.all([claim(), claim()]);
     expect(await history()).toHaveLength(1);
   });

@@ -17,20 +17,20 @@ const timetable = intervalTimetable(MINUTE);
 
 /** Runs a job every minute. Each phase lasts some minutes, with a clock that is off by `offset`. */
 function simulate(phases: readonly (readonly [offset: number, minutes: number])[]) {
-  let [mark, real] = [START, START];
+  let [lastClaimedTime, real] = [START, START];
   let periods: readonly Period[] = [];
   const starts = phases.map(([offset, minutes]) => {
     const started: number[] = [];
     for (let minute = 0; minute < minutes; minute += 1) {
       const now = (real += MINUTE) + offset;
-      mark = rewoundMark(periods, mark, now) ?? mark;
-      const facts = { mark, now, catchUpFrom: now, maxLateMs: 5 * MINUTE };
+      lastClaimedTime = rewoundMark(periods, lastClaimedTime, now) ?? lastClaimedTime;
+      const facts = { lastClaimedTime, now, catchUpFrom: now, maxLateMs: 5 * MINUTE };
       const decision = decideTick({ ...facts, timetable: withoutPeriods(timetable, periods) });
       if (decision.kind === 'wait') continue;
-      mark = decision.time;
+      lastClaimedTime = decision.time;
       if (!decision.shouldRun) continue;
-      periods = withStart(periods, timetable, mark);
-      started.push(mark);
+      periods = withStart(periods, timetable, lastClaimedTime);
+      started.push(lastClaimedTime);
     }
     return started;
   });

@@ -41,12 +41,12 @@ export function withStart(
  */
 export function rewoundMark(
   periods: readonly Period[],
-  mark: number,
+  lastClaimedTime: number,
   now: number,
 ): number | undefined {
   const ends = periods.filter(([first]) => first <= now).map(([, last]) => last);
   const rewound = ends.length === 0 ? now : Math.max(...ends);
-  return mark > Math.max(now, rewound) + CLOCK_TOLERANCE_MS ? rewound : undefined;
+  return lastClaimedTime > Math.max(now, rewound) + CLOCK_TOLERANCE_MS ? rewound : undefined;
 }
 
 /** The last time of the period that contains `time`. */

@@ -111,7 +111,7 @@ describe('planned times', () => {
 describe('decideTick', () => {
   const facts = {
     timetable: intervalTimetable(1_000),
-    mark: 10_000,
+    lastClaimedTime: 10_000,
     catchUpFrom: 0,
     maxLateMs: 300_000,
   };
@@ -162,22 +162,22 @@ describe('decideTick', () => {
     });
     fc.assert(
       fc.property(fc.integer({ min: 300, max: 7_000 }), fc.array(step), (intervalMs, steps) => {
-        let [mark, now, accounted] = [0, 0, 0];
+        let [lastClaimedTime, now, accounted] = [0, 0, 0];
         for (const { jumpMs, catchUpMs } of steps) {
           now += jumpMs;
           const decision = decideTick({
             timetable: intervalTimetable(intervalMs),
-            mark,
+            lastClaimedTime,
             now,
             catchUpFrom: now - catchUpMs,
             maxLateMs: 2_000,
           });
           if (decision.kind === 'wait') continue;
-          expect(decision.time > mark && decision.time <= now).toBe(true);
+          expect(decision.time > lastClaimedTime && decision.time <= now).toBe(true);
           expect(decision.shouldRun).toBe(now - decision.time <= 2_000);
           accounted += Number(decision.shouldRun) + (decision.missed?.count ?? 0);
-          mark = decision.time;
-          expect(accounted).toBe(mark / intervalMs);
+          lastClaimedTime = decision.time;
+          expect(accounted).toBe(lastClaimedTime / intervalMs);
         }
       }),
     );

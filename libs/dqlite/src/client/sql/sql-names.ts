@@ -6,7 +6,7 @@ export function quoteAlways(name: string): string {
 }
 
 /** Quotes a column in backticks. SQLite rejects an unknown one, but would read it as a string in double quotes. */
-export function strictName(name: string): string {
+export function quoteWithBackticks(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``;
 }
 

@@ -7,7 +7,7 @@
  * result column.
  */
 import { splitAtCommas } from '../../client/sql/sql-lists.js';
-import { quoteAlways, strictName } from '../../client/sql/sql-names.js';
+import { quoteAlways, quoteWithBackticks } from '../../client/sql/sql-names.js';
 import { isPunctuation, isWord, tokens } from '../../client/sql/sql-tokens.js';
 import { isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
@@ -163,5 +163,5 @@ function rewriteReturning(sql: string, columns: readonly string[]): string {
 
 /** SQLite would read a dropped column in double quotes as a string. */
 function asExpression(column: string): string {
-  return `+${strictName(column)} AS ${quoteAlways(column)}`;
+  return `+${quoteWithBackticks(column)} AS ${quoteAlways(column)}`;
 }

@@ -5,8 +5,8 @@ import { DqliteError } from '../../errors/index.js';
 import { parseHostAndPort } from '../../native/socket-address.js';
 import type { TlsIdentity } from '../../node-host.js';
 import { Connections } from './connections.js';
-import { openEngineForPeer } from './engine-port.js';
-import type { GatedNode } from './inbound-gate.js';
+import { connectAsPeer } from './node-port.js';
+import type { GatedNode } from './inbound-connections.js';
 import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
 
 const SOCKET_OPTIONS = {
@@ -38,7 +38,7 @@ export class NodeListener {
         return;
       }
       try {
-        this.connections.join(undefined, socket, openEngineForPeer(bindAddress()));
+        this.connections.join(undefined, socket, connectAsPeer(bindAddress()));
       } catch {
         socket.destroy();
       }

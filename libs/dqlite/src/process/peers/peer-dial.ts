@@ -12,7 +12,7 @@ import {
 } from '../../transport/dial.js';
 import { routeTo } from '../../transport/route.js';
 import { LEADER_POLL_ALPN, readLeaderPollResponse } from './leader-poll.js';
-import type { PeerDial } from '../compat/peer-connection.js';
+import type { PeerDial } from '../raft-workarounds/peer-connection.js';
 import type { Trust } from './trust.js';
 
 /** Called for each dial, because the trust list changes while a node runs. */

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/dial.js';
 import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { PeerDialer } from './peer-dialer.js';
-import { grantedVote, preamble } from '../compat/raft-messages.js';
+import { grantedVote, preamble } from '../raft-workarounds/raft-messages.js';
 
 const SELF = preamble({ id: 7n, address: '127.0.0.1:9001' });
 const [APPEND_ENTRIES, INSTALL_SNAPSHOT] = [1n, 5n];

@@ -6,10 +6,10 @@ import { anySignal } from '../../any-signal.js';
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { socketFromDescriptor } from '../../compat/node/sockets.js';
-import { greet } from '../compat/greeting.js';
-import type { PeerDial } from '../compat/peer-connection.js';
-import { PeerLink } from '../compat/peer-link.js';
-import type { RaftPeer } from '../compat/raft-messages.js';
+import { greet } from '../raft-workarounds/greeting.js';
+import type { PeerDial } from '../raft-workarounds/peer-connection.js';
+import { PeerLink } from '../raft-workarounds/peer-link.js';
+import type { RaftPeer } from '../raft-workarounds/raft-messages.js';
 
 /** The same as libdqlite's dial timeout. */
 const DIAL_MS = 5_000;

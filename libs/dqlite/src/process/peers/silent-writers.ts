@@ -65,8 +65,8 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolea
     setImmediate(() => {
       if (activity !== seen || engine.destroyed) return;
       // The engine is paused when the client does not read its response.
-      const isEngineWorking = outstanding.length > 0 && !engine.isPaused();
-      if (isEngineWorking) restartTimer();
+      const isNodeWorking = outstanding.length > 0 && !engine.isPaused();
+      if (isNodeWorking) restartTimer();
       else engine.destroy();
     });
   };

@@ -9,7 +9,7 @@
 import type { EntityMetadata } from 'typeorm';
 import { splitStatements } from '../../client/sql/split-statements.js';
 import { outsideParentheses } from '../../client/sql/sql-lists.js';
-import { foldName, quoteAlways, strictName } from '../../client/sql/sql-names.js';
+import { foldName, quoteAlways, quoteWithBackticks } from '../../client/sql/sql-names.js';
 import { isWord, type Token } from '../../client/sql/sql-tokens.js';
 import { following, is, isName, nameOf, parseSql, textOf } from '../../client/sql/sql-tree.js';
 import { type StatementHead, statementHead } from '../../client/sql/statement-head.js';
@@ -59,11 +59,13 @@ export function adjustWrite(built: string, entities: readonly EntityMetadata[]):
     if (token.start < scopeStart) continue;
     if (token === set) {
       // SQLite uses the last of several assignments to a column, so an explicit value wins.
-      const assignments = [...table.setOnUpdate].map((name) => ` ${strictName(name)} = ${NOW},`);
+      const assignments = [...table.setOnUpdate].map(
+        (name) => ` ${quoteWithBackticks(name)} = ${NOW},`,
+      );
       text += sql.slice(copied, token.end) + assignments.join('');
       copied = token.end;
     } else if (sql[token.start] === '"' && table.columns.has(token.text)) {
-      text += sql.slice(copied, token.start) + strictName(token.text);
+      text += sql.slice(copied, token.start) + quoteWithBackticks(token.text);
       copied = token.end;
     }
   }
@@ -74,7 +76,7 @@ export function adjustWrite(built: string, entities: readonly EntityMetadata[]):
 function returnJsonbAsText(sql: string, { jsonb }: EntityTable): string {
   if (jsonb.size === 0 || !/\bRETURNING\b/i.test(sql)) return sql;
   const asText = (column: string, alias = quoteAlways(column)): string =>
-    `json(${strictName(column)}) AS ${alias}`;
+    `json(${quoteWithBackticks(column)}) AS ${alias}`;
   const items = selectedItems(following(parseSql(sql), 'RETURNING'));
   return items.reduceRight((text, { expression, alias }) => {
     const replace = (item: string): string =>

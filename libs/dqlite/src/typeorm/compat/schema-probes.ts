@@ -10,7 +10,7 @@ import {
   type ParsedConstraint,
   type ParsedTable,
 } from '../../client/sql/create-table.js';
-import { strictName } from '../../client/sql/sql-names.js';
+import { quoteWithBackticks } from '../../client/sql/sql-names.js';
 import {
   flatten,
   is,
@@ -112,5 +112,5 @@ function quotedNames(list: Nodes): string[] {
 }
 
 function probe(names: readonly string[], from: string): string {
-  return `SELECT 1${from} WHERE 1 IN (${names.map(strictName).join(', ')}) LIMIT 0`;
+  return `SELECT 1${from} WHERE 1 IN (${names.map(quoteWithBackticks).join(', ')}) LIMIT 0`;
 }

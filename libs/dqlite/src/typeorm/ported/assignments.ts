@@ -1,6 +1,6 @@
 /** Converts the values that SQL expressions assign to columns, as in `increment()`, or rejects them. */
 import { isDeepStrictEqual } from 'node:util';
-import { strictName } from '../../client/sql/sql-names.js';
+import { quoteWithBackticks } from '../../client/sql/sql-names.js';
 import { contentsOf, type Nodes } from '../../client/sql/sql-tree.js';
 import { NOW } from '../column-types.js';
 import { defaultInUtc, holdsTime, localLiteralOf } from '../dialects/defaults.js';
@@ -146,7 +146,7 @@ export function addOmitted(omitted: Columns, insert: Nodes, editor: StatementEdi
     if (!type || !(missingKey || (origin && holdsTime(origin) && !isUtc()))) continue;
     const sql = origin?.entityMetadata.dataSource.driver.normalizeDefault(origin) ?? 'NULL';
     if (!missingKey && defaultInUtc(sql) === sql) continue;
-    added.set(strictName(name), keySql(column, defaultSql(type, sql, editor)));
+    added.set(quoteWithBackticks(name), keySql(column, defaultSql(type, sql, editor)));
   }
   if (added.size === 0) return;
   const [names, values] = [added.keys(), added.values()].map((it) => [...it].join(', '));

@@ -1,7 +1,7 @@
 /** Creates, lists, revokes and verifies API tokens. The database holds only their hashes. */
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
-import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import type { CoreTables } from '../../cluster/records/core-tables.js';
 import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/authorization/actor.js';
@@ -23,7 +23,7 @@ const LAST_USED_INTERVAL_MS = 3_600_000;
 const STATUS = 'status';
 
 export interface ApiTokensDeps {
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly store: Pick<CredentialStore, 'apiTokens'>;
   readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent' | 'announceTokens'>;
   readonly scopes: ScopeCatalog;

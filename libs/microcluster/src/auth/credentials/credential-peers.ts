@@ -1,6 +1,6 @@
 /** The requests that members send each other about credentials. None of them needs a quorum. */
 import { z } from 'zod';
-import { PeerTurns } from '../../cluster/peers/peer-turns.js';
+import { PeerRoundRobin } from '../../cluster/peers/peer-round-robin.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { revocationSchema, type Revocation } from '../../database/tables/credentials-tables.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -33,7 +33,7 @@ export class CredentialPeers {
   /** The management URLs that the current members last reported. */
   private urls: ReadonlyMap<string, string> = new Map();
   private redemptions = 0;
-  private readonly turns = new PeerTurns();
+  private readonly roundRobin = new PeerRoundRobin();
 
   constructor(private readonly peers: Pick<Peers, 'others' | 'callEach' | 'with'>) {}
 
@@ -48,11 +48,11 @@ export class CredentialPeers {
   /** Sends revocations to the next few members that have not confirmed them. Call it in each round without a quorum. */
   async spread(sessions: readonly Revocation[], signal: AbortSignal): Promise<void> {
     const options = { body: { sessions }, signal, timeoutMs: OPTIONAL_TIMEOUT_MS };
-    const members = this.turns.next(sessions.map(({ id }) => id).join(), this.peers.others());
+    const members = this.roundRobin.next(sessions.map(({ id }) => id).join(), this.peers.others());
     const replies = await this.peers.callEach(members, (client) =>
       client.request('POST', REVOCATIONS_PATH, options),
     );
-    for (const reply of replies) if ('answer' in reply) this.turns.complete(reply.member.name);
+    for (const reply of replies) if ('answer' in reply) this.roundRobin.complete(reply.member.name);
   }
 
   /** The sessions and the management URL of each other member; `undefined` for a member that does not respond. */

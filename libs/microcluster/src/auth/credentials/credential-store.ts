@@ -39,7 +39,7 @@ const FILE = new StateFile({
 
 export interface CredentialStoreDeps {
   readonly directory: string;
-  readonly life: Pick<DaemonState, 'name' | 'onTransition'>;
+  readonly lifecycle: Pick<DaemonState, 'name' | 'onTransition'>;
   /** Whether this member has a management server. Without one, it writes no file. */
   readonly isEnabled: boolean;
   readonly clock: Pick<ClusterClock, 'isObsolete'>;
@@ -66,8 +66,8 @@ export class CredentialStore {
     for (const entry of saved?.revocations ?? []) store.revocationsById.set(entry.id, entry);
     store.tokensByHash = byHash(saved?.api_tokens ?? []);
     store.written = store.serialized();
-    let previous = deps.life.name;
-    deps.life.onTransition(({ name }) => {
+    let previous = deps.lifecycle.name;
+    deps.lifecycle.onTransition(({ name }) => {
       if (previous === 'resetting') store.forget();
       previous = name;
     });
@@ -140,8 +140,8 @@ export class CredentialStore {
 
   private async write(): Promise<void> {
     const current = this.serialized();
-    const { directory, life, isEnabled } = this.deps;
-    if (current === this.written || !isEnabled || life.name === 'resetting') return;
+    const { directory, lifecycle, isEnabled } = this.deps;
+    if (current === this.written || !isEnabled || lifecycle.name === 'resetting') return;
     try {
       const contents = this.contents();
       const isEmpty = Object.values(contents).every((list) => list.length === 0);

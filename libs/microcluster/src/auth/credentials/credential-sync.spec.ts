@@ -65,10 +65,10 @@ describe('the state file', () => {
   });
 
   it('does not outlast a reset, even if it was being written', async () => {
-    const { store, life, directory } = await openMember();
+    const { store, lifecycle, directory } = await openMember();
     await store.update([live]);
-    life.transition({ type: 'reset' });
-    life.transition({ type: 'wiped' });
+    lifecycle.transition({ type: 'reset' });
+    lifecycle.transition({ type: 'wiped' });
     await vi.waitFor(async () => expect(await readdir(directory)).toEqual([]), 10_000);
     expect(store.revocations.size).toBe(0);
   });

@@ -5,7 +5,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
-import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import type { CoreTables } from '../../cluster/records/core-tables.js';
 import type { Revocation } from '../../database/tables/credentials-tables.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { CredentialPeers } from './credential-peers.js';
@@ -18,9 +18,9 @@ const DATABASE_TIMEOUT_MS = 5_000;
 
 export interface CredentialSyncDeps {
   readonly store: CredentialStore;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly peers: Pick<CredentialPeers, 'notify' | 'spread'>;
-  readonly life: Pick<DaemonState, 'onTransition'>;
+  readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   /** Whether this member has a management server. Without one, nothing runs in the background. */
   readonly isEnabled: boolean;
 }
@@ -35,7 +35,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private wasRead = false;
 
   constructor(private readonly deps: CredentialSyncDeps) {
-    deps.life.onTransition(({ name }) => {
+    deps.lifecycle.onTransition(({ name }) => {
       if (name === 'ready' && deps.isEnabled && !this.loop.isRunning) this.loop.wake();
       if (name === 'stopping') void this.stop();
     });

@@ -13,7 +13,7 @@ import { SerialQueue } from '../../async/serial-queue.js';
 import { ApiTokens } from './api-tokens.js';
 import { CredentialStore } from './credential-store.js';
 import { CredentialSync } from './credential-sync.js';
-import { HandOvers } from './hand-overs.js';
+import { SessionTransfers } from './session-transfers.js';
 import { Sessions } from './sessions.js';
 
 export async function openMember({ isEnabled = true } = {}) {
@@ -32,7 +32,7 @@ export async function openMember({ isEnabled = true } = {}) {
     },
   };
   const logger = { log: vi.fn<() => void>(), warn: vi.fn<() => void>() };
-  const life = new DaemonState(logger);
+  const lifecycle = new DaemonState(logger);
   const pair = await generateKeyPair({ commonName: 'n1' });
   const identity = new MemberIdentity({ name: 'n1', address: '', server: pair, cluster: pair });
   const peers = {
@@ -40,10 +40,10 @@ export async function openMember({ isEnabled = true } = {}) {
     spread: vi.fn<() => Promise<void>>(async () => undefined),
   };
   const clock = new ClusterClock();
-  const reopen = () => CredentialStore.open({ directory, life, clock, isEnabled, logger });
+  const reopen = () => CredentialStore.open({ directory, lifecycle, clock, isEnabled, logger });
   const store = await reopen();
-  const sync = new CredentialSync({ store, records, peers, life, isEnabled });
-  const sessions = new Sessions({ identity, trust: { byName: () => undefined }, life, store });
+  const sync = new CredentialSync({ store, records, peers, lifecycle, isEnabled });
+  const sessions = new Sessions({ identity, trust: { byName: () => undefined }, lifecycle, store });
   onTestFinished(async () => {
     await sync.beforeApplicationShutdown();
     await connection.run(close);
@@ -54,13 +54,13 @@ export async function openMember({ isEnabled = true } = {}) {
     database,
     table: tables.credentials,
     logger,
-    life,
+    lifecycle,
     peers,
     store,
     reopen,
     sync,
     sessions,
-    handOvers: new HandOvers({ sessions, store, peers }),
+    sessionTransfers: new SessionTransfers({ sessions, store, peers }),
     apiTokens: new ApiTokens({ records, store, sync, scopes: new ScopeCatalog(), identity, clock }),
   };
 }

@@ -29,10 +29,10 @@ it('gives the same error for every forged session, whatever it claims', async ()
 });
 
 it('rejects a hand-over code after ten minutes, and shows the clock', async () => {
-  const { sessions, handOvers } = await openMember();
+  const { sessions, sessionTransfers } = await openMember();
   const { claims } = await sessions.issue(GRANT);
   const old = { ...claims, signed_at: Date.now() - 600_000, target: 'n1', nonce: '1' };
-  await expect(handOvers.redeem(sessions.sign(HAND_OVER_FORMAT, old))).rejects.toThrow(
+  await expect(sessionTransfers.redeem(sessions.sign(HAND_OVER_FORMAT, old))).rejects.toThrow(
     /link expired at .* \(the clock of "n1" shows/,
   );
 });

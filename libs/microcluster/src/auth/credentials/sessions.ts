@@ -26,7 +26,7 @@ const FINGERPRINT_LENGTH = 32;
 export interface SessionsDeps {
   readonly identity: Pick<MemberIdentity, 'name' | 'server' | 'cluster' | 'hasCluster'>;
   readonly trust: Pick<TrustStore, 'byName'>;
-  readonly life: Pick<DaemonState, 'name'>;
+  readonly lifecycle: Pick<DaemonState, 'name'>;
   readonly store: Pick<CredentialStore, 'sessions' | 'revocations' | 'putSession'>;
 }
 
@@ -131,8 +131,8 @@ export class Sessions {
 
   /** An uninitialized daemon may already have the certificate with which it will bootstrap. */
   private get cluster(): string | null {
-    const { identity, life } = this.deps;
-    const isMember = identity.hasCluster && life.name !== 'not-initialised';
+    const { identity, lifecycle } = this.deps;
+    const isMember = identity.hasCluster && lifecycle.name !== 'not-initialised';
     return isMember ? this.clusterId(identity.cluster.certificate) : null;
   }
 

@@ -2,10 +2,10 @@
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
+import type { CoreUpgrade } from '../../http/core-router/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
-import { Pacer } from '../../async/pacer.js';
+import { ConcurrencyLimiter } from '../../async/concurrency-limiter.js';
 import type { Peers } from '../peers/peers.js';
 import { DropLog } from './drop-log.js';
 import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';
@@ -14,7 +14,7 @@ import { OutboundLink, type LinkState, type SendOutcome } from './outbound-link.
 export interface BusTransportDeps {
   readonly trust: Pick<TrustStore, 'onChange'>;
   readonly peers: Pick<Peers, 'others' | 'connect'>;
-  readonly life: Pick<DaemonState, 'onTransition'>;
+  readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   readonly logger: Pick<EventLogger, 'warn'>;
 }
 
@@ -23,7 +23,7 @@ export class BusTransport implements OnApplicationShutdown {
   readonly totals = { sent: 0, dropped: 0, received: 0, gaps: 0 };
   private readonly outbound = new Map<string, OutboundLink>();
   private readonly closing = new Set<Promise<void>>();
-  private readonly pacer = new Pacer({ concurrency: 4, slowMs: 3_000 });
+  private readonly limiter = new ConcurrencyLimiter({ concurrency: 4, slowMs: 3_000 });
   private readonly inbound: InboundLinks;
   private readonly drops: DropLog;
   private receiver: InboundLinksDeps | undefined;
@@ -43,7 +43,7 @@ export class BusTransport implements OnApplicationShutdown {
       },
     });
     deps.trust.onChange(() => this.followTrust());
-    deps.life.onTransition(({ name }) => {
+    deps.lifecycle.onTransition(({ name }) => {
       // A stopping member stays connected, so that it can still announce what it releases.
       if (name !== 'stopping') this.isMember = name === 'ready';
       this.followTrust();
@@ -131,7 +131,7 @@ export class BusTransport implements OnApplicationShutdown {
         address,
         connect: (signal) => peers.connect(address, signal),
         members: () => peers.others().length + 1,
-        pacer: this.pacer,
+        limiter: this.limiter,
       });
       this.outbound.set(name, link);
     }

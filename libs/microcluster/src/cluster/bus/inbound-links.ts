@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { RequestPeer } from '../../http/access/request-context.js';
-import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
+import type { CoreUpgrade } from '../../http/core-router/core-upgrades.js';
 import {
   decodeFrame,
   MAX_FRAME_BYTES,

@@ -9,7 +9,7 @@ import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
-import type { Pacer } from '../../async/pacer.js';
+import type { ConcurrencyLimiter } from '../../async/concurrency-limiter.js';
 import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 
@@ -41,7 +41,7 @@ export interface OutboundLinkDeps {
   /** The size of the cluster. Default: a small one. */
   readonly members?: () => number;
   /** Shared by all links, because the first message to all members would begin all their handshakes at once. */
-  readonly pacer?: Pick<Pacer, 'run'>;
+  readonly limiter?: Pick<ConcurrencyLimiter, 'run'>;
   /** Default: {@link PING_INTERVAL_MS}. */
   readonly pingIntervalMs?: number;
 }
@@ -144,8 +144,8 @@ export class OutboundLink {
         continue;
       }
       // Attempts to reach a member that is offline must not delay the other links.
-      const pacer = this.state === 'connecting' ? this.deps.pacer : undefined;
-      const opened = await (pacer?.run(() => this.open()) ?? this.open());
+      const limiter = this.state === 'connecting' ? this.deps.limiter : undefined;
+      const opened = await (limiter?.run(() => this.open()) ?? this.open());
       if (typeof opened === 'string') {
         this.state = opened;
         retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);

@@ -12,7 +12,7 @@ import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { PeerTurns } from '../peers/peer-turns.js';
+import { PeerRoundRobin } from '../peers/peer-round-robin.js';
 import type { Peers } from '../peers/peers.js';
 import { wireOf } from './check-key-pair.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
@@ -38,7 +38,7 @@ type Presented = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable
  * all members present the new certificate, the previous one is forgotten.
  */
 export class CertificateCatchUp {
-  private readonly turns = new PeerTurns();
+  private readonly roundRobin = new PeerRoundRobin();
   private readonly warnedAbout = new Set<string>();
 
   constructor(private readonly deps: CatchUpDeps) {}
@@ -48,14 +48,14 @@ export class CertificateCatchUp {
     const { identity, peers } = this.deps;
     await this.deliverAdditional(signal);
     if (!identity.hasCluster || identity.previousCertificates.length === 0) {
-      return this.turns.reset();
+      return this.roundRobin.reset();
     }
     const current = fingerprintOf(identity.cluster.certificate);
-    const members = this.turns.next(identity.cluster, peers.others());
+    const members = this.roundRobin.next(identity.cluster, peers.others());
     // This is a round after the last visit, so connections that were opened during the rotation have settled.
     if (members.length === 0) await this.deps.local.forgetPrevious(current);
     const visit = async (member: TrustedMember): Promise<void> => {
-      if ((await this.visit(member, signal)) === 'current') this.turns.complete(member.name);
+      if ((await this.visit(member, signal)) === 'current') this.roundRobin.complete(member.name);
     };
     await Promise.all(members.map(visit));
   }

@@ -14,7 +14,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import { ANNOUNCEMENT_TIMEOUT_MS, firstRejection, requireMajority } from './announcement.js';
 import { checkNewKeyPair } from './check-key-pair.js';
 import { writePendingIdentity } from './pending-identity.js';
@@ -30,7 +30,7 @@ export interface IdentityRotationDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly peers: Peers;
-  readonly records: ClusterRecords;
+  readonly records: CoreTables;
   readonly failpoints: Failpoints;
   readonly logger: EventLogger;
   /** Makes the database process dial with the identity's current certificate. */

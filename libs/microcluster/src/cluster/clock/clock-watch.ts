@@ -5,7 +5,7 @@ import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { NodeInfo } from '@microcluster/dqlite';
-import type { EngineRound, OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { RuntimeRound, DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
@@ -29,10 +29,13 @@ export interface ClockWatchDeps {
   readonly clock: ClusterClock;
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly peers: Pick<Peers, 'others' | 'readClock'>;
-  readonly life: { onTransition(listener: (state: { readonly name: string }) => void): void };
+  readonly lifecycle: { onTransition(listener: (state: { readonly name: string }) => void): void };
   readonly runtime: {
-    readonly opened: Pick<OpenEngine, 'knownLeader' | 'layout' | 'members' | 'transferLeadership'>;
-    onRound(listener: (round: EngineRound) => Promise<void>): void;
+    readonly opened: Pick<
+      DatabaseRuntime,
+      'knownLeader' | 'layout' | 'members' | 'transferLeadership'
+    >;
+    onRound(listener: (round: RuntimeRound) => Promise<void>): void;
   };
   /** The timeout of each request, in milliseconds. */
   readonly probeMs: number;
@@ -60,7 +63,7 @@ export class ClockWatch {
     deps.runtime.onRound(async ({ members }) => {
       this.nodes = members;
     });
-    deps.life.onTransition(({ name }) => {
+    deps.lifecycle.onTransition(({ name }) => {
       this.isActive = name === 'ready';
       if (name === 'stopping') void this.loop.stop();
     });

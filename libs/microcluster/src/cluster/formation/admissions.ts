@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateTokenSecret } from '../../protocol/join-token.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { ClusterClock } from '../clock/cluster-clock.js';
-import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import type { CoreTables, Tables } from '../records/core-tables.js';
 import type { Reaper } from '../removal/reaper.js';
 import { canJoinOnline } from '../upgrade/plan-upgrade.js';
 import { decideRefusal, isSameName, type Roster } from './decide-admission.js';
@@ -21,7 +21,7 @@ const INVITATION_MS = 30_000;
 const READ_TIMEOUT_MS = 3_000;
 
 export interface AdmissionsDeps {
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly reaper: Pick<Reaper, 'reportAbandoned'>;
   readonly clock: Pick<ClusterClock, 'now'>;
   /** Encodes the join token that has this secret. @throws if this member cannot have peers */

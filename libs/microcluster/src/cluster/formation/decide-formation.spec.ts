@@ -174,8 +174,8 @@ describe('a founder that receives a hello', () => {
     const blank = { machine: 'm' };
     expect(standingOf('not-initialised', blank, false).kind).toBe('blank');
     expect(standingOf('not-initialised', { ...blank, cluster: 'A' }, true).kind).toBe('former');
-    for (const life of ['starting', 'ready', 'waiting', 'resetting', 'stopping'] as const) {
-      expect(standingOf(life, blank, false).kind).toBe('busy');
+    for (const lifecycle of ['starting', 'ready', 'waiting', 'resetting', 'stopping'] as const) {
+      expect(standingOf(lifecycle, blank, false).kind).toBe('busy');
     }
   });
 });

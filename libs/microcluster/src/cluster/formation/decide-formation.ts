@@ -1,6 +1,6 @@
 /** Decides whether a machine bootstraps, joins or waits, and what it promises. Pure. DESIGN.md has the safety argument. */
 import type { Founder } from '../../settings/formation-settings.js';
-import type { LifeCycleState } from '../member/life-cycle.js';
+import type { LifecycleState } from '../member/lifecycle.js';
 import type { Answer, Contact, Hello, Profile, Standing } from './messages.js';
 
 /** What a machine remembers about formation. It survives a removal and a rollback, but not the loss of the disk. */
@@ -57,16 +57,16 @@ export type Step =
   | { readonly kind: 'wait'; readonly obstacles: readonly Obstacle[] };
 
 export function standingOf(
-  life: LifeCycleState['name'],
+  lifecycle: LifecycleState['name'],
   { cluster, promisedTo }: FormationRecord,
   joinOnly: boolean,
 ): Standing {
-  if (life === 'not-initialised') {
+  if (lifecycle === 'not-initialised') {
     if (cluster !== undefined) return { kind: 'former', cluster };
     return joinOnly ? { kind: 'join-only' } : { kind: 'blank', promisedTo };
   }
   // A new member admits no other machine until its record names the cluster.
-  const isMember = (life === 'ready' || life === 'waiting') && cluster !== undefined;
+  const isMember = (lifecycle === 'ready' || lifecycle === 'waiting') && cluster !== undefined;
   return isMember ? { kind: 'member', cluster } : { kind: 'busy' };
 }
 

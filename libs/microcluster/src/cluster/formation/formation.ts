@@ -22,10 +22,10 @@ import type { Membership } from '../join/membership.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import type { Reaper } from '../removal/reaper.js';
-import { holdsMember } from '../start/holds-member.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
+import { hasMemberData } from '../start/is-initialized.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { Admissions } from './admissions.js';
 import { answerSealedHello } from './answer-hello.js';
 import { decideStep, withPromise, type FounderContact, type Step } from './decide-formation.js';
@@ -49,11 +49,11 @@ export interface FormationDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
-  readonly life: DaemonState;
+  readonly lifecycle: DaemonState;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
-  readonly schema: SchemaGate;
-  readonly records: ClusterRecords;
+  readonly schema: UpgradeCoordinator;
+  readonly records: CoreTables;
   readonly membership: Membership;
   readonly reaper: Reaper;
   readonly clock: ClusterClock;
@@ -95,7 +95,7 @@ export class Formation {
       version: args.version,
       witness: args.witness,
     });
-    const isMember = await holdsMember(state.databasePath);
+    const isMember = await hasMemberData(state.databasePath);
     if ('fault' in machine.secretFile && !isMember) {
       throw new InvalidValueError(machine.secretFile.fault);
     }
@@ -107,8 +107,8 @@ export class Formation {
 
   /** Starts the rounds, which end when the daemon stops. Call this once the daemon has started. */
   start(): void {
-    const { life } = this.deps;
-    life.onTransition(() => {
+    const { lifecycle } = this.deps;
+    lifecycle.onTransition(() => {
       this.transition.abort();
       this.transition = new AbortController();
     });
@@ -146,7 +146,7 @@ export class Formation {
   reset(): Promise<void> {
     return this.machine.update(() => {
       // A new identifier also voids the promises that other founders have made to this machine.
-      if (this.deps.life.name === 'not-initialised') return { machine: randomUUID() };
+      if (this.deps.lifecycle.name === 'not-initialised') return { machine: randomUUID() };
       const reason =
         'This machine is a member of a cluster, or is joining one; nothing was changed';
       throw new MicroclusterError('CONFLICT', { reason });
@@ -155,17 +155,18 @@ export class Formation {
 
   /** Runs `round` again and again while the daemon is in `state`. A round returns the pause that follows it. */
   private async repeat(state: DaemonState['name'], round: () => Promise<number>): Promise<void> {
-    const { daemon, life, args } = this.deps;
+    const { daemon, lifecycle, args } = this.deps;
     while (!daemon.signal.aborted) {
       let pauseMs = LONGEST_PAUSE_MS;
       let { signal } = this.transition;
-      if (life.name === state) {
+      if (lifecycle.name === state) {
         pauseMs = await round().catch((error: unknown) => {
-          if (life.name === state) args.logger.warn({ event: 'formation-round-failed', error });
+          if (lifecycle.name === state)
+            args.logger.warn({ event: 'formation-round-failed', error });
           return LONGEST_PAUSE_MS;
         });
         // A failed bootstrap or join returns to the same state, and must not cut its own pause short.
-        if (life.name === state) ({ signal } = this.transition);
+        if (lifecycle.name === state) ({ signal } = this.transition);
       }
       // The jitter keeps machines that start together from contacting a founder at the same moment.
       const jittered = pauseMs * (0.75 + Math.random() / 2);
@@ -174,7 +175,7 @@ export class Formation {
   }
 
   private async applicantRound(): Promise<number> {
-    const { settings, status, life } = this.deps;
+    const { settings, status, lifecycle } = this.deps;
     const { machine } = this;
     status.setProblems([]);
     if (status.waiting === undefined) {
@@ -187,7 +188,7 @@ export class Formation {
     }
     const contacts = await this.contactFounders(this.proposes);
     // An operator may have bootstrapped or joined this daemon during the round.
-    if (life.name !== 'not-initialised') return 0;
+    if (lifecycle.name !== 'not-initialised') return 0;
     const step = decideStep(machine.self, settings.founders, contacts);
     const hasProposed = this.proposes;
     this.proposes = step.kind === 'propose';
@@ -224,7 +225,7 @@ export class Formation {
       this.failures = 0;
       return 0;
     } catch (error) {
-      if (this.deps.life.name !== 'not-initialised') return 0;
+      if (this.deps.lifecycle.name !== 'not-initialised') return 0;
       status.setWaiting({
         problem: `${action} failed: ${errorMessage(error)}`,
         repair: 'the daemon retries by itself',
@@ -235,7 +236,7 @@ export class Formation {
   }
 
   private async memberRound(): Promise<number> {
-    const { args, settings, status, daemon, life } = this.deps;
+    const { args, settings, status, daemon, lifecycle } = this.deps;
     const { machine } = this;
     await machine.reloadSecrets();
     const signal = anySignal(daemon.signal, timeLimit(args.timeouts.statement));
@@ -244,7 +245,7 @@ export class Formation {
       { ...this.deps, machine },
       signal,
     ).catch((error: unknown) => new Error(errorMessage(error)));
-    if (life.name !== 'ready') return 0;
+    if (lifecycle.name !== 'ready') return 0;
     if (!(view instanceof Error)) {
       this.secretHolders = view.secretHolders;
       if (view.incomplete === undefined) status.setWaiting(undefined);
@@ -253,9 +254,9 @@ export class Formation {
       status.setWaiting({ problem, repair: '' });
     }
     if (machine.secrets.length === 0) this.contacts = [];
-    else if (this.takeTurn()) this.contacts = await this.contactFounders(false);
+    else if (this.shouldContactFounders()) this.contacts = await this.contactFounders(false);
     const { contacts } = this;
-    if (life.name !== 'ready') return 0;
+    if (lifecycle.name !== 'ready') return 0;
     status.setProblems([
       ...findingsAbout(machine.self, contacts),
       ...findingsAboutSecret({ settings, machine }, this.secretHolders),
@@ -269,7 +270,7 @@ export class Formation {
   }
 
   /** Whether this member contacts the founders in this round. Once a cluster has formed, only the doctor needs that. */
-  private takeTurn(): boolean {
+  private shouldContactFounders(): boolean {
     const members = this.deps.trust.list().length;
     this.memberRounds += 1;
     return (

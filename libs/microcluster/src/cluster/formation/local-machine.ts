@@ -7,7 +7,7 @@ import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 import type { DaemonState } from '../member/daemon-state.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { standingOf, type FormationRecord, type Self } from './decide-formation.js';
 import { readSecretFile, type SecretFile } from './secret-file.js';
 
@@ -30,8 +30,8 @@ export interface LocalMachineDeps {
   readonly stateDir: string;
   readonly version: string;
   readonly witness: boolean;
-  readonly life: Pick<DaemonState, 'name'>;
-  readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
+  readonly lifecycle: Pick<DaemonState, 'name'>;
+  readonly schema: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
 }
 
 export class LocalMachine {
@@ -67,7 +67,7 @@ export class LocalMachine {
   }
 
   get self(): Self {
-    const { settings, version, witness, life, schema } = this.deps;
+    const { settings, version, witness, lifecycle, schema } = this.deps;
     return {
       name: settings.name,
       machine: this.stored.machine,
@@ -75,7 +75,7 @@ export class LocalMachine {
       release: releaseOf(schema),
       version,
       witness,
-      standing: standingOf(life.name, this.stored, settings.joinOnly),
+      standing: standingOf(lifecycle.name, this.stored, settings.joinOnly),
     };
   }
 

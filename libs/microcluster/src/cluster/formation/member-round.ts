@@ -6,7 +6,7 @@ import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import type { ParsedFormation } from '../../settings/formation-settings.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
-import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import type { CoreTables, Tables } from '../records/core-tables.js';
 import { readRoster } from './admissions.js';
 import { expectedSize, isSameName, type ClusterSize } from './decide-admission.js';
 import type { FormationFinding } from './formation-status.js';
@@ -16,7 +16,7 @@ export interface MemberRoundDeps {
   readonly settings: ParsedFormation;
   readonly machine: LocalMachine;
   readonly identity: Pick<MemberIdentity, 'name'>;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
 }
 

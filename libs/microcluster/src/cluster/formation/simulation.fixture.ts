@@ -172,8 +172,8 @@ export class Simulation {
     // The daemon resolves its address between the decision and the first step, and still answers as a blank machine.
     const isIdle =
       operation === undefined || operation.steps[0] === FAILPOINTS_BY_OPERATION.bootstrap[0];
-    const life = isUp && isIdle ? idle : 'starting';
-    const standing = this.rules.standingOf(life, record, false);
+    const lifecycle = isUp && isIdle ? idle : 'starting';
+    const standing = this.rules.standingOf(lifecycle, record, false);
     return {
       name,
       machine: record.machine,

@@ -191,10 +191,10 @@ describe('the properties find a history that fails', () => {
     [
       'if a removed member counts as blank',
       {
-        standingOf: (life, record, joinOnly) =>
-          life === 'not-initialised'
+        standingOf: (lifecycle, record, joinOnly) =>
+          lifecycle === 'not-initialised'
             ? { kind: 'blank', promisedTo: record.promisedTo }
-            : RULES.standingOf(life, record, joinOnly),
+            : RULES.standingOf(lifecycle, record, joinOnly),
       },
     ],
   ])('%s', (_, broken) => {

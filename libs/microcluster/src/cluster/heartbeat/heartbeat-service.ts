@@ -12,7 +12,7 @@ import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterClock } from '../clock/cluster-clock.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
-import { askPaced } from '../../async/pacer.js';
+import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';
@@ -187,7 +187,7 @@ export class HeartbeatService {
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
 
     const info = heartbeatInfoOf(decision, self.name, now);
-    const responders = await askPaced(decision.recipients, (member) =>
+    const responders = await mapWithLimit(decision.recipients, (member) =>
       this.sendTo(member, info, signal),
     );
     signal.throwIfAborted();

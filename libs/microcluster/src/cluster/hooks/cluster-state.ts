@@ -5,7 +5,7 @@ import { disableLocalReads } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EntityManager } from 'typeorm';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
-import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -31,7 +31,7 @@ export interface ClusterStateDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly daemon: Pick<DaemonView, 'databaseStatus'> & { readonly signal: AbortSignal };
-  readonly runtime: { readonly opened: Pick<OpenEngine, 'members' | 'leader'> };
+  readonly runtime: { readonly opened: Pick<DatabaseRuntime, 'members' | 'leader'> };
   readonly schema: Release;
   readonly peers: Peers;
   readonly clock: Pick<ClusterClock, 'time'>;

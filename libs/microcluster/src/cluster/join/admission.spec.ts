@@ -7,7 +7,7 @@ import { zeroTime } from '../../protocol/time.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { Failpoints } from '../member/failpoints.js';
-import type { Tables } from '../records/cluster-records.js';
+import type { Tables } from '../records/core-tables.js';
 import { MembershipQueue } from '../records/membership-queue.js';
 import { openTables, type FixtureTables } from '../records/tables.fixture.js';
 import { admit, type AdmissionDeps } from './admit.js';

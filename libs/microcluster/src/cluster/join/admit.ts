@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
+import type { ReplicationMembers } from '../../database/engine/database-runtime.js';
 import { checkRelease, type Release } from '../../database/migrations/apply/check-versions.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
@@ -25,11 +25,11 @@ import { memberKeysOf, sharedKeyFault } from '../certificates/shared-key.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
-import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import type { CoreTables, Tables } from '../records/core-tables.js';
 import type { ConsistencyCheck } from '../records/consistency-check.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
 import { canJoinOnline } from '../upgrade/plan-upgrade.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { requireHostNameSupport, requireUsableAddress } from './host-names.js';
 
 export interface AdmitDeps {
@@ -37,8 +37,8 @@ export interface AdmitDeps {
   readonly additionalKeyPairs: () => Promise<ReadonlyMap<string, KeyPair>>;
   readonly identity: MemberIdentity;
   readonly trust: Pick<TrustStore, 'byAddress' | 'list' | 'replace'>;
-  readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly schema: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly failpoints: Failpoints;
   readonly logger: Pick<EventLogger, 'warn'>;

@@ -4,7 +4,7 @@ import { loadOrGenerateKeyPair } from '../../state/certificates/key-pair-files.j
 import { requireUsable } from '../certificates/handshake-check.js';
 import { requireUniqueKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import {
   firstSteps,
   initializeMember,
@@ -14,7 +14,7 @@ import {
 } from './initialize.js';
 
 export interface BootstrapDeps extends InitializationDeps {
-  readonly records: ClusterRecords;
+  readonly records: CoreTables;
 }
 
 /**

@@ -4,7 +4,7 @@ import { checkRelease, type Release } from '../../database/migrations/apply/chec
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
-import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import type { CoreTables, Tables } from '../records/core-tables.js';
 import { canJoinOnline } from '../upgrade/plan-upgrade.js';
 
 /**
@@ -16,7 +16,7 @@ import { canJoinOnline } from '../upgrade/plan-upgrade.js';
  * @throws MicroclusterError if the leader has removed the joiner, or if the joiner's release is now outdated
  */
 export function completeJoin(
-  records: Pick<ClusterRecords, 'writeEarly'>,
+  records: Pick<CoreTables, 'writeEarly'>,
   certificate: string,
   release: Release,
   now: Date = currentDate(),

@@ -15,7 +15,7 @@ import type { Daemon } from '../member/daemon.js';
 import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { beginInitialization, endInitialization } from './initialization-journal.js';
 import { settleKeys, undoInitialization } from './undo-initialization.js';
 
@@ -23,7 +23,7 @@ export interface InitializationDeps extends ForgetDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
-  readonly schema: SchemaGate;
+  readonly schema: UpgradeCoordinator;
   readonly hooks: HookRunner;
   readonly logger: EventLogger;
 }

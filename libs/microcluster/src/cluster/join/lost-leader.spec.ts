@@ -11,7 +11,7 @@ import { zeroTime } from '../../protocol/time.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { Failpoints } from '../member/failpoints.js';
-import { ClusterRecords } from '../records/cluster-records.js';
+import { CoreTables } from '../records/core-tables.js';
 import { admitMember } from './admit.js';
 import { completeJoin } from './complete-join.js';
 
@@ -23,7 +23,7 @@ const joiner = await generateKeyPair({ commonName: 'c2' });
 
 let engine: LeaderLossEngine;
 let dataSource: DqliteDataSource;
-let records: ClusterRecords;
+let records: CoreTables;
 
 beforeEach(open);
 afterEach(() => dataSource.destroy());
@@ -36,7 +36,7 @@ async function open(): Promise<void> {
   await sessionsOf(dataSource)((session) =>
     applyMigrations(session, { extensions: [], external: [], now: new Date() }),
   );
-  records = new ClusterRecords(
+  records = new CoreTables(
     dataSource,
     () => ({ open: true, transactions: true, text: 'Database is online' }),
     60_000,

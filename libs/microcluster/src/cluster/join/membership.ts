@@ -1,5 +1,5 @@
 /** The entry point for bootstrap, join and admission on this member. */
-import { requireReplication } from '../../database/engine/open-engine.js';
+import { requireReplication } from '../../database/engine/open-runtime.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';

@@ -1,6 +1,6 @@
 /** Transfers leadership at an operator's request (protocol.md, "Leadership transfer"). */
 import { isDqliteError } from '@microcluster/dqlite';
-import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
@@ -16,7 +16,7 @@ import { decideSuccessor, type Candidate } from './decide-successor.js';
  * @returns the name of the new leader
  */
 export async function transferLeadership(
-  engine: OpenEngine,
+  engine: DatabaseRuntime,
   trusted: readonly TrustedMember[],
   name: string | undefined,
   signal: AbortSignal,
@@ -36,7 +36,7 @@ export async function transferLeadership(
 }
 
 async function candidatesOf(
-  engine: OpenEngine,
+  engine: DatabaseRuntime,
   trusted: readonly TrustedMember[],
   signal: AbortSignal,
 ): Promise<Candidate[]> {

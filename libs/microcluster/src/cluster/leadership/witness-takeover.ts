@@ -1,7 +1,7 @@
 /** Takes the only vote of a two-member cluster from a witness, which receives it when the other member stops. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { EngineRound } from '../../database/engine/engine-runtime.js';
+import type { RuntimeRound } from '../../database/engine/database-runtime.js';
 import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -26,7 +26,7 @@ export class WitnessTakeover {
     deps.runtime.onRound(async (round) => void this.check(round));
   }
 
-  private async check({ isLeader, leader, members }: EngineRound): Promise<void> {
+  private async check({ isLeader, leader, members }: RuntimeRound): Promise<void> {
     const { args, daemon, runtime } = this.deps;
     const self = members.find(({ address }) => !sameAddress(address, leader));
     if (self === undefined || members.length !== 2 || isLeader || args.witness) return;

@@ -7,18 +7,18 @@ import {
   databaseStatus,
   nextState,
   type DatabaseStatus,
-  type LifeCycleEvent,
-  type LifeCycleState,
-} from './life-cycle.js';
+  type LifecycleEvent,
+  type LifecycleState,
+} from './lifecycle.js';
 
 /** Follows the state machine of {@link nextState}. */
 export class DaemonState {
-  private current: LifeCycleState = { name: 'starting' };
-  private readonly listeners = new Set<(state: LifeCycleState) => void>();
+  private current: LifecycleState = { name: 'starting' };
+  private readonly listeners = new Set<(state: LifecycleState) => void>();
 
   constructor(private readonly logger: Pick<EventLogger, 'log'>) {}
 
-  get name(): LifeCycleState['name'] {
+  get name(): LifecycleState['name'] {
     return this.current.name;
   }
 
@@ -32,12 +32,12 @@ export class DaemonState {
   }
 
   /** Whether `event` would be accepted now. */
-  accepts(event: LifeCycleEvent): boolean {
+  accepts(event: LifecycleEvent): boolean {
     return nextState(this.current, event) !== undefined;
   }
 
   /** Applies a lifecycle event. @throws MicroclusterError 503 if the current state does not accept it */
-  transition(event: LifeCycleEvent): void {
+  transition(event: LifecycleEvent): void {
     const next = nextState(this.current, event);
     if (next === undefined) {
       const { text, reason } = this.databaseStatus();
@@ -50,7 +50,7 @@ export class DaemonState {
   }
 
   /** Calls `listener` with the current state, and after each transition. */
-  onTransition(listener: (state: LifeCycleState) => void): void {
+  onTransition(listener: (state: LifecycleState) => void): void {
     this.listeners.add(listener);
     listener(this.current);
   }

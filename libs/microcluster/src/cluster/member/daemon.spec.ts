@@ -23,7 +23,7 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     },
   };
   return new Daemon({
-    life: new DaemonState({ log: never }),
+    lifecycle: new DaemonState({ log: never }),
     args: { socketGroup: undefined, drainConnectionsTimeout: 0 },
     state: { controlSocketPath: '/run/control.socket', close: done },
     identity: { address: '10.0.0.1:8443', hasCluster: true },

@@ -17,9 +17,9 @@ import type { ClockWatch } from '../clock/clock-watch.js';
 import type { DatabaseHooks } from '../hooks/database-hooks.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
-import type { Waiting } from '../upgrade/schema-gate.js';
+import type { Waiting } from '../upgrade/upgrade-coordinator.js';
 import type { DaemonState } from './daemon-state.js';
-import type { DatabaseStatus, LifeCycleEvent, LifeCycleState } from './life-cycle.js';
+import type { DatabaseStatus, LifecycleEvent, LifecycleState } from './lifecycle.js';
 import type { MemberRuntime } from './member-runtime.js';
 
 /** Starts an initialized member, or resets it if the cluster has removed it. See `restartMember`. */
@@ -29,7 +29,7 @@ export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
 export interface DaemonDeps {
-  readonly life: DaemonState;
+  readonly lifecycle: DaemonState;
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close'>;
   readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
@@ -95,13 +95,13 @@ export class Daemon implements DaemonView {
 
   /** Whether the database is open, but a Nest lifecycle hook or a `databaseOpen` hook has not succeeded yet. */
   get isApplicationStarting(): boolean {
-    const { life, hookGate, databaseHooks } = this.deps;
-    return life.name === 'ready' && (hookGate.isHoldingRequests || !databaseHooks.isOpen);
+    const { lifecycle, hookGate, databaseHooks } = this.deps;
+    return lifecycle.name === 'ready' && (hookGate.isHoldingRequests || !databaseHooks.isOpen);
   }
 
   /** Whether this daemon belongs to a cluster, or a bootstrap or join has begun. */
   get isMember(): boolean {
-    return this.deps.life.name !== 'not-initialised';
+    return this.deps.lifecycle.name !== 'not-initialised';
   }
 
   isShuttingDown(): boolean {
@@ -109,7 +109,7 @@ export class Daemon implements DaemonView {
   }
 
   databaseStatus(): DatabaseStatus {
-    return this.deps.life.databaseStatus();
+    return this.deps.lifecycle.databaseStatus();
   }
 
   address(): string {
@@ -126,18 +126,18 @@ export class Daemon implements DaemonView {
   }
 
   /** Applies a lifecycle event. @throws MicroclusterError 503 if the current state does not accept it */
-  transition(event: LifeCycleEvent): void {
-    this.deps.life.transition(event);
+  transition(event: LifecycleEvent): void {
+    this.deps.lifecycle.transition(event);
   }
 
   /** Calls `listener` with the current state, and after each transition. */
-  onTransition(listener: (state: LifeCycleState) => void): void {
-    this.deps.life.onTransition(listener);
+  onTransition(listener: (state: LifecycleState) => void): void {
+    this.deps.lifecycle.onTransition(listener);
   }
 
   /** Whether `event` would be accepted now. */
-  accepts(event: LifeCycleEvent): boolean {
-    return this.deps.life.accepts(event);
+  accepts(event: LifecycleEvent): boolean {
+    return this.deps.lifecycle.accepts(event);
   }
 
   /**
@@ -171,11 +171,11 @@ export class Daemon implements DaemonView {
    * `databaseOpen`. If a hook fails, the process exits.
    */
   async startApplication(): Promise<void> {
-    const { life, clockWatch, hookGate, databaseHooks } = this.deps;
+    const { lifecycle, clockWatch, hookGate, databaseHooks } = this.deps;
     // The member can be stopped or removed during each step.
-    if (life.name === 'ready') await clockWatch.start(this.signal);
-    if (life.name === 'ready') await hookGate.open();
-    if (life.name !== 'ready') return;
+    if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
+    if (lifecycle.name === 'ready') await hookGate.open();
+    if (lifecycle.name !== 'ready') return;
     await databaseHooks.open().catch((error: Error) => {
       this.failStart(error);
       throw error;

@@ -6,9 +6,13 @@ import { reuseWhile } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
-import type { EngineRound, OpenEngine, OpenPlan } from '../../database/engine/engine-runtime.js';
+import type {
+  RuntimeRound,
+  DatabaseRuntime,
+  OpenPlan,
+} from '../../database/engine/database-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
-import { openEngine } from '../../database/engine/open-engine.js';
+import { openRuntime } from '../../database/engine/open-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -41,11 +45,11 @@ export interface RuntimeDeps {
 
 /** Opens and closes, in the right order, everything that exists only while this machine is a member. */
 export class MemberRuntime {
-  private engine: OpenEngine | undefined;
+  private engine: DatabaseRuntime | undefined;
   private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
   private readonly removalListeners = new Set<() => void>();
-  private readonly roundListeners = new Set<(round: EngineRound) => Promise<void>>();
+  private readonly roundListeners = new Set<(round: RuntimeRound) => Promise<void>>();
 
   constructor(private readonly deps: RuntimeDeps) {
     deps.listeners.onDqliteSocket((socket, head) => {
@@ -58,7 +62,7 @@ export class MemberRuntime {
    *
    * @throws MicroclusterError `NOT_INITIALISED` if there is none
    */
-  get opened(): OpenEngine {
+  get opened(): DatabaseRuntime {
     if (this.engine === undefined) {
       throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
@@ -76,7 +80,7 @@ export class MemberRuntime {
   }
 
   /** Calls `listener` after each role check while the database is open. The next check waits for it. */
-  onRound(listener: (round: EngineRound) => Promise<void>): void {
+  onRound(listener: (round: RuntimeRound) => Promise<void>): void {
     this.roundListeners.add(listener);
   }
 
@@ -111,7 +115,7 @@ export class MemberRuntime {
     const config = await this.deps.state.readDaemonConfig();
     const failureDomain = config?.['failure-domain'] ?? this.deps.args.failureDomain;
     const trust = this.tunnelTrust();
-    const engine = await openEngine(
+    const engine = await openRuntime(
       { ...this.deps.args, failureDomain },
       {
         plan,

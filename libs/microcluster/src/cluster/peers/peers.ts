@@ -19,7 +19,7 @@ import { trackOutbound, type OutboundTrust } from '../../state/trust/track-outbo
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterTime } from '../clock/decide-time.js';
 import { readClock } from '../clock/read-clock.js';
-import { askPaced } from '../../async/pacer.js';
+import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
 
 /** The result of a call to one member. */
@@ -165,7 +165,7 @@ export function answersOf<T>(
   members: readonly TrustedMember[],
   call: (member: TrustedMember) => Promise<T>,
 ): Promise<PeerAnswer<T>[]> {
-  return askPaced(members, (member) => answerOf(member, call));
+  return mapWithLimit(members, (member) => answerOf(member, call));
 }
 
 function answerOf<T>(member: TrustedMember, call: (member: TrustedMember) => Promise<T>) {

@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
-import type { ClusterRecords } from './cluster-records.js';
+import type { CoreTables } from './core-tables.js';
 import { compareRecords } from './compare-records.js';
 
 /** How long the records may take to agree, and the polling interval, in milliseconds. */
@@ -17,7 +17,7 @@ export interface ConsistencyDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
-  readonly records: Pick<ClusterRecords, 'read'>;
+  readonly records: Pick<CoreTables, 'read'>;
 }
 
 /** Polls the three records until they agree. */

@@ -9,12 +9,12 @@ import { extensionsEqual } from '../../protocol/extensions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { DatabaseStatus } from '../member/life-cycle.js';
-import { paced } from '../../async/pacer.js';
+import type { DatabaseStatus } from '../member/lifecycle.js';
+import { withLimit } from '../../async/concurrency-limiter.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { Peers } from '../peers/peers.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
-import type { ClusterRecords } from './cluster-records.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
+import type { CoreTables } from './core-tables.js';
 import type { SeenMembers } from './last-seen-members.js';
 
 /** The members, and the age of the list. */
@@ -30,8 +30,8 @@ export class MemberList {
     private readonly args: ParsedDaemonArgs,
     private readonly status: () => DatabaseStatus,
     private readonly identity: MemberIdentity,
-    private readonly records: ClusterRecords,
-    private readonly schema: SchemaGate,
+    private readonly records: CoreTables,
+    private readonly schema: UpgradeCoordinator,
     private readonly peers: Peers,
     private readonly runtime: Pick<MemberRuntime, 'opened'>,
   ) {}
@@ -54,7 +54,7 @@ export class MemberList {
       );
     }
     const probes = new Map<string, ReturnType<MemberList['probe']>>();
-    const ask = paced(({ name, address }: MemberRow) => this.probe(name, address));
+    const ask = withLimit(({ name, address }: MemberRow) => this.probe(name, address));
     const probe = (row: MemberRow) => {
       const running = probes.get(row.address) ?? ask(row);
       probes.set(row.address, running);

@@ -10,15 +10,15 @@ import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
-import type { ClusterRecords, Tables } from './cluster-records.js';
+import type { CoreTables, Tables } from './core-tables.js';
 
 /** The address of the member `c<host>`. */
 export const at = (host: number): string => `10.0.0.${host}:8443`;
 
-/** The framework's tables, and transactions on them as `ClusterRecords` runs them. */
+/** The framework's tables, and transactions on them as `CoreTables` runs them. */
 export interface FixtureTables {
   readonly tables: Tables;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly close: FixtureSession['close'];
 }
 

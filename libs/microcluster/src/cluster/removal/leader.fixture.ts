@@ -5,10 +5,10 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { Failpoints } from '../member/failpoints.js';
 import { MembershipQueue } from '../records/membership-queue.js';
 import { at, type FixtureTables } from '../records/tables.fixture.js';
-import { NetworkEffects, type NetworkEffectsDeps } from './removal-effects.js';
+import { RemovalCalls, type RemovalCallsDeps } from './removal-calls.js';
 
 /** The options that differ between tests. */
-type Surroundings = Pick<NetworkEffectsDeps, 'peers' | 'hooks'> & {
+type Surroundings = Pick<RemovalCallsDeps, 'peers' | 'hooks'> & {
   /** The members `c<host>` that are in the Raft configuration. */
   readonly hosts: readonly number[];
   /** The request timeout, in milliseconds. */
@@ -51,7 +51,7 @@ export function leaderOf(
     ...network,
     nodes,
     records,
-    effects: new NetworkEffects(network),
+    effects: new RemovalCalls(network),
     failpoints: new Failpoints(),
     logger: silentLogger,
     queue: new MembershipQueue(1),

@@ -1,10 +1,10 @@
 /** While this member is the leader, removes the leftovers of failed joins and interrupted removals. */
 import { performance } from 'node:perf_hooks';
-import type { EngineRound } from '../../database/engine/engine-runtime.js';
+import type { RuntimeRound } from '../../database/engine/database-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
 import {
   decideReaping,
@@ -12,7 +12,7 @@ import {
   type GracePeriods,
   type Suspect,
 } from './decide-reaping.js';
-import type { NetworkEffectsDeps } from './removal-effects.js';
+import type { RemovalCallsDeps } from './removal-calls.js';
 import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
 /** A suspect's grace periods in heartbeat rounds. */
@@ -24,13 +24,13 @@ const MIN_GRACE_MS = 60_000;
 const MAX_PROBE_TIMEOUTS = 3;
 
 export interface ReaperDeps extends Pick<
-  NetworkEffectsDeps,
+  RemovalCallsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
   readonly effects: RemovalDeps['effects'];
   readonly failpoints: RemovalDeps['failpoints'];
   readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'stateDir'>;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly logger: EventLogger;
   readonly queue: MembershipQueue;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
@@ -62,7 +62,7 @@ export class Reaper {
    * @returns a promise that resolves when the check is finished, and never rejects. The calling loop must not await it,
    * because a removal pauses that loop.
    */
-  check(round: EngineRound, signal: AbortSignal): Promise<void> {
+  check(round: RuntimeRound, signal: AbortSignal): Promise<void> {
     this.running ??= this.reap(round, signal)
       .catch((error: unknown) => {
         if (!signal.aborted) this.deps.logger.warn({ event: 'reaping-failed', error });
@@ -81,7 +81,7 @@ export class Reaper {
     this.abandoned.add(name);
   }
 
-  private async reap(round: EngineRound, signal: AbortSignal): Promise<void> {
+  private async reap(round: RuntimeRound, signal: AbortSignal): Promise<void> {
     const { records, identity } = this.deps;
     const { abandoned } = this;
     this.abandoned = new Set();

@@ -5,10 +5,10 @@ import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import { Failpoints, FAILPOINTS_BY_OPERATION } from '../member/failpoints.js';
-import type { Tables } from '../records/cluster-records.js';
+import type { Tables } from '../records/core-tables.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';
 import { decideRemoval, type RemovalTarget } from './decide-removal.js';
-import type { RemovalEffects } from './removal-effects.js';
+import type { RemovalEffects } from './removal-calls.js';
 import { removeOtherMember } from './removal-steps.js';
 
 const EFFECTS = ['runPreRemove', 'removeNode', 'distrust', 'reset', 'runPostRemove'] as const;

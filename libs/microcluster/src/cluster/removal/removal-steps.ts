@@ -7,9 +7,9 @@ import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Failpoint } from '../member/failpoints.js';
 import { StepRun, type Step, type StepRunDeps } from '../member/steps.js';
-import type { Tables } from '../records/cluster-records.js';
+import type { Tables } from '../records/core-tables.js';
 import type { RemovalTarget } from './decide-removal.js';
-import type { RemovalEffects } from './removal-effects.js';
+import type { RemovalEffects } from './removal-calls.js';
 
 export interface RemovalDeps extends StepRunDeps {
   readonly effects: RemovalEffects;

@@ -8,16 +8,16 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Daemon } from '../member/daemon.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import type { ConsistencyCheck } from '../records/consistency-check.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
-import type { SchemaGate } from '../upgrade/schema-gate.js';
+import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import type { UpgradeNotices } from '../upgrade/upgrade-notices.js';
 import { decideRemoval, type RemovalDecision, type RemovalTarget } from './decide-removal.js';
 import { checkWaitingRemoval } from './decide-waiting-removal.js';
 import { callLeader, isSameMember, leaderAfter } from './next-leader.js';
 import type { PendingResponses } from './pending-responses.js';
-import type { NetworkEffectsDeps } from './removal-effects.js';
+import type { RemovalCallsDeps } from './removal-calls.js';
 import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
 /** A request to remove a member. */
@@ -38,17 +38,17 @@ export interface RemovalRequest {
 }
 
 export interface RemovalServiceDeps extends Pick<
-  NetworkEffectsDeps,
+  RemovalCallsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
   readonly peers: Pick<Peers, 'callEach' | 'others' | 'notify' | 'with'>;
   readonly effects: RemovalDeps['effects'];
   readonly failpoints: Failpoints;
-  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly records: Pick<CoreTables, 'read' | 'write'>;
   readonly logger: EventLogger;
   readonly daemon: Pick<Daemon, 'signal' | 'databaseStatus'>;
   readonly trust: Pick<TrustStore, 'list'>;
-  readonly schema: Pick<SchemaGate, 'blockers'>;
+  readonly schema: Pick<UpgradeCoordinator, 'blockers'>;
   readonly notices: UpgradeNotices;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly responses: PendingResponses;

@@ -7,7 +7,7 @@ import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
-import { isRejectedBy, type PeerVerdict } from './decide-absence.js';
+import { isRejectedBy, type PeerVerdict } from './detect-removal.js';
 import { REMOVAL_EVIDENCE_PATH, removalEvidenceSchema } from './removal-evidence.js';
 
 /**

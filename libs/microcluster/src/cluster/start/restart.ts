@@ -4,7 +4,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isDqliteError } from '@microcluster/dqlite';
 import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import type { OpenPlan } from '../../database/engine/engine-runtime.js';
+import type { OpenPlan } from '../../database/engine/database-runtime.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';
 import { statusOf } from '../../errors/error-mapping.js';
@@ -25,17 +25,17 @@ import type { Failpoints } from '../member/failpoints.js';
 import { forgetMember } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
-import { MemberMove } from '../move/move-member.js';
-import { announceAddress, claimAddress } from '../move/settle-move.js';
+import { MemberMove } from '../address-change/move-member.js';
+import { announceAddress, claimAddress } from '../address-change/settle-move.js';
 import type { Peers } from '../peers/peers.js';
-import type { ClusterRecords } from '../records/cluster-records.js';
+import type { CoreTables } from '../records/core-tables.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
-import type { SchemaGate, Waiting } from '../upgrade/schema-gate.js';
+import type { UpgradeCoordinator, Waiting } from '../upgrade/upgrade-coordinator.js';
 import { sendUpgradeNotice } from '../upgrade/upgrade-notices.js';
 import { certificateFaults } from './certificate-faults.js';
 import { refillTable } from './emptied-table.js';
-import { requireKeyPair } from './holds-member.js';
+import { requireKeyPair } from './is-initialized.js';
 import { requireCompleteConfig, requireSameIdentity } from './identity-mismatch.js';
 import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRejected } from './rejection-watch.js';
@@ -46,10 +46,10 @@ export interface RestartDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly runtime: MemberRuntime;
-  readonly schema: SchemaGate;
+  readonly schema: UpgradeCoordinator;
   readonly peers: Peers;
-  readonly records: ClusterRecords;
-  readonly life: Pick<DaemonState, 'accepts' | 'transition'>;
+  readonly records: CoreTables;
+  readonly lifecycle: Pick<DaemonState, 'accepts' | 'transition'>;
   readonly management: { readonly isEnabled: boolean };
   readonly failpoints: Failpoints;
   readonly logger: EventLogger;
@@ -117,7 +117,7 @@ function databaseSteps(
         ),
     },
     { done: 'restart:row-found', run: () => requireOwnRow(deps, signal) },
-    { done: 'restart:schema-passed', run: () => passGate(deps, signal, waiting) },
+    { done: 'restart:schema-passed', run: () => awaitSchema(deps, signal, waiting) },
   ];
 }
 
@@ -185,15 +185,15 @@ async function openDatabase(
     await runtime.openDatabase(plan, signal);
   }
   const resumed = { type: 'delay', obstacle: undefined } as const;
-  if (overdue !== undefined && deps.life.accepts(resumed)) deps.life.transition(resumed);
+  if (overdue !== undefined && deps.lifecycle.accepts(resumed)) deps.lifecycle.transition(resumed);
 }
 
 /** Only the log gets the certificate faults, because the application's clients can read the obstacle. */
 async function reportOverdue(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const obstacle = 'this member has not reached a quorum yet';
   const event = { type: 'delay', obstacle, isOverdue: true } as const;
-  if (!deps.life.accepts(event)) return;
-  deps.life.transition(event);
+  if (!deps.lifecycle.accepts(event)) return;
+  deps.lifecycle.transition(event);
   const faults = await certificateFaults({ ...deps, probeMs: deps.args.timeouts.probe }, signal);
   deps.logger.warn({ event: 'start-delayed', reason: [obstacle, ...faults].join('; ') });
 }
@@ -326,7 +326,7 @@ async function withNewAddresses(
  * Wakes the waiting members twice: when this member has recorded its release, and when it has migrated the schema. In a
  * large cluster, only the member that ends their wait does. Any member that it misses checks again by itself.
  */
-async function passGate(
+async function awaitSchema(
   { args, identity, schema, peers }: RestartDeps,
   signal: AbortSignal,
   waiting: Waiting,

@@ -9,7 +9,7 @@ import {
 import { putBackKeys, settleKeys, undoInitialization } from '../join/undo-initialization.js';
 import { withdraw } from '../join/withdraw.js';
 import type { ForgetDeps } from '../member/forget-member.js';
-import { isInitialized } from './holds-member.js';
+import { isInitialized } from './is-initialized.js';
 
 /** The timeout for withdrawing an interrupted join, in milliseconds. */
 const WITHDRAWAL_TIMEOUT_MS = 15_000;

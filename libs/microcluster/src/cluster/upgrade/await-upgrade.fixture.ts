@@ -17,9 +17,9 @@ import type { MigrationKind } from '../../settings/migration-marks.js';
 import {
   databaseStatus,
   nextState,
-  type LifeCycleEvent,
-  type LifeCycleState,
-} from '../member/life-cycle.js';
+  type LifecycleEvent,
+  type LifecycleState,
+} from '../member/lifecycle.js';
 import { checkWaitingRemoval } from '../removal/decide-waiting-removal.js';
 import { awaitUpgrade, type UpgradeSteps } from './await-upgrade.js';
 import {
@@ -37,8 +37,8 @@ const INTERNAL = 6;
 interface Process {
   readonly release: number;
   readonly notices: UpgradeNotices;
-  readonly life: AbortController;
-  state: LifeCycleState;
+  readonly lifecycle: AbortController;
+  state: LifecycleState;
 }
 
 /** The test's choices for each step that takes time or may be lost. */
@@ -80,7 +80,7 @@ export class VirtualCluster {
     return [...this.rows.keys()];
   }
 
-  stateOf(name: string): LifeCycleState['name'] | 'down' {
+  stateOf(name: string): LifecycleState['name'] | 'down' {
     return this.processes.get(name)?.state.name ?? 'down';
   }
 
@@ -144,7 +144,7 @@ export class VirtualCluster {
 
   /** Imitates SIGKILL: uncommitted work is lost, and the row stays. */
   crash(name: string): void {
-    this.processes.get(name)?.life.abort(new Error('killed'));
+    this.processes.get(name)?.lifecycle.abort(new Error('killed'));
     this.processes.delete(name);
   }
 
@@ -171,13 +171,13 @@ export class VirtualCluster {
   }
 
   private async run(name: string, process: Process, complete: () => Promise<void>): Promise<void> {
-    const { notices, life } = process;
+    const { notices, lifecycle } = process;
     try {
-      await awaitUpgrade(this.stepsOf(name, process), notices, life.signal, (blockedBy) => {
+      await awaitUpgrade(this.stepsOf(name, process), notices, lifecycle.signal, (blockedBy) => {
         this.happen(process, { type: 'wait', blockedBy });
       });
       await complete();
-      life.signal.throwIfAborted();
+      lifecycle.signal.throwIfAborted();
     } catch {
       // The process exited because its start failed, or it was killed.
       if (this.processes.get(name) === process) this.processes.delete(name);
@@ -275,7 +275,7 @@ export class VirtualCluster {
   }
 
   /** Admits one writer at a time. It takes time, and has no effect if its process dies before the commit. */
-  private async transaction<T>({ life }: Process, work: () => T): Promise<T> {
+  private async transaction<T>({ lifecycle }: Process, work: () => T): Promise<T> {
     const before = this.lock;
     let release = () => {};
     this.lock = new Promise((resolve) => {
@@ -286,14 +286,14 @@ export class VirtualCluster {
       await new Promise((resolve) => {
         setTimeout(resolve, this.chance.delay());
       });
-      life.signal.throwIfAborted();
+      lifecycle.signal.throwIfAborted();
       return work();
     } finally {
       release();
     }
   }
 
-  private happen(process: Process, event: LifeCycleEvent): void {
+  private happen(process: Process, event: LifecycleEvent): void {
     const next = nextState(process.state, event);
     if (next === undefined) {
       this.violations.push(`${event.type} is not possible in ${process.state.name}`);
@@ -327,6 +327,6 @@ function versionsOf(release: number): SchemaVersions {
   return { internal: INTERNAL, external: release };
 }
 
-function newProcess(release: number, state: LifeCycleState): Process {
-  return { release, state, notices: new UpgradeNotices(), life: new AbortController() };
+function newProcess(release: number, state: LifecycleState): Process {
+  return { release, state, notices: new UpgradeNotices(), lifecycle: new AbortController() };
 }

@@ -6,7 +6,7 @@ import type { Peers } from '../peers/peers.js';
 import { RECHECK_MS } from './await-upgrade.js';
 import { dueContracts, pendingVersions } from './plan-upgrade.js';
 import { nextRetryDelay } from './retry-failed-migration.js';
-import type { SchemaGate } from './schema-gate.js';
+import type { UpgradeCoordinator } from './upgrade-coordinator.js';
 import { sendUpgradeNotice, type UpgradeNotices } from './upgrade-notices.js';
 
 /** Milliseconds between checks on a follower, and while a member lacks the migrations. Its upgrade sends a notice. */
@@ -21,7 +21,7 @@ export interface ContractRunnerDeps {
     onTransition(listener: (state: { readonly name: string }) => void): void;
   };
   readonly cluster: { isLeader(): Promise<boolean> };
-  readonly schema: SchemaGate;
+  readonly schema: UpgradeCoordinator;
   readonly notices: UpgradeNotices;
   readonly peers: Peers;
 }

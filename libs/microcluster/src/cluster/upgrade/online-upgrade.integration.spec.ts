@@ -11,7 +11,7 @@ import { FeaturesTable } from '../../database/tables/features-table.js';
 import { Features, parseFeature } from '../../settings/features.js';
 import { contract, expand, extensionName } from '../../settings/migration-marks.js';
 import { parseDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { SchemaGate } from './schema-gate.js';
+import { UpgradeCoordinator } from './upgrade-coordinator.js';
 import { UpgradeNotices } from './upgrade-notices.js';
 
 const never = new AbortController().signal;
@@ -36,7 +36,7 @@ function gateOf({ library, ...options }) {
   const record = (event) => events.push(event);
   const logger = { log: record, warn: record, error: record };
   const args = parseDaemonArgs({ stateDir, version: '1', logger, ...options }, {});
-  return new SchemaGate(
+  return new UpgradeCoordinator(
     args,
     dataSource,
     { internal: INTERNAL_VERSION, external: args.migrations.length },

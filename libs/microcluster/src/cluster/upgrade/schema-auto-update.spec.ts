@@ -21,7 +21,7 @@ const logger = {
 };
 
 /** As in an upgrade that waits for all members, which needs no turns. */
-const turns = {
+const lock = {
   acquire: (pause: () => Promise<void>) => pause().then(() => true),
   release: async () => undefined,
   recordStart: async () => undefined,
@@ -40,7 +40,7 @@ function happened(): (string | undefined)[] {
 
 describe('a newer schema', () => {
   it('only logs a warning if there is no program, once for each version', () => {
-    const updates = new SchemaAutoUpdate({ program: undefined, logger, turns, delayMs: () => 0 });
+    const updates = new SchemaAutoUpdate({ program: undefined, logger, lock, delayMs: () => 0 });
     updates.notice(NEWEST);
     updates.notice({ ...NEWEST });
     updates.notice({ ...NEWEST, external: 2 });
@@ -56,7 +56,7 @@ describe('a newer schema', () => {
     const program = await script(
       `touch "${begun}"; while [ ! -e "${go}" ]; do sleep 0.05; done; touch "${done}"`,
     );
-    const updates = new SchemaAutoUpdate({ program, logger, turns, delayMs: () => 0 });
+    const updates = new SchemaAutoUpdate({ program, logger, lock, delayMs: () => 0 });
     updates.notice(NEWEST);
     await expect.poll(() => existsSync(String(begun))).toBe(true);
 
@@ -69,7 +69,7 @@ describe('a newer schema', () => {
 
   it('runs the program once and without arguments, however often it is reported', async () => {
     const program = await script(`echo "run:$#" >> "${directory}/log"`);
-    const updates = new SchemaAutoUpdate({ program, logger, turns, delayMs: () => 0 });
+    const updates = new SchemaAutoUpdate({ program, logger, lock, delayMs: () => 0 });
     updates.notice(NEWEST);
     updates.notice(NEWEST);
 
@@ -82,7 +82,7 @@ describe('a newer schema', () => {
     const updates = new SchemaAutoUpdate({
       program: await script('exit 3'),
       logger,
-      turns,
+      lock,
       delayMs: () => 0,
     });
     updates.notice(NEWEST);
@@ -97,7 +97,7 @@ describe('a newer schema', () => {
 
   it('starts no program after it is closed, even during the delay', async () => {
     const program = await script('exit 0');
-    const updates = new SchemaAutoUpdate({ program, logger, turns, delayMs: () => 60_000 });
+    const updates = new SchemaAutoUpdate({ program, logger, lock, delayMs: () => 60_000 });
     updates.notice(NEWEST);
 
     await updates.close();

@@ -5,7 +5,7 @@ import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep as delay } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { EventLogger } from '../../errors/log-events.js';
-import type { UpdateTurns } from './schema-auto-update-turns.js';
+import type { AutoUpdateLock } from './auto-update-lock.js';
 
 /** The longest delay before an update, in milliseconds. */
 const LONGEST_DELAY = 30_000;
@@ -23,7 +23,7 @@ export interface SchemaAutoUpdateOptions {
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   /** Milliseconds to wait before each attempt, so that members do not update all at once. */
   readonly delayMs: () => number;
-  readonly turns: Pick<UpdateTurns, 'recordStart' | 'acquire' | 'release'>;
+  readonly lock: Pick<AutoUpdateLock, 'recordStart' | 'acquire' | 'release'>;
 }
 
 /**
@@ -39,9 +39,9 @@ export class SchemaAutoUpdate {
 
   /** Call this when the member begins to serve. @param version the number of the application's migrations */
   recordStart(version: number): void {
-    const { program, turns } = this.options;
+    const { program, lock } = this.options;
     if (program !== undefined)
-      this.inBackground(() => turns.recordStart(version, this.closing.signal));
+      this.inBackground(() => lock.recordStart(version, this.closing.signal));
   }
 
   /** Call this for each heartbeat that reports newer versions. Returns immediately. */
@@ -80,16 +80,16 @@ export class SchemaAutoUpdate {
   }
 
   private async update(program: string, newest: SchemaVersions): Promise<void> {
-    const { logger, delayMs, turns } = this.options;
+    const { logger, delayMs, lock } = this.options;
     const { signal } = this.closing;
-    if (!(await turns.acquire(() => delay(delayMs(), undefined, { signal }), signal))) return;
+    if (!(await lock.acquire(() => delay(delayMs(), undefined, { signal }), signal))) return;
     signal.throwIfAborted();
     logger.log({ event: 'schema-update-started', program, newest });
     try {
       await runProgram(program, signal);
     } catch (error) {
       // A member that is stopping keeps its turn. A turn that cannot be released times out.
-      if (!signal.aborted) await turns.release(signal).catch(() => undefined);
+      if (!signal.aborted) await lock.release(signal).catch(() => undefined);
       throw error;
     }
     logger.log({ event: 'schema-update-finished', program });

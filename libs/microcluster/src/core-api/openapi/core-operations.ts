@@ -1,6 +1,6 @@
 /** Generates the OpenAPI operations of the Core API from its route declarations. */
 import { MANAGEMENT_LISTENER } from '../../http/access/listener-names.js';
-import type { CoreRouteDefinition } from '../../http/core-routes/core-route.js';
+import type { CoreRouteDefinition } from '../../http/core-router/core-route.js';
 import { AUTHENTICATED, PUBLIC } from '../../protocol/scopes.js';
 import {
   BEARER_TOKEN,

@@ -2,7 +2,7 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Duplex } from 'node:stream';
 import { splice } from '@microcluster/dqlite/internal';
-import type { OpenEngine } from './engine-runtime.js';
+import type { DatabaseRuntime } from './database-runtime.js';
 
 /** Timeout for connecting to the local engine. */
 const DIAL_TIMEOUT_MS = 10_000;
@@ -17,7 +17,7 @@ export interface GrantedTunnel {
 }
 
 /** Connects the tunnel to the engine. The tunnel closes when the engine closes or the peer is no longer trusted. */
-export async function acceptTunnel(engine: OpenEngine, tunnel: GrantedTunnel): Promise<void> {
+export async function acceptTunnel(engine: DatabaseRuntime, tunnel: GrantedTunnel): Promise<void> {
   const { socket, head, peerCertificate } = tunnel;
   if (head.length > 0) {
     socket.unshift(head);

@@ -20,7 +20,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../sql/bulk-transaction.js';
 import { CompactionTable } from '../tables/compaction-table.js';
 import { exhaustedBelow } from './decide-space.js';
-import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
+import type { RuntimeRound, DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
@@ -33,7 +33,7 @@ import { handleFullDisk } from './full-disk.js';
 export const DATABASE_NAME = 'db.bin';
 
 /** Called after each round of the node's background loop, which drives heartbeats and role checks. */
-export type OnRound = (round: EngineRound) => Promise<void>;
+export type OnRound = (round: RuntimeRound) => Promise<void>;
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
 
@@ -47,7 +47,7 @@ export async function openDqlite(
   options: OpenOptions,
   onRound: OnRound,
   guard: SpaceGuard,
-): Promise<OpenEngine> {
+): Promise<DatabaseRuntime> {
   const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
   const { routes = {} } = args;

@@ -17,14 +17,14 @@ import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { foldName } from '../sql/sql-literals.js';
 
 /** Checked before each write. */
-export interface WriteGate {
+export interface WriteGuard {
   readonly hasSpace: boolean;
   /** @throws if writes are currently not allowed */
   requireSpace(): void;
 }
 
 /** Checked before each statement that inserts rows. */
-export interface GrowthGate {
+export interface GrowthGuard {
   readonly isMemoryLow: boolean;
   /** Tables that may grow anyway, in addition to the framework's. */
   readonly exemptTables?: readonly string[];
@@ -32,23 +32,23 @@ export interface GrowthGate {
   requireMemory(): void;
 }
 
-export interface Gates {
-  readonly space: WriteGate;
+export interface Guards {
+  readonly space: WriteGuard;
   /** Default: no limit. */
-  readonly growth?: GrowthGate;
+  readonly growth?: GrowthGuard;
   /** Whether the engine itself rejects a write that does not fit on the disk. If not, deletes need `space` too. */
   readonly survivesFullDisk: () => boolean;
 }
 
 /** Wraps `engine`, so that writes must pass the gates. */
-export function guardedEngine(engine: SqlEngine, gates: Gates): SqlEngine {
-  return new GuardedEngine(engine, gates);
+export function guardedEngine(engine: SqlEngine, guards: Guards): SqlEngine {
+  return new GuardedEngine(engine, guards);
 }
 
 class GuardedEngine extends ForwardingEngine {
   constructor(
     inner: SqlEngine,
-    private readonly gates: Gates,
+    private readonly guards: Guards,
   ) {
     super(inner);
   }
@@ -58,12 +58,12 @@ class GuardedEngine extends ForwardingEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, options, false, this.gates);
+    requireRoomFor(sql, options, false, this.guards);
     return super.run(sql, parameters, options);
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new GuardedConnection(await super.acquire(options), this.gates);
+    return new GuardedConnection(await super.acquire(options), this.guards);
   }
 }
 
@@ -73,7 +73,7 @@ class GuardedConnection extends ForwardingConnection {
 
   constructor(
     inner: SqlConnection,
-    private readonly gates: Gates,
+    private readonly guards: Guards,
   ) {
     super(inner);
   }
@@ -84,13 +84,13 @@ class GuardedConnection extends ForwardingConnection {
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
     // The statement may be a BEGIN.
-    if (!this.inTransaction) this.hasBegunWithSpace = this.gates.space.hasSpace;
-    requireRoomFor(sql, options, this.hasBegunWithSpace, this.gates);
+    if (!this.inTransaction) this.hasBegunWithSpace = this.guards.space.hasSpace;
+    requireRoomFor(sql, options, this.hasBegunWithSpace, this.guards);
     return super.run(sql, parameters, options);
   }
 
   override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    this.hasBegunWithSpace = this.gates.space.hasSpace;
+    this.hasBegunWithSpace = this.guards.space.hasSpace;
     return super.begin(mode, options);
   }
 }
@@ -100,7 +100,7 @@ function requireRoomFor(
   sql: string,
   options: SqlRunOptions | undefined,
   mayUseReserve: boolean,
-  { space, growth, survivesFullDisk }: Gates,
+  { space, growth, survivesFullDisk }: Guards,
 ): void {
   const lacksSpace = !mayUseReserve && !space.hasSpace;
   if (!lacksSpace && growth?.isMemoryLow !== true) return;

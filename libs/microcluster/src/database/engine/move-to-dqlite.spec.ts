@@ -7,9 +7,9 @@ import { ConsoleLogger } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
-import type { OpenEngine } from './engine-runtime.js';
+import type { DatabaseRuntime } from './database-runtime.js';
 import { moveToDqlite } from './move-to-dqlite.js';
-import { openEngine } from './open-engine.js';
+import { openRuntime } from './open-runtime.js';
 import { recordedEngine, recordEngine } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';
 
@@ -45,7 +45,7 @@ async function copyOf(from: string): Promise<string> {
 const move = (directory: string) => moveToDqlite({ directory, address: ADDRESS, signal });
 
 /** Opens the engine as a restart does when no engine is configured. */
-async function restart(directory: string): Promise<OpenEngine> {
+async function restart(directory: string): Promise<DatabaseRuntime> {
   const logger = new ConsoleLogger({ logLevels: [] });
   const args = parseDaemonArgs({ stateDir: directory, version: '1', logger }, {});
   const pair = await generateKeyPair({ commonName: 'c1' });
@@ -58,7 +58,7 @@ async function restart(directory: string): Promise<OpenEngine> {
     trust,
     signal,
   };
-  return openEngine(args, options, () => Promise.resolve());
+  return openRuntime(args, options, () => Promise.resolve());
 }
 
 /** The member's state after the move. */

@@ -6,7 +6,7 @@ import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { OnRound } from './dqlite-runtime.js';
-import type { OpenEngine, OpenOptions } from './engine-runtime.js';
+import type { DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
 import type { SpaceGuard } from './space-guard.js';
 
@@ -39,7 +39,7 @@ export function openSqlite(
   options: OpenOptions,
   onRound: OnRound,
   guard: SpaceGuard,
-): OpenEngine {
+): DatabaseRuntime {
   if (options.plan.kind === 'join') {
     throw new MicroclusterError('ENGINE_CANNOT_JOIN', {});
   }

@@ -3,7 +3,7 @@ import { Body, Controller, Get, HttpCode, Param, Post } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { AllowUntrusted, CoreApi, ServeUnix } from '../access/decorators.js';
-import { CoreRoute, type CoreRequest } from '../core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import {
   dialPlain,

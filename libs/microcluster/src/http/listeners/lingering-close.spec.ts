@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
-import { CoreRoute } from '../core-routes/core-route.js';
+import { CoreRoute } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import { dialPlain, parseResponse, readUntil } from './raw-client.fixture.js';
 

@@ -1,7 +1,7 @@
 /** Timeouts and size limits on every kind of listener. Each timeout is awaited on all listeners concurrently. */
 import type { Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CoreRoute } from '../core-routes/core-route.js';
+import { CoreRoute } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import {
   dialPlain,

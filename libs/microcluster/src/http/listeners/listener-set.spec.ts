@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Address } from '../../protocol/address.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import { CoreRoute, RawReply } from '../core-routes/core-route.js';
+import { CoreRoute, RawReply } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import { requireNotAccepting } from './listen-address.js';
 import type { ListenerSetOptions } from './listener-set.js';

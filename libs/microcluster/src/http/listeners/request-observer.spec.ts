@@ -5,7 +5,7 @@ import { request } from 'node:http';
 import { Controller, Get, Param, Post } from '@nestjs/common';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { AllowUntrusted, CoreApi, ServeUnix } from '../access/decorators.js';
-import { defineCoreRoute } from '../core-routes/core-route.js';
+import { defineCoreRoute } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import type { FinishedRequest } from './request-observer.js';
 

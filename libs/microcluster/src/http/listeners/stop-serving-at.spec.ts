@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Address } from '../../protocol/address.js';
 import { allInterfaces } from '../../settings/member-addresses.js';
-import { CoreRoute } from '../core-routes/core-route.js';
+import { CoreRoute } from '../core-router/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 import {
   dialSecure,

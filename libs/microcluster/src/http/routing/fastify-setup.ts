@@ -11,7 +11,7 @@ import { closeAfterResponse } from '../../compat/node/detached-response.js';
 import { isUpgrade } from '../../compat/node/http-server.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { respondWithError } from '../../protocol/raw-response.js';
-import { checkedJsonParser } from '../core-routes/json-text.js';
+import { checkedJsonParser } from '../core-router/json-text.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { applyFastifyLimits } from '../listeners/public-http-server.js';
 import { UpgradableRequest } from '../listeners/upgradable-request.js';

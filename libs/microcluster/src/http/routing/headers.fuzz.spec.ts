@@ -11,7 +11,7 @@ import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { decideTrust } from '../access/decide-trust.js';
 import { CORE_LISTENER } from '../access/listener-names.js';
-import { CorePath } from '../core-routes/core-path.js';
+import { CorePath } from '../core-router/core-path.js';
 import { isCorePath, requestTarget } from '../listeners/request-target.js';
 import { checkTunnelHeaders, isTunnelRequest } from '../listeners/tunnel.js';
 

@@ -2,7 +2,7 @@
 import { Controller, Get } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
-import { CoreRoute, type CoreRequest } from '../core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../core-router/core-route.js';
 import {
   dialPlain,
   exchange,

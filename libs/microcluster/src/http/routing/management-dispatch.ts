@@ -6,7 +6,7 @@ import { discardBody, respondWithError } from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { requestContext } from '../access/request-context.js';
 import { isAllowedHost } from '../authorization/browser-checks.js';
-import type { CoreRouter } from '../core-routes/core-router.js';
+import type { CoreRouter } from '../core-router/core-router.js';
 import { recordRoute } from '../listeners/request-observer.js';
 import { isCorePath, requestTarget } from '../listeners/request-target.js';
 

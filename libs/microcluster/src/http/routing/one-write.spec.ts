@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { Controller, Get } from '@nestjs/common';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { AllowUntrusted, CoreApi, RawResponse, ServeUnix } from '../access/decorators.js';
-import { CoreRoute } from '../core-routes/core-route.js';
+import { CoreRoute } from '../core-router/core-route.js';
 import { dialPlain, dialSecure, exchange, requestText } from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 

@@ -7,7 +7,7 @@ import { respondWithError, respondWithSuccess } from '../../protocol/raw-respons
 import type { DaemonViews } from '../access/daemon-view.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
-import type { CoreRouter } from '../core-routes/core-router.js';
+import type { CoreRouter } from '../core-router/core-router.js';
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
 import {
   recordRoute,

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
-import { CoreRoute, type CoreRequest } from '../core-routes/core-route.js';
+import { CoreRoute, type CoreRequest } from '../core-router/core-route.js';
 import {
   dialPlain,
   dialSecure,

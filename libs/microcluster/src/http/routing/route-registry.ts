@@ -1,7 +1,7 @@
 /** The application's routes by listener. It detects conflicts at startup, and finds the other methods of a path. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { AccessRule } from '../access/access-rule.js';
-import type { CoreRouteDefinition } from '../core-routes/core-route.js';
+import type { CoreRouteDefinition } from '../core-router/core-route.js';
 import { EVERY_PUBLIC_SERVER } from './route-access.js';
 
 /** One registered route. */

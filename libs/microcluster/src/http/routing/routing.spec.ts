@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import { CoreRoute, type CoreRequest, EMPTY_REPLY } from '../core-routes/core-route.js';
+import { CoreRoute, type CoreRequest, EMPTY_REPLY } from '../core-router/core-route.js';
 import {
   dialPlain,
   dialSecure,

@@ -14,9 +14,9 @@ import type { DaemonViews } from '../access/daemon-view.js';
 import { targetOf } from '../access/proxy-target.interceptor.js';
 import { requestContext } from '../access/request-context.js';
 import { callerOnClusterListener } from '../authorization/authorizer.js';
-import { defineCoreRoute } from '../core-routes/core-route.js';
-import type { CoreRouter } from '../core-routes/core-router.js';
-import { CoreUpgrades } from '../core-routes/core-upgrades.js';
+import { defineCoreRoute } from '../core-router/core-route.js';
+import type { CoreRouter } from '../core-router/core-router.js';
+import { CoreUpgrades } from '../core-router/core-upgrades.js';
 import type { ListenerIdentity } from '../listeners/listener-identity.js';
 import { isCorePath, type RequestTarget } from '../listeners/request-target.js';
 import {

@@ -1,10 +1,10 @@
 /** Maps each lifecycle state of the daemon to a notification for the service manager. */
-import { databaseStatus, type LifeCycleState } from '../../cluster/member/life-cycle.js';
+import { databaseStatus, type LifecycleState } from '../../cluster/member/lifecycle.js';
 import type { Notification } from './service-manager.js';
 
 /** The inputs of {@link decideNotification}. */
 export interface NotificationFacts {
-  readonly state: LifeCycleState;
+  readonly state: LifecycleState;
   /** This member's name and address. */
   readonly name: string;
   readonly address: string;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DatagramReceiver } from '../../../../dqlite/src/native/datagram.fixture.js';
-import type { LifeCycleState } from '../../cluster/member/life-cycle.js';
+import type { LifecycleState } from '../../cluster/member/lifecycle.js';
 import { decideNotification } from './decide-notification.js';
 import { ServiceManager } from './service-manager.js';
 import { superviseDaemon } from './supervision.js';
@@ -114,7 +114,7 @@ describe('the state of a daemon', () => {
     startTimeoutMs: 150_000,
     stopTimeoutMs: 40_000,
   };
-  const states: [LifeCycleState, object][] = [
+  const states: [LifecycleState, object][] = [
     [
       { name: 'not-initialised' },
       { status: 'Not a member of a cluster yet; bootstrap it or join one' },

@@ -1,7 +1,7 @@
 /** Reports a daemon's state to the service manager, from startup to shutdown. */
 import { setInterval } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
-import type { LifeCycleState } from '../../cluster/member/life-cycle.js';
+import type { LifecycleState } from '../../cluster/member/lifecycle.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { DeclaredServer } from '../../http/servers/declared-servers.js';
 import type { Health } from '../../operations/health/health.js';
@@ -30,7 +30,7 @@ export interface Supervised {
 export function superviseDaemon(manager: ServiceManager, supervised: Supervised): void {
   const { daemon, identity, formation, health, args } = supervised;
   manager.watch(() => health.live().status === 'ok');
-  let state: LifeCycleState = { name: 'starting' };
+  let state: LifecycleState = { name: 'starting' };
   const notify = () => {
     manager.notify(
       decideNotification({

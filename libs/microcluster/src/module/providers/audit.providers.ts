@@ -2,7 +2,7 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Provider } from '@nestjs/common';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { AuditLog } from '../../http/authorization/audit-log.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { AuditTrail } from '../../auth/audit/audit-trail.js';
@@ -25,22 +25,22 @@ export const AUDIT_PROVIDERS: Provider[] = [
       management: ManagementServer,
       state: StateDirectory,
       identity: MemberIdentity,
-      life: DaemonState,
-      records: ClusterRecords,
+      lifecycle: DaemonState,
+      records: CoreTables,
     },
-    async ({ args: { logger }, management, state, identity, life, records }) => {
+    async ({ args: { logger }, management, state, identity, lifecycle, records }) => {
       const local = new LocalEntries(state.path, logger);
       if (management.isEnabled) await local.load();
       const trail = new AuditTrail({
         local,
         logger,
         member: () => identity.name,
-        isOpen: () => life.databaseStatus().open,
+        isOpen: () => lifecycle.databaseStatus().open,
         store: (entries) => records.write(({ audit }) => audit.add(entries), { idempotent: true }),
         list: (query) =>
           records.read(({ audit }) => audit.list(query), { signal: timeLimit(READ_TIMEOUT_MS) }),
       });
-      life.onTransition(() => trail.deliver());
+      lifecycle.onTransition(() => trail.deliver());
       return trail;
     },
   ),

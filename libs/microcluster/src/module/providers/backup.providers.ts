@@ -5,7 +5,7 @@ import type { Provider } from '@nestjs/common';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
 import { ClusterEvents } from '../../operations/events/cluster-events.js';
@@ -23,7 +23,7 @@ export const BACKUP_PROVIDERS: Provider[] = [
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
-      records: ClusterRecords,
+      records: CoreTables,
       events: ClusterEvents,
       clock: ClusterClock,
     },

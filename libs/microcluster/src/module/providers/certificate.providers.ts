@@ -13,7 +13,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
@@ -94,7 +94,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       trust: TrustStore,
       failpoints: Failpoints,
       peers: Peers,
-      records: ClusterRecords,
+      records: CoreTables,
       runtime: MemberRuntime,
     },
     ({ runtime, ...deps }) =>

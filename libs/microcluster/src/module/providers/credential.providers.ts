@@ -3,14 +3,14 @@ import type { Provider } from '@nestjs/common';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { Credentials } from '../../http/authorization/credentials.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ApiTokens } from '../../auth/credentials/api-tokens.js';
 import { CredentialPeers } from '../../auth/credentials/credential-peers.js';
 import { CredentialStore } from '../../auth/credentials/credential-store.js';
 import { CredentialSync } from '../../auth/credentials/credential-sync.js';
-import { HandOvers } from '../../auth/credentials/hand-overs.js';
+import { SessionTransfers } from '../../auth/credentials/session-transfers.js';
 import { LoginLinks } from '../../auth/credentials/login-links.js';
 import { MemberCredentials } from '../../auth/credentials/member-credentials.js';
 import { SessionDirectory } from '../../auth/credentials/session-directory.js';
@@ -29,7 +29,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     {
       args: DAEMON_ARGS,
       state: StateDirectory,
-      life: DaemonState,
+      lifecycle: DaemonState,
       management: ManagementServer,
       clock: ClusterClock,
     },
@@ -41,9 +41,9 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     CredentialSync,
     {
       store: CredentialStore,
-      records: ClusterRecords,
+      records: CoreTables,
       peers: CredentialPeers,
-      life: DaemonState,
+      lifecycle: DaemonState,
       management: ManagementServer,
     },
     ({ management: { isEnabled }, ...deps }) => new CredentialSync({ ...deps, isEnabled }),
@@ -51,7 +51,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
   provide(Sessions, {
     identity: MemberIdentity,
     trust: TrustStore,
-    life: DaemonState,
+    lifecycle: DaemonState,
     store: CredentialStore,
   }),
   provide(SessionDirectory, {
@@ -66,9 +66,9 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     scopes: ScopeCatalog,
     server: ManagementServer,
   }),
-  provide(HandOvers, { sessions: Sessions, store: CredentialStore, peers: CredentialPeers }),
+  provide(SessionTransfers, { sessions: Sessions, store: CredentialStore, peers: CredentialPeers }),
   provide(ApiTokens, {
-    records: ClusterRecords,
+    records: CoreTables,
     store: CredentialStore,
     sync: CredentialSync,
     scopes: ScopeCatalog,

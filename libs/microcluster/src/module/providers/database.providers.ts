@@ -6,8 +6,8 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { DataSource, EntityManager } from 'typeorm';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
-import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -44,7 +44,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
       slot: EngineSlot,
       modules: ModulesContainer,
       hookGate: LifecycleHookGate,
-      life: DaemonState,
+      lifecycle: DaemonState,
       // Unused, but must be created first: TypeORM binds Active Record entities to the last data source created.
       internal: INTERNAL_DATA_SOURCE,
     },
@@ -58,7 +58,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
     ({ application }) => application.manager,
   ),
   provide(
-    SchemaGate,
+    UpgradeCoordinator,
     {
       args: DAEMON_ARGS,
       dataSource: INTERNAL_DATA_SOURCE,
@@ -68,7 +68,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
       features: Features,
     },
     ({ args, dataSource, application, notices, events, features }) =>
-      new SchemaGate(
+      new UpgradeCoordinator(
         args,
         dataSource,
         { internal: INTERNAL_VERSION, external: args.migrations.length },
@@ -82,9 +82,9 @@ export const DATABASE_PROVIDERS: Provider[] = [
       ),
   ),
   provide(
-    ClusterRecords,
-    { args: DAEMON_ARGS, dataSource: INTERNAL_DATA_SOURCE, life: DaemonState },
-    ({ args, dataSource, life }) =>
-      new ClusterRecords(dataSource, () => life.databaseStatus(), args.timeouts.ready),
+    CoreTables,
+    { args: DAEMON_ARGS, dataSource: INTERNAL_DATA_SOURCE, lifecycle: DaemonState },
+    ({ args, dataSource, lifecycle }) =>
+      new CoreTables(dataSource, () => lifecycle.databaseStatus(), args.timeouts.ready),
   ),
 ];

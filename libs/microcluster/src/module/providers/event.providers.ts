@@ -4,7 +4,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { ClusterBus } from '../../cluster/bus/cluster-bus.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ClusterEvents } from '../../operations/events/cluster-events.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { EventLog } from '../../operations/events/event-log.js';
@@ -36,7 +36,7 @@ export const EVENT_PROVIDERS: Provider[] = [
       trust: TrustStore,
       daemon: Daemon,
       runtime: MemberRuntime,
-      records: ClusterRecords,
+      records: CoreTables,
       events: EventLog,
     },
     ({ args, identity, trust, daemon, runtime, records, events }) => {

@@ -24,7 +24,7 @@ export const EXTENSION_PROVIDERS: Provider[] = [
   LocalWrites,
   provide(
     BusTransport,
-    { args: DAEMON_ARGS, trust: TrustStore, peers: Peers, life: DaemonState },
+    { args: DAEMON_ARGS, trust: TrustStore, peers: Peers, lifecycle: DaemonState },
     ({ args, ...deps }) => new BusTransport({ ...deps, logger: args.logger }),
   ),
   provide(

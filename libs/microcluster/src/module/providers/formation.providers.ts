@@ -8,9 +8,9 @@ import { Membership } from '../../cluster/join/membership.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
-import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -26,11 +26,11 @@ export const FORMATION_PROVIDERS: Provider[] = [
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
-      life: DaemonState,
+      lifecycle: DaemonState,
       daemon: Daemon,
       runtime: MemberRuntime,
-      schema: SchemaGate,
-      records: ClusterRecords,
+      schema: UpgradeCoordinator,
+      records: CoreTables,
       membership: Membership,
       reaper: Reaper,
       clock: ClusterClock,

@@ -2,7 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
-import { Rounds } from '../../cluster/heartbeat/rounds.js';
+import { HeartbeatScheduler } from '../../cluster/heartbeat/heartbeat-scheduler.js';
 import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
 import { WitnessTakeover } from '../../cluster/leadership/witness-takeover.js';
@@ -10,10 +10,10 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
-import { peerState, UpdateTurns } from '../../cluster/upgrade/schema-auto-update-turns.js';
+import { peerState, AutoUpdateLock } from '../../cluster/upgrade/auto-update-lock.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
@@ -31,16 +31,16 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       args: DAEMON_ARGS,
       identity: MemberIdentity,
       state: StateDirectory,
-      life: DaemonState,
+      lifecycle: DaemonState,
       peers: Peers,
       dataSource: INTERNAL_DATA_SOURCE,
     },
-    ({ args, identity, state, life, peers, dataSource }) => {
+    ({ args, identity, state, lifecycle, peers, dataSource }) => {
       const updates = new SchemaAutoUpdate({
         program: process.env['SCHEMA_UPDATE'] || undefined,
         logger: args.logger,
         delayMs: () => randomDelay(args.heartbeatIntervalMs),
-        turns: new UpdateTurns({
+        lock: new AutoUpdateLock({
           identity,
           databasePath: state.databasePath,
           logger: args.logger,
@@ -54,7 +54,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
             ),
         }),
       });
-      life.onTransition(
+      lifecycle.onTransition(
         ({ name }) => name === 'ready' && updates.recordStart(args.migrations.length),
       );
       return updates;
@@ -68,7 +68,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       trust: TrustStore,
       peers: Peers,
       runtime: MemberRuntime,
-      records: ClusterRecords,
+      records: CoreTables,
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
       clock: ClusterClock,
@@ -88,7 +88,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       }),
   ),
   provide(
-    Rounds,
+    HeartbeatScheduler,
     {
       args: DAEMON_ARGS,
       identity: MemberIdentity,
@@ -99,7 +99,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       observer: ClusterObserver,
       reaper: Reaper,
     },
-    ({ args, ...deps }) => new Rounds({ ...deps, logger: args.logger }),
+    ({ args, ...deps }) => new HeartbeatScheduler({ ...deps, logger: args.logger }),
   ),
   provide(WitnessTakeover, { args: DAEMON_ARGS, daemon: Daemon, runtime: MemberRuntime }),
 ];

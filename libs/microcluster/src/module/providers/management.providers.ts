@@ -53,13 +53,13 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
       state: StateDirectory,
       identity: MemberIdentity,
       listeners: ListenerSet,
-      life: DaemonState,
+      lifecycle: DaemonState,
     },
-    ({ args: { management, virtualAddress, logger }, modules, life, ...deps }) => {
+    ({ args: { management, virtualAddress, logger }, modules, lifecycle, ...deps }) => {
       const settings = resolveManagement(management, declaredManagement(modules));
       const server = new ManagementServer({ ...deps, settings, virtualAddress, logger });
       // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
-      life.onTransition(({ name }) => {
+      lifecycle.onTransition(({ name }) => {
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();
       });
       return server;

@@ -13,13 +13,13 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
-import { isInitialized } from '../../cluster/start/holds-member.js';
+import { isInitialized } from '../../cluster/start/is-initialized.js';
 import { restartMember } from '../../cluster/start/restart.js';
 import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
 import { ContractRunner } from '../../cluster/upgrade/contract-runner.js';
-import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -62,7 +62,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       clock: ClusterClock,
       identity: MemberIdentity,
       peers: Peers,
-      life: DaemonState,
+      lifecycle: DaemonState,
       runtime: MemberRuntime,
     },
     ({ args, ...deps }) =>
@@ -79,11 +79,11 @@ export const MEMBER_PROVIDERS: Provider[] = [
       listeners: ListenerSet,
       servers: ServerListeners,
       peers: Peers,
-      life: DaemonState,
+      lifecycle: DaemonState,
       hooks: HookRunner,
       hookGate: LifecycleHookGate,
-      schema: SchemaGate,
-      records: ClusterRecords,
+      schema: UpgradeCoordinator,
+      records: CoreTables,
       runtime: MemberRuntime,
       management: ManagementServer,
       clockWatch: ClockWatch,
@@ -113,7 +113,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     trust: TrustStore,
     daemon: Daemon,
     runtime: MemberRuntime,
-    schema: SchemaGate,
+    schema: UpgradeCoordinator,
     peers: Peers,
     clock: ClusterClock,
     dataSource: ApplicationDataSource,
@@ -133,7 +133,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     args: DAEMON_ARGS,
     daemon: Daemon,
     cluster: ClusterState,
-    schema: SchemaGate,
+    schema: UpgradeCoordinator,
     notices: UpgradeNotices,
     peers: Peers,
   }),
@@ -141,14 +141,22 @@ export const MEMBER_PROVIDERS: Provider[] = [
     MemberList,
     {
       args: DAEMON_ARGS,
-      life: DaemonState,
+      lifecycle: DaemonState,
       identity: MemberIdentity,
-      records: ClusterRecords,
-      schema: SchemaGate,
+      records: CoreTables,
+      schema: UpgradeCoordinator,
       peers: Peers,
       runtime: MemberRuntime,
     },
-    ({ args, life, identity, records, schema, peers, runtime }) =>
-      new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers, runtime),
+    ({ args, lifecycle, identity, records, schema, peers, runtime }) =>
+      new MemberList(
+        args,
+        () => lifecycle.databaseStatus(),
+        identity,
+        records,
+        schema,
+        peers,
+        runtime,
+      ),
   ),
 ];

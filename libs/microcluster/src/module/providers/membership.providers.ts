@@ -6,19 +6,19 @@ import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { IpWatch } from '../../cluster/move/ip-watch.js';
-import { MoveCoordinator } from '../../cluster/move/move-coordinator.js';
+import { IpWatch } from '../../cluster/address-change/ip-watch.js';
+import { MoveCoordinator } from '../../cluster/address-change/move-coordinator.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { TrustPropagation } from '../../cluster/peers/trust-propagation.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
 import { MemberReset } from '../../cluster/removal/member-reset.js';
 import { PendingResponses } from '../../cluster/removal/pending-responses.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
-import { NetworkEffects } from '../../cluster/removal/removal-effects.js';
+import { RemovalCalls } from '../../cluster/removal/removal-calls.js';
 import { Removal } from '../../cluster/removal/removal.js';
-import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { TargetProxy } from '../../core-api/target-proxy.js';
 import { FORWARD_TO_TARGET } from '../../http/access/proxy-target.interceptor.js';
@@ -40,7 +40,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     identity: MemberIdentity,
     trust: TrustStore,
     runtime: MemberRuntime,
-    records: ClusterRecords,
+    records: CoreTables,
   }),
   provide(
     Membership,
@@ -56,8 +56,8 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       hooks: HookRunner,
       hookGate: LifecycleHookGate,
-      schema: SchemaGate,
-      records: ClusterRecords,
+      schema: UpgradeCoordinator,
+      records: CoreTables,
       consistency: ConsistencyCheck,
       queue: MembershipQueue,
     },
@@ -69,7 +69,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       }),
   ),
   provide(
-    NetworkEffects,
+    RemovalCalls,
     {
       args: DAEMON_ARGS,
       identity: MemberIdentity,
@@ -80,7 +80,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       daemon: Daemon,
     },
     ({ daemon, ...deps }) =>
-      new NetworkEffects({ ...deps, isOpen: () => daemon.databaseStatus().open }),
+      new RemovalCalls({ ...deps, isOpen: () => daemon.databaseStatus().open }),
   ),
   provide(
     Removal,
@@ -92,11 +92,11 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       peers: Peers,
       daemon: Daemon,
       runtime: MemberRuntime,
-      schema: SchemaGate,
+      schema: UpgradeCoordinator,
       notices: UpgradeNotices,
-      records: ClusterRecords,
+      records: CoreTables,
       consistency: ConsistencyCheck,
-      effects: NetworkEffects,
+      effects: RemovalCalls,
       responses: PendingResponses,
       queue: MembershipQueue,
     },
@@ -124,8 +124,8 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       failpoints: Failpoints,
       peers: Peers,
       runtime: MemberRuntime,
-      records: ClusterRecords,
-      effects: NetworkEffects,
+      records: CoreTables,
+      effects: RemovalCalls,
       queue: MembershipQueue,
     },
     (deps) => new Reaper({ ...deps, logger: deps.args.logger }),
@@ -139,7 +139,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       failpoints: Failpoints,
       peers: Peers,
       runtime: MemberRuntime,
-      records: ClusterRecords,
+      records: CoreTables,
       queue: MembershipQueue,
     },
     (deps) => new MoveCoordinator({ ...deps, logger: deps.args.logger }),
@@ -147,7 +147,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
   provide(IpWatch, { args: DAEMON_ARGS, identity: MemberIdentity, peers: Peers, daemon: Daemon }),
   provide(
     TargetProxy,
-    { identity: MemberIdentity, records: ClusterRecords, peers: Peers, runtime: MemberRuntime },
+    { identity: MemberIdentity, records: CoreTables, peers: Peers, runtime: MemberRuntime },
     ({ runtime, ...deps }) =>
       new TargetProxy({
         ...deps,

@@ -22,8 +22,8 @@ export const STATE_PROVIDERS: Provider[] = [
       // The `microcluster` tool stops the application here, where it has its options but has not touched the disk.
       const planDirectory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
       if (!planDirectory) return openState(args);
-      const { answerTool } = await import('../answer-tool.js');
-      return answerTool(planDirectory, args, modules);
+      const { handleToolRequest } = await import('../tool-requests.js');
+      return handleToolRequest(planDirectory, args, modules);
     },
   ),
   provide(MemberIdentity, { args: DAEMON_ARGS, state: StateDirectory }, ({ args, state }) =>

@@ -3,8 +3,8 @@ import type { Provider } from '@nestjs/common';
 import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
-import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { EntityCheck } from '../../operations/doctor/entity-check.js';
@@ -13,10 +13,10 @@ import { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';
-import { DiagnosisDuty } from '../../operations/status/diagnosis-duty.js';
+import { CollectorElection } from '../../operations/status/collector-election.js';
 import { MemberSurvey } from '../../operations/status/member-survey.js';
 import { ReleaseCheck } from '../../operations/status/release-check.js';
-import { StatusMemory } from '../../operations/status/status-memory.js';
+import { ProblemHistory } from '../../operations/status/problem-history.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -32,8 +32,8 @@ export const STATUS_PROVIDERS: Provider[] = [
     trust: TrustStore,
     daemon: Daemon,
     runtime: MemberRuntime,
-    schema: SchemaGate,
-    records: ClusterRecords,
+    schema: UpgradeCoordinator,
+    records: CoreTables,
     checks: ExtensionChecks,
     addresses: AddressMonitor,
     formation: FormationStatus,
@@ -44,8 +44,8 @@ export const STATUS_PROVIDERS: Provider[] = [
   }),
   EntityCheck,
   MemberSurvey,
-  DiagnosisDuty,
-  StatusMemory,
+  CollectorElection,
+  ProblemHistory,
   ClusterStatus,
   ReleaseCheck,
   BackgroundDiagnosis,

@@ -1,5 +1,5 @@
 /** Checks that each daemon responds and has an open database. */
-import { databaseStatus } from '../../cluster/member/life-cycle.js';
+import { databaseStatus } from '../../cluster/member/lifecycle.js';
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import { hasInvalidDates } from './check-certificates.js';

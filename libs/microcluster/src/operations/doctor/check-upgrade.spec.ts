@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { databaseStatus, type LifeCycleState } from '../../cluster/member/life-cycle.js';
+import { databaseStatus, type LifecycleState } from '../../cluster/member/lifecycle.js';
 import { zeroTime } from '../../protocol/time.js';
 import { checkUpgrade } from './check-upgrade.js';
 import { diagnose } from './diagnose.js';
@@ -9,7 +9,7 @@ import type { MemberReport } from './report.js';
 
 const NEWER = { schema_external_version: 2 };
 
-function closed(state: LifeCycleState) {
+function closed(state: LifecycleState) {
   return (number: number, release: Partial<MemberReport> = NEWER): MemberFacts => {
     const database = { database_open: false, database_status: databaseStatus(state).text };
     return machine(number, reported(report(number, { ...release, version: '2', ...database })));

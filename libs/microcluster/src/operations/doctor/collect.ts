@@ -13,7 +13,7 @@ import { readMemberCredentials, type MemberCredentials } from '../../client/memb
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readClock } from '../../cluster/clock/read-clock.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
-import { askPaced } from '../../async/pacer.js';
+import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { findSystemProblem } from '../../errors/hints.js';
@@ -100,7 +100,7 @@ export async function collectFacts(
   const credentials = await readMemberCredentials(daemon.stateDir).catch((error: unknown) =>
     errorMessage(error),
   );
-  const members = await askPaced(endpoints, async (endpoint): Promise<MemberFacts> => {
+  const members = await mapWithLimit(endpoints, async (endpoint): Promise<MemberFacts> => {
     const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
     const response =
       isSelf && daemonError === undefined

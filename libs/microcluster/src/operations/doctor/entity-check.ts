@@ -10,14 +10,14 @@ import {
   type EntityMismatch,
 } from '../../database/application/entity-mismatches.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { SharedCall } from '../../async/shared-call.js';
+import { SingleFlight } from '../../async/single-flight.js';
 
 /** Long enough for an election right after the start. */
 const QUERY_TIMEOUT_MS = 15_000;
 
 @Injectable()
 export class EntityCheck {
-  private readonly comparison = new SharedCall(() => this.compare());
+  private readonly comparison = new SingleFlight(() => this.compare());
 
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,

@@ -2,7 +2,7 @@
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { InsecurePath } from '../../state/insecure-paths.js';
-import type { Presence } from './presence.js';
+import type { MemberSummary } from './member-summary.js';
 import type { MemberReport } from './report.js';
 
 /** Collected once, then evaluated by pure functions. */
@@ -55,7 +55,7 @@ export interface MemberFacts {
   readonly address: string;
   readonly response: MemberResponse;
   /** The state of a member that responds. Only a daemon collects it. */
-  readonly presence?: Presence;
+  readonly summary?: MemberSummary;
   /** The members that reach this one, if the local member does not. Only a daemon collects it. */
   readonly reachedBy?: readonly string[];
   /** The clock of a member that gives no report because a certificate was rejected. */

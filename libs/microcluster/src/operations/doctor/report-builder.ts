@@ -9,10 +9,10 @@ import type { FormationStatus } from '../../cluster/formation/formation-status.j
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { SplitEvidence } from '../../cluster/peers/split-evidence.js';
-import type { ClusterRecords, Tables } from '../../cluster/records/cluster-records.js';
-import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
+import type { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { readDatabaseSize, readRejectedBytes } from '../../database/engine/database-size.js';
-import type { EngineView } from '../../database/engine/engine-runtime.js';
+import type { RaftView } from '../../database/engine/database-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
 import { memberMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
@@ -29,10 +29,10 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
-import { askLocalNode } from './presence.js';
+import { askLocalNode } from './member-summary.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { describeCertificate } from './reported-certificate.js';
-import { SharedCall } from '../../async/shared-call.js';
+import { SingleFlight } from '../../async/single-flight.js';
 import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
@@ -61,8 +61,8 @@ export interface ReportBuilderDeps {
   readonly trust: TrustStore;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
-  readonly schema: SchemaGate;
-  readonly records: Pick<ClusterRecords, 'read'>;
+  readonly schema: UpgradeCoordinator;
+  readonly records: Pick<CoreTables, 'read'>;
   readonly checks: { findings(): Promise<ReportedFinding[]> };
   readonly addresses: {
     readonly boundAddress: string | undefined;
@@ -77,14 +77,14 @@ export interface ReportBuilderDeps {
 
 export class ReportBuilder {
   /** Every member with a management server asks for a report after the same event, so they share the queries. */
-  private readonly view = new SharedCall(() => this.readView());
-  private readonly exposures = new SharedCall(() => this.readExposures());
-  private readonly layout = new SharedCall(async () =>
+  private readonly view = new SingleFlight(() => this.readView());
+  private readonly exposures = new SingleFlight(() => this.readExposures());
+  private readonly layout = new SingleFlight(async () =>
     this.deps.runtime.opened.layout(this.queryLimit()),
   );
-  private readonly size = new SharedCall(() => this.readSize());
-  private readonly findings = new SharedCall(() => this.deps.checks.findings());
-  private readonly upgrade = new SharedCall(() => this.deps.schema.status(this.queryLimit()));
+  private readonly size = new SingleFlight(() => this.readSize());
+  private readonly findings = new SingleFlight(() => this.deps.checks.findings());
+  private readonly upgrade = new SingleFlight(() => this.deps.schema.status(this.queryLimit()));
 
   constructor(private readonly deps: ReportBuilderDeps) {}
 
@@ -201,7 +201,7 @@ export class ReportBuilder {
     };
   }
 
-  private async readView(): Promise<EngineView> {
+  private async readView(): Promise<RaftView> {
     return this.deps.runtime.opened.view(this.queryLimit());
   }
 

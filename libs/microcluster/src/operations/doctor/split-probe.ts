@@ -5,13 +5,13 @@ import { fetchSplitEvidence, type SplitEvidence } from '../../cluster/peers/spli
 import { routeTo, type Routes } from '../../settings/network-routes.js';
 import { isDistrusted, reportersOf } from './fact-queries.js';
 import type { MemberFacts, SplitMember } from './facts.js';
-import { SharedCall } from '../../async/shared-call.js';
+import { SingleFlight } from '../../async/single-flight.js';
 
 const TIMEOUT_MS = 2_000;
 
 /** Contacts only former members, and members with which trust is broken. */
 export class SplitProbe {
-  private readonly calls = new Map<string, SharedCall<SplitEvidence>>();
+  private readonly calls = new Map<string, SingleFlight<SplitEvidence>>();
 
   /** @param closing aborts the requests */
   constructor(
@@ -43,11 +43,11 @@ export class SplitProbe {
     return found.flat();
   }
 
-  private callTo(address: string): SharedCall<SplitEvidence> {
+  private callTo(address: string): SingleFlight<SplitEvidence> {
     const target = { address, ...routeTo(address, this.network) };
     const call =
       this.calls.get(address) ??
-      new SharedCall(() =>
+      new SingleFlight(() =>
         fetchSplitEvidence(target, anySignal(this.closing, timeLimit(TIMEOUT_MS))),
       );
     this.calls.set(address, call);

@@ -37,7 +37,7 @@ export interface HealthDeps {
   readonly timeoutMs: number;
 }
 
-type EngineCall<T> = (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>;
+type RuntimeCall<T> = (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>;
 
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
 export class Health {
@@ -142,11 +142,11 @@ export class Health {
   }
 
   /** Runs `call` if the application may use the database. */
-  private async probe<T>(call: EngineCall<T>): Promise<Outcome<T>> {
+  private async probe<T>(call: RuntimeCall<T>): Promise<Outcome<T>> {
     return this.deps.daemon.databaseStatus().open ? this.withinTimeout(call) : { kind: 'skipped' };
   }
 
-  private async withinTimeout<T>(call: EngineCall<T>): Promise<Outcome<T>> {
+  private async withinTimeout<T>(call: RuntimeCall<T>): Promise<Outcome<T>> {
     const { runtime, timeoutMs } = this.deps;
     if (!runtime.isOpen) return { kind: 'skipped' };
     const deadline = timeLimit(timeoutMs);

@@ -1,5 +1,5 @@
 /** Tracks the leader, the number of leader changes and the members' roles, from the engine's rounds. */
-import type { EngineRound } from '../../database/engine/engine-runtime.js';
+import type { RuntimeRound } from '../../database/engine/database-runtime.js';
 
 export class LeadershipTracker {
   private lastLeader = '';
@@ -16,7 +16,7 @@ export class LeadershipTracker {
     return this.roles;
   }
 
-  recordRound(round: EngineRound): void {
+  recordRound(round: RuntimeRound): void {
     this.roles = new Map(round.members.map(({ address, role }) => [address, role]));
     this.recordLeader(round.leader);
   }

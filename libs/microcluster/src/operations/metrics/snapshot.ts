@@ -5,7 +5,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
 import type { DiskSpace } from '../../database/engine/decide-space.js';
-import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { LeadershipTracker } from './leadership-tracker.js';
@@ -51,7 +51,7 @@ export interface SnapshotSources {
   readonly daemon: { databaseStatus(): { readonly open: boolean } };
   readonly runtime: {
     readonly isOpen: boolean;
-    readonly opened: Pick<OpenEngine, 'name' | 'library' | 'stalls' | 'leader' | 'sql'>;
+    readonly opened: Pick<DatabaseRuntime, 'name' | 'library' | 'stalls' | 'leader' | 'sql'>;
   };
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
@@ -116,7 +116,7 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
   };
 }
 
-async function readSize({ sql }: Pick<OpenEngine, 'sql'>): Promise<number | undefined> {
+async function readSize({ sql }: Pick<DatabaseRuntime, 'sql'>): Promise<number | undefined> {
   const { rows } = await sql.run(DATABASE_SIZE, [], {
     signal: timeLimit(QUERY_TIMEOUT_MS),
     internal: true,

@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import { moveJournal } from '../../cluster/move/move-journal.js';
+import { moveJournal } from '../../cluster/address-change/move-journal.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';

@@ -13,9 +13,9 @@ import { ManagementServer } from '../../http/servers/management-server.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { EventLog } from '../events/event-log.js';
 import { ClusterStatus } from './cluster-status.js';
-import { DiagnosisDuty } from './diagnosis-duty.js';
+import { CollectorElection } from './collector-election.js';
 import { MemberSurvey } from './member-survey.js';
-import { StatusMemory } from './status-memory.js';
+import { ProblemHistory } from './problem-history.js';
 
 /** The delay after a cluster event, as a fraction of the interval. Events come in groups, such as those of a failover. */
 const EVENT_DELAY_FRACTION = 1 / 10;
@@ -34,8 +34,8 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly status: ClusterStatus,
     private readonly survey: MemberSurvey,
-    private readonly memory: StatusMemory,
-    private readonly duty: DiagnosisDuty,
+    private readonly memory: ProblemHistory,
+    private readonly election: CollectorElection,
     private readonly management: ManagementServer,
     private readonly daemon: Daemon,
     private readonly events: EventLog,
@@ -46,7 +46,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     if (!this.management.isEnabled) return;
     this.events.onEvent(({ type }) => type !== 'feature' && this.runSoon());
     this.daemon.onTransition(({ name }) => name === 'ready' && this.runSoon());
-    this.loop.schedule({ intervalMs: this.duty.intervalMs });
+    this.loop.schedule({ intervalMs: this.election.intervalMs });
   }
 
   async beforeApplicationShutdown(): Promise<void> {
@@ -57,14 +57,14 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
   private runSoon(): void {
     if (this.isDueSoon) return;
     this.isDueSoon = true;
-    const { intervalMs } = this.duty;
+    const { intervalMs } = this.election;
     this.loop.schedule({ intervalMs, firstDelayMs: intervalMs * EVENT_DELAY_FRACTION });
   }
 
   /** Only starts the diagnosis, which cannot be aborted and must not delay the shutdown. */
   private run(): void {
     this.isDueSoon = false;
-    if (this.daemon.isShuttingDown() || !this.duty.isOnDuty) return;
+    if (this.daemon.isShuttingDown() || !this.election.isCollector) return;
     this.diagnose().catch((error: unknown) => {
       if (isMicroclusterError(error, 'UNAVAILABLE')) return;
       this.args.logger.warn({ event: 'diagnosis-failed', error });

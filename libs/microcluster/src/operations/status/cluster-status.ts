@@ -9,7 +9,7 @@ import { releaseStateOf } from '../doctor/release-state.js';
 import { EventLog } from '../events/event-log.js';
 import { MemberSurvey, tableOf, type PresenceCheck } from './member-survey.js';
 import { identifiedFindings, type IdentifiedFinding } from './problems.js';
-import { StatusMemory, type Remembered } from './status-memory.js';
+import { ProblemHistory, type Remembered } from './problem-history.js';
 
 /** Requests that follow a presence check within this time get the same result. */
 const REUSE_MS = 1_000;
@@ -43,7 +43,7 @@ export class ClusterStatus {
 
   constructor(
     private readonly survey: MemberSurvey,
-    private readonly memory: StatusMemory,
+    private readonly memory: ProblemHistory,
     daemon: Daemon,
     events: EventLog,
   ) {
@@ -78,25 +78,25 @@ export class ClusterStatus {
 
   private async renew(purpose: keyof typeof MAX_AGE): Promise<Snapshot> {
     const { changes } = this;
-    const presence = await this.survey.checkPresence(purpose === 'background');
-    const signature = signatureOf(presence);
+    const summary = await this.survey.checkPresence(purpose === 'background');
+    const signature = signatureOf(summary);
     const { minMs, msPerMember } = MAX_AGE[purpose];
-    const maxAgeMs = scaledMs(minMs, msPerMember, presence.members.length);
+    const maxAgeMs = scaledMs(minMs, msPerMember, summary.members.length);
     const { latest } = this;
     const isValid =
       latest?.signature === signature &&
       performance.now() - latest.collectedAt < maxAgeMs &&
-      isSettled(latest.snapshot.facts, presence);
+      isSettled(latest.snapshot.facts, summary);
     const collectedAt = isValid ? latest.collectedAt : performance.now();
-    const snapshot = isValid ? confirmed(latest.snapshot, presence) : await this.diagnose(presence);
+    const snapshot = isValid ? confirmed(latest.snapshot, summary) : await this.diagnose(summary);
     if (changes === this.changes) {
       this.latest = { snapshot, signature, collectedAt, confirmedAt: performance.now() };
     }
     return snapshot;
   }
 
-  private async diagnose(presence: PresenceCheck): Promise<Snapshot> {
-    const facts = await this.survey.collect(presence);
+  private async diagnose(summary: PresenceCheck): Promise<Snapshot> {
+    const facts = await this.survey.collect(summary);
     const findings = identifiedFindings(facts);
     return { facts, findings, ...(await this.memory.update(facts, findings)) };
   }
@@ -119,10 +119,10 @@ function isSettled(facts: Facts, { members }: PresenceCheck): boolean {
   // A contract migration ends the possibility of a rollback, and changes no member's presence.
   if (
     releaseStateOf(facts)?.phase === 'contract-pending' &&
-    members.every(({ presence }) => presence)
+    members.every(({ summary }) => summary)
   )
     return false;
-  return nodesOf(facts) !== undefined || members.every(({ presence }) => !presence?.leader);
+  return nodesOf(facts) !== undefined || members.every(({ summary }) => !summary?.leader);
 }
 
 /** The snapshot with the time and the heartbeats of a later presence check. */

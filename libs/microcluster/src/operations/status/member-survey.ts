@@ -6,9 +6,9 @@ import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { askPaced } from '../../async/pacer.js';
+import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { Peers } from '../../cluster/peers/peers.js';
-import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { clusterMemberOf } from '../../cluster/records/member-list.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -28,7 +28,7 @@ import {
   type Endpoint,
 } from '../doctor/collect.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
-import { fetchPresence, localPresence, type Presence } from '../doctor/presence.js';
+import { fetchSummary, localSummary, type MemberSummary } from '../doctor/member-summary.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
 import { VirtualAddress } from '../virtual-address/virtual-address.js';
@@ -36,7 +36,7 @@ import { VirtualAddress } from '../virtual-address/virtual-address.js';
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
 const LIMITS = {
   localNode: 0.4,
-  presence: 0.6,
+  summary: 0.6,
   reportQueries: 0.5,
   report: 0.8,
   clock: 0.2,
@@ -55,7 +55,7 @@ export interface PresenceCheck {
   readonly members: readonly CalledMember[];
 }
 
-export type CalledMember = Endpoint & { readonly presence?: Presence };
+export type CalledMember = Endpoint & { readonly summary?: MemberSummary };
 
 @Injectable()
 export class MemberSurvey {
@@ -67,7 +67,7 @@ export class MemberSurvey {
     private readonly identity: MemberIdentity,
     private readonly daemon: Daemon,
     private readonly runtime: MemberRuntime,
-    private readonly records: ClusterRecords,
+    private readonly records: CoreTables,
     private readonly peers: Peers,
     private readonly reports: ReportBuilder,
     private readonly virtualAddress: VirtualAddress,
@@ -76,11 +76,11 @@ export class MemberSurvey {
   }
 
   /** This member's presence. */
-  async presence(): Promise<Presence> {
+  async summary(): Promise<MemberSummary> {
     const { args, daemon, runtime } = this;
     const held = this.virtualAddress.status?.held;
     return {
-      ...(await localPresence(
+      ...(await localSummary(
         { version: args.version, daemon, runtime },
         this.limitMs('localNode'),
       )),
@@ -110,12 +110,12 @@ export class MemberSurvey {
       const { text, reason } = this.daemon.databaseStatus();
       throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
-    const [rows, presence, others] = await Promise.all([
-      this.readRows(this.limit('presence')),
-      this.presence(),
-      askPaced(this.peers.others(), (member) => this.askPresence(member, isBackground)),
+    const [rows, summary, others] = await Promise.all([
+      this.readRows(this.limit('summary')),
+      this.summary(),
+      mapWithLimit(this.peers.others(), (member) => this.askSummary(member, isBackground)),
     ]);
-    return { self: { name, address }, rows, members: [{ name, address, presence }, ...others] };
+    return { self: { name, address }, rows, members: [{ name, address, summary }, ...others] };
   }
 
   /** Asks every member for its report. A member that failed the presence check is queried too. */
@@ -130,15 +130,15 @@ export class MemberSurvey {
     ])
       .slice(1)
       .map((member): CalledMember => called.find(isAt(member)) ?? member);
-    const observers = others.filter(({ presence }) => presence !== undefined).slice(0, OBSERVERS);
-    const missing = others.filter(({ name, presence }) => name !== '' && presence === undefined);
+    const observers = others.filter(({ summary }) => summary !== undefined).slice(0, OBSERVERS);
+    const missing = others.filter(({ name, summary }) => name !== '' && summary === undefined);
     // A member cannot test its own DNS record or port forwarding, so the observers also try the local member.
     const isForwarded = this.reports.listenAddress !== undefined;
     const reach = [...missing, ...(isForwarded && self ? [self] : [])].map(({ name }) => name);
 
     const [report, responses] = await Promise.all([
       this.reports.build(this.limit('reportQueries')),
-      askPaced(others, (member) => this.ask(member, observers.includes(member) ? reach : [])),
+      mapWithLimit(others, (member) => this.ask(member, observers.includes(member) ? reach : [])),
     ]);
     const testimonies = responses.flatMap(({ name, response }) =>
       response.kind === 'report' && response.report.reached !== undefined
@@ -172,18 +172,18 @@ export class MemberSurvey {
     };
   }
 
-  private async askPresence(
+  private async askSummary(
     { name, address }: Endpoint,
     isBackground: boolean,
   ): Promise<CalledMember> {
     const options = {
-      signal: this.limit('presence'),
+      signal: this.limit('summary'),
       ...(isBackground && { query: { background: '1' } }),
     };
     return this.peers
-      .with(address, (client) => fetchPresence(client, options))
+      .with(address, (client) => fetchSummary(client, options))
       .then(
-        (presence) => ({ name, address, presence }),
+        (summary) => ({ name, address, summary }),
         () => ({ name, address }),
       );
   }
@@ -227,17 +227,17 @@ export function tableOf(
   members: readonly MemberFacts[],
 ): Facts['table'] {
   return rows?.map((row) => {
-    const isOnline = members.find(isAt(row))?.presence?.database_open === true;
+    const isOnline = members.find(isAt(row))?.summary?.database_open === true;
     return clusterMemberOf(row, isOnline ? 'ONLINE' : 'UNREACHABLE');
   });
 }
 
-function withoutReport({ presence }: CalledMember, error: unknown): MemberResponse {
+function withoutReport({ summary }: CalledMember, error: unknown): MemberResponse {
   const status = isClientError(error, 'REPLIED') ? error.status : undefined;
-  const version = presence?.version ?? '';
+  const version = summary?.version ?? '';
   if (status === 404) return { kind: 'no-report', version };
   if (isClientError(error, 'TIMEOUT')) {
-    return presence === undefined
+    return summary === undefined
       ? { kind: 'unreachable', reason: 'The request timed out' }
       : { kind: 'no-report', version, isLate: true };
   }

@@ -12,7 +12,7 @@ import type { Facts, MemberFacts } from '../doctor/facts.js';
 import type { MemberReport } from '../doctor/report.js';
 import { summarize, updateKnownMembers, type KnownMembers } from './overview.js';
 
-const presence = {
+const summary = {
   version: '1.0.0',
   database_open: true,
   database_status: 'Database is online',
@@ -24,7 +24,7 @@ const lastNodes = report(1).nodes;
 
 const up = (number: number, changes: Partial<MemberReport> = {}): MemberFacts => ({
   ...machine(number, reported(report(number, changes))),
-  presence,
+  summary,
 });
 const down = (number: number) => machine(number, unreachable);
 const overviewOf = (changes: Partial<Facts>, known: KnownMembers = {}) => {
@@ -53,7 +53,7 @@ describe('the quorum', () => {
     ['is down', down(3)],
     ['only another member reaches', { ...down(3), reachedBy: ['c2'] }],
     ['does not trust this member', machine(3, { kind: 'forbidden', reason: 'not authorized' })],
-    ['has a hung database process', { ...up(3), presence: { ...presence, node_responds: false } }],
+    ['has a hung database process', { ...up(3), summary: { ...summary, node_responds: false } }],
   ])('does not count a voter that %s', (_, third) => {
     expect(overviewOf({ members: [up(1), up(2), third] }).quorum).toMatchObject({
       online: 2,
@@ -140,7 +140,7 @@ describe('the members', () => {
   });
 
   it('shows a Go member as online, with null for what it does not report', () => {
-    const go = { ...machine(3, { kind: 'no-report', version: '3.1' }), presence };
+    const go = { ...machine(3, { kind: 'no-report', version: '3.1' }), summary };
     const { members, quorum } = overviewOf({ members: [up(1), up(2), go] });
     expect(members[2]).toMatchObject({
       status: 'online',

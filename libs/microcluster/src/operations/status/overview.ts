@@ -144,11 +144,11 @@ function quorumOf(
 }
 
 /** A member that waits for an upgrade votes. A daemon whose database process hangs does not. */
-function canVote({ response, presence }: MemberFacts): boolean {
+function canVote({ response, summary }: MemberFacts): boolean {
   // On a busy machine, one of the two checks may time out.
   if (response.kind === 'report' && response.report.node_responds === true) return true;
   const responds = response.kind === 'report' || response.kind === 'no-report';
-  return responds && presence?.node_responds === true;
+  return responds && summary?.node_responds === true;
 }
 
 function describeMember(
@@ -180,7 +180,7 @@ function describeMember(
 }
 
 function statusOf(facts: Facts, member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'> {
-  const { response, presence, reachedBy = [] } = member;
+  const { response, summary, reachedBy = [] } = member;
   if (response.kind === 'forbidden') {
     return { status: 'unreachable', detail: 'It is running, but does not trust this member' };
   }
@@ -192,7 +192,7 @@ function statusOf(facts: Facts, member: MemberFacts): Pick<OverviewMember, 'stat
         }
       : { status: 'offline', detail: `${response.reason}${isAlone(facts) ? ALONE : ''}` };
   }
-  const database = response.kind === 'report' ? response.report : presence;
+  const database = response.kind === 'report' ? response.report : summary;
   if (database?.database_open !== true) {
     const detail = database?.database_status ?? '';
     const isWaiting = ['waiting', 'failed'].includes(activityIn(detail));

@@ -7,7 +7,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { describeReleases } from '../doctor/describe-releases.js';
 import { localReleaseState, releaseStateOf } from '../doctor/release-state.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
-import { SharedCall } from '../../async/shared-call.js';
+import { SingleFlight } from '../../async/single-flight.js';
 import type { HealthCheck } from '../health/health-report.js';
 import { ClusterStatus } from './cluster-status.js';
 
@@ -16,7 +16,7 @@ const TIME_LIMIT = 0.25;
 
 @Injectable()
 export class ReleaseCheck {
-  private readonly cluster = new SharedCall(async () =>
+  private readonly cluster = new SingleFlight(async () =>
     releaseStateOf((await this.status.current()).facts),
   );
 

@@ -1,5 +1,5 @@
 /** `verifyValues()`, which keeps a change of a column's type from changing its values. */
-import { strictName } from '@microcluster/dqlite/internal';
+import { quoteWithBackticks } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
 import { quoteAlways, quoteText } from '../../sql/sql-literals.js';
 import { conversionRule } from './format-rules.js';
@@ -46,14 +46,14 @@ export async function verifyValues(
   const key = (keys.length > 0 ? keys : [{ name: '_rowid_' }])
     .map(
       ({ name }) =>
-        `${quoteText(`${name} = `)} || substr(quote(${strictName(name)}), 1, ${MAX_KEY_LENGTH})`,
+        `${quoteText(`${name} = `)} || substr(quote(${quoteWithBackticks(name)}), 1, ${MAX_KEY_LENGTH})`,
     )
     .join(" || ', ' || ");
   const { holds, expected } = conversionRule(from, to);
   const [{ count, row }] = resultRows.parse(
     await db.query(
       `SELECT count(*) AS count, min(r.key) AS row
-       FROM (SELECT +${strictName(column)} COLLATE BINARY AS value, ${key} AS key FROM ${quoteAlways(table)}) AS r
+       FROM (SELECT +${quoteWithBackticks(column)} COLLATE BINARY AS value, ${key} AS key FROM ${quoteAlways(table)}) AS r
        WHERE r.value NOT NULL AND (${holds('r.value')}) IS NOT TRUE`,
     ),
   );

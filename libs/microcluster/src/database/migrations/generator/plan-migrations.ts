@@ -24,7 +24,7 @@ import {
 } from './format-changes.js';
 import { junctionColumnRenames, junctionTableRenames } from './junction-renames.js';
 import { leftoverConstraints } from './leftover-tables.js';
-import { runTrials } from './migration-trials.js';
+import { runGenerated } from './migration-runs.js';
 import {
   describeTakenNames,
   readDeclaredSchema,
@@ -156,8 +156,8 @@ class Planner {
 
     const notes = await featureNotes(runner, release);
     const transition = transitionSchema(stored, target, declared, obsolete);
-    const trials = await runTrials(runner, [stored, transition, target]).catch(describeFailedTrial);
-    if (typeof trials === 'string') return { ...plan, blockers: [trials] };
+    const runs = await runGenerated(runner, [stored, transition, target]).catch(describeFailedRun);
+    if (typeof runs === 'string') return { ...plan, blockers: [runs] };
     const caused = [...(await featureProblems(runner, release))]
       .filter(([subject]) => !ofFeatures.has(subject))
       .map(([, problem]) => `The migration would cause this problem: ${problem}`);
@@ -166,7 +166,7 @@ class Planner {
       ? 'all'
       : leftoverConstraints(stored, target, declared);
     const split = splitMigrations({
-      ...trials,
+      ...runs,
       renames,
       formats: formats.changes,
       trees,
@@ -233,7 +233,7 @@ function describeBlockingView({ name }: { readonly name: string }): string {
   );
 }
 
-function describeFailedTrial(error: unknown): string {
+function describeFailedRun(error: unknown): string {
   if (!(error instanceof QueryFailedError || error instanceof ConfigurationError)) throw error;
   const statement = error instanceof QueryFailedError ? `\n  in ${error.query}` : '';
   return (

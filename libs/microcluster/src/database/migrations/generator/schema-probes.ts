@@ -1,5 +1,5 @@
 /** Asks SQLite about the dependencies in a schema, because only SQLite resolves names reliably. */
-import { sqlTokens, strictName } from '@microcluster/dqlite/internal';
+import { sqlTokens, quoteWithBackticks } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { errorMessage } from '../../../errors/causes.js';
 import { label } from './describe-changes.js';
@@ -103,7 +103,8 @@ function withStrictNames(query: string): string {
   return tokens
     .filter(({ kind }) => kind === 'quoted')
     .reduceRight(
-      (sql, { start, end, text }) => sql.slice(0, start) + strictName(text) + sql.slice(end),
+      (sql, { start, end, text }) =>
+        sql.slice(0, start) + quoteWithBackticks(text) + sql.slice(end),
       query.slice(0, tokens.at(-1)?.end),
     );
 }

@@ -10,7 +10,7 @@ import {
 import type { FormatChange } from '../data-checks/verify-values.js';
 import { label } from './describe-changes.js';
 import { describeFormatChange } from './format-changes.js';
-import type { Trial, Trials } from './migration-trials.js';
+import type { MigrationRun, MigrationRuns } from './migration-runs.js';
 import type { Rename } from './renames.js';
 import type { NewTree } from './tree-changes.js';
 
@@ -31,7 +31,7 @@ export interface PlannedMigration {
   readonly offer: readonly string[];
 }
 
-export interface Change extends Trials {
+export interface Change extends MigrationRuns {
   readonly renames: readonly Rename[];
   readonly formats: readonly FormatChange[];
   readonly trees: readonly NewTree[];
@@ -117,11 +117,11 @@ function unmarked({ whole, renames, formats, trees }: Change): PlannedMigration 
   };
 }
 
-function planned(kind: MigrationKind, trial: Trial): PlannedMigration {
-  const statements = [...expectation(trial), ...trial.statements];
-  return { kind, statements, declarations: {}, changes: trial.changes, reasons: [], offer: [] };
+function planned(kind: MigrationKind, run: MigrationRun): PlannedMigration {
+  const statements = [...expectation(run), ...run.statements];
+  return { kind, statements, declarations: {}, changes: run.changes, reasons: [], offer: [] };
 }
 
-function expectation({ expected }: Trial): MigrationStep[] {
+function expectation({ expected }: MigrationRun): MigrationStep[] {
   return expected.length === 0 ? [] : [{ expectSchema: expected }];
 }

@@ -1,0 +1,32 @@
+/** Runs a query once for all callers that ask while it is in progress. */
+import { untilAbort } from '@microcluster/dqlite/until-abort';
+
+export class SingleFlight<T> {
+  private running: Promise<T | undefined> | undefined;
+  private previous: T | undefined;
+
+  /** @param query must have its own timeout, because a caller's signal does not abort it */
+  constructor(private readonly query: () => Promise<T>) {}
+
+  /** Returns `undefined` if the query fails, or if `signal` aborts first. */
+  async result(signal: AbortSignal): Promise<T | undefined> {
+    const running = (this.running ??= this.run());
+    return (await untilAbort(running, signal)) ? running : undefined;
+  }
+
+  /** Like {@link result}, but falls back to the last successful result. */
+  async resultOrPrevious(signal: AbortSignal): Promise<T | undefined> {
+    return (await this.result(signal)) ?? this.previous;
+  }
+
+  private run(): Promise<T | undefined> {
+    return this.query()
+      .then(
+        (result) => (this.previous = result),
+        () => undefined,
+      )
+      .finally(() => {
+        this.running = undefined;
+      });
+  }
+}

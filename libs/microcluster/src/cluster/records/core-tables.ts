@@ -1,0 +1,131 @@
+/** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
+import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
+import { readSchemaState, type SchemaState } from '../../database/migrations/apply/schema-state.js';
+import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
+import { AuditTable } from '../../database/tables/audit-table.js';
+import { BackupIdTable } from '../../database/tables/backup-id-table.js';
+import { CredentialsTables } from '../../database/tables/credentials-tables.js';
+import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
+import { FormationTables } from '../../database/tables/formation-tables.js';
+import { MembersTable } from '../../database/tables/members-table.js';
+import { RemovalsTable } from '../../database/tables/removals-table.js';
+import { TokensTable } from '../../database/tables/tokens-table.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import type { DatabaseStatus } from '../member/lifecycle.js';
+import { LastSeenMembers, type SeenMembers } from './last-seen-members.js';
+
+/** The tables, bound to one transaction or connection. */
+export interface Tables {
+  readonly audit: AuditTable;
+  readonly members: MembersTable;
+  readonly tokens: TokensTable;
+  readonly removals: RemovalsTable;
+  readonly exposedKeys: ExposedKeysTable;
+  readonly formation: FormationTables;
+  readonly backupId: BackupIdTable;
+  readonly credentials: CredentialsTables;
+  readonly schemaState: () => Promise<SchemaState>;
+}
+
+/** Whether a transaction may be retried if its outcome is unknown, and when to give up. */
+type RetryOptions = Pick<RetryCallOptions, 'idempotent' | 'signal'>;
+
+/** Access to the framework's tables while the database is open or waits for an upgrade (protocol.md, "Database states"). */
+export class CoreTables {
+  private readonly lastSeen = new LastSeenMembers();
+
+  constructor(
+    private readonly dataSource: DqliteDataSource,
+    private readonly status: () => DatabaseStatus,
+    /**
+     * The timeout of a member's first write, in milliseconds. It equals the time that the database may take to be
+     * ready.
+     */
+    private readonly readyMs: number,
+  ) {}
+
+  /**
+   * Runs `work` in an immediate transaction, and retries it if it had no effect.
+   *
+   * @param options with `idempotent`, it is also retried if the leader failed during the commit and the outcome is
+   * unknown
+   * @throws MicroclusterError 503 while the database is closed
+   */
+  async write<T>(work: (tables: Tables) => Promise<T>, options: RetryOptions = {}): Promise<T> {
+    this.requireDatabase();
+    return this.transact(work, options);
+  }
+
+  /** Like {@link write}, but for a bootstrap, join or restart, before the daemon reports the database as open. */
+  writeEarly<T>(work: (tables: Tables) => Promise<T>, options: RetryOptions = {}): Promise<T> {
+    const callOptions = { deadlineMs: this.readyMs };
+    return this.dataSource.withOptions(callOptions, () => this.transact(work, options));
+  }
+
+  /** Like {@link writeEarly}, for a transaction that only reads, and so does not wait for the write lock. */
+  readEarly<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
+    const { dataSource } = this;
+    return dataSource.withOptions({ deadlineMs: this.readyMs, internal: true }, () =>
+      dataSource.retrying(
+        () => dataSource.readTransaction((manager) => work(tablesOf(executorOf(manager)))),
+        { idempotent: true },
+      ),
+    );
+  }
+
+  /** Runs `work` on one connection without a transaction, for a single read. @throws the errors of {@link write} */
+  async read<T>(
+    work: (tables: Tables) => Promise<T>,
+    callOptions: SqlCallOptions = {},
+  ): Promise<T> {
+    this.requireDatabase();
+    const database = this.dataSource.driver.engine;
+    return this.dataSource.withOptions({ ...callOptions, internal: true }, () =>
+      sessionsOf(this.dataSource)((session) =>
+        work(tablesOf(session, this.lastSeen.watch(session, database))),
+      ),
+    );
+  }
+
+  /** The member list that {@link read} last returned from the open database. @throws the errors of {@link write} */
+  lastSeenMembers(): SeenMembers | undefined {
+    this.requireDatabase();
+    return this.lastSeen.of(this.dataSource.driver.engine);
+  }
+
+  private transact<T>(
+    work: (tables: Tables) => Promise<T>,
+    options: RetryOptions = {},
+  ): Promise<T> {
+    return this.dataSource.withOptions({ internal: true }, () =>
+      this.dataSource.retryableTransaction(
+        (manager) => work(tablesOf(executorOf(manager))),
+        options,
+      ),
+    );
+  }
+
+  private requireDatabase(): void {
+    const status = this.status();
+    if (!status.transactions) {
+      throw new MicroclusterError('UNAVAILABLE', {
+        reason: `Database is not ready yet: ${status.text}`,
+      });
+    }
+  }
+}
+
+function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): Tables {
+  return {
+    audit: new AuditTable(executor),
+    members,
+    tokens: new TokensTable(executor),
+    removals: new RemovalsTable(executor),
+    exposedKeys: new ExposedKeysTable(executor),
+    formation: new FormationTables(executor),
+    backupId: new BackupIdTable(executor),
+    credentials: new CredentialsTables(executor),
+    schemaState: () => readSchemaState(executor),
+  };
+}

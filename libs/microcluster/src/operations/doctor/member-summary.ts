@@ -1,0 +1,73 @@
+/** A member's presence: the few values that show whether its last report is still valid. It needs no leader. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { z } from 'zod';
+import type { RequestOptions } from '../../client/exchange.js';
+import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import type { Daemon } from '../../cluster/member/daemon.js';
+import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { isClientError } from '../../errors/client-error.js';
+import { parseValue } from '../../protocol/parse-body.js';
+
+/** Go members and earlier releases respond with 404. */
+export const SUMMARY_PATH = '/core/internal/presence';
+
+export const memberSummarySchema = z.object({
+  version: z.string(),
+  database_open: z.boolean(),
+  database_status: z.string(),
+  /** Whether the member's database node responds, so that it can vote. */
+  node_responds: z.boolean(),
+  /** The address of the leader that the node follows; empty if there is none. */
+  leader: z.string(),
+  /** Absent if the member has no virtual address. */
+  holds_virtual_address: z.boolean().optional(),
+});
+export type MemberSummary = z.output<typeof memberSummarySchema>;
+
+/** @param timeoutMs how long to wait for the local database node */
+export async function localSummary(
+  member: {
+    readonly version: string;
+    readonly daemon: Pick<Daemon, 'databaseStatus'>;
+    readonly runtime: Pick<MemberRuntime, 'opened'>;
+  },
+  timeoutMs: number,
+): Promise<MemberSummary> {
+  const { version, daemon, runtime } = member;
+  const node = await askLocalNode(runtime, timeLimit(timeoutMs));
+  const { open, text } = daemon.databaseStatus();
+  return { version, database_open: open, database_status: text, ...node };
+}
+
+/** Never rejects. */
+export async function askLocalNode(
+  runtime: Pick<MemberRuntime, 'opened'>,
+  signal: AbortSignal,
+): Promise<Pick<MemberSummary, 'node_responds' | 'leader'>> {
+  try {
+    return { node_responds: true, leader: (await runtime.opened.knownLeader(signal)) ?? '' };
+  } catch {
+    return { node_responds: false, leader: '' };
+  }
+}
+
+/** Requests a member's presence. For a member without that endpoint, it is derived from `GET /core/1.0`. */
+export async function fetchSummary(
+  client: MicroclusterClient,
+  options: RequestOptions,
+): Promise<MemberSummary> {
+  try {
+    const body = await client.request('GET', SUMMARY_PATH, options);
+    return parseValue(memberSummarySchema, body, 'MemberSummary');
+  } catch (error) {
+    if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
+  }
+  const { version, ready } = await client.serverInfo(options);
+  return {
+    version,
+    database_open: ready,
+    database_status: ready ? 'Database is online' : 'Database is not open',
+    node_responds: ready,
+    leader: '',
+  };
+}
