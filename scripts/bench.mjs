@@ -1,37 +1,17 @@
 /**
- * Measures inserts of 1 KiB and point reads on three members, and HTTP requests: `npm run bench`.
+ * Measures the cluster against other programs, and against itself: `npm run bench`.
  *
+ *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
+ *                     shop, save, items, http, large-results, queue, watches, reconciler, backups, large-database,
+ *                     cluster-size, layouts, heartbeats, tcp, tunnel, data-source, go
  *   --duration 3      seconds per measurement
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
- *   --connections 20  number of concurrent HTTP clients
- *   --cases a,b,...   a: our client over plain TCP
- *                     b: our client through the Core API's TLS tunnel
- *                     c: the TypeORM data source through the tunnel
- *                     d: Debian's dqlite-benchmark
- *                     e: save() with each number of workers on one cluster, compared with the first
- *                     f: HTTP on every kind of listener, compared with Nest on Fastify
- *                     g: items created over HTTP, compared with etcd
- *                     h: 100,000 rows read and 10,000 inserted, compared with better-sqlite3
- *                     i: a heartbeat round to 50 members, compared with plain undici requests
- *                     j: writes to a database of 1 GB, compared with one of 10 MB
- *                     k: backups and restores, compared with copying a file
- *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
- *                     m: a shop's requests, compared with plain Nest on Debian's PostgreSQL
- *                     n: joins, idle traffic and recovery times by the size of the cluster; needs root
- *                     o: watches, compared with etcd, and the cost of watching a table
- *                     p: writes to a reconciled table on 3 and 15 members, compared with an unwatched table
- *                     q: writes with a witness 50 ms away, and with five voters, compared with three members; needs root
- *   --members 3,7,20  for case n: the sizes, from 3 to 50
- *   --rows read,...   for case m. read: a read with a relation
- *                     local: that read with consistency 'local', from 48 clients and from one
- *                     save: load, change, save()
- *                     batch: a purchase as a batch() of two statements
- *                     transaction: transaction() of three statements, with and without a shared commit
- *                     lone: that transaction from one client
- *   --networks ...    for case m. loopback: no added delay
- *                     1ms: a round trip of 1 ms between the three machines; needs root
- *   --warm-up 5       for cases g and m: seconds of load before a route is measured
+ *   --connections 20  for http: the number of concurrent clients
+ *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
+ *   --rows NAME,...   for shop: read, local, save, batch, transaction, lone
+ *   --networks ...    for shop: loopback, 1ms
+ *   --warm-up 5       for shop and items: seconds of load before a route is measured
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -52,12 +32,25 @@ import { measureInRounds } from './bench/rounds.mjs';
 import { ROW_NAMES } from './bench/shop-rows.mjs';
 
 const GO = 'dqlite-benchmark';
+/** The cases that start their own clusters, each with its module in `bench/` and the function that returns its rows. */
+const OWN_CLUSTERS = {
+  http: ['http-cases', 'measureHttp'],
+  heartbeats: ['heartbeat-cases', 'measureHeartbeats'],
+  'large-results': ['large-results', 'measureLarge'],
+  'large-database': ['growing-data', 'measureGrowingData'],
+  backups: ['backups', 'measureBackups'],
+  watches: ['changes-cases', 'measureChanges'],
+  reconciler: ['changes-reconciled', 'measureReconciled'],
+  layouts: ['layout-cases', 'measureLayouts'],
+};
+const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'go', 'save', 'items'];
+const CASES = [...Object.keys(OWN_CLUSTERS), 'queue', 'shop', 'cluster-size', ...DATABASE_CASES];
 const flags = optionsOf(import.meta.filename, {
   duration: { type: 'string', default: '3' },
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q' },
+  cases: { type: 'string', default: CASES.join(',') },
   members: { type: 'string', default: '3,7,20' },
   rows: { type: 'string', default: ROW_NAMES.join(',') },
   networks: { type: 'string', default: NETWORK_NAMES.join(',') },
@@ -70,7 +63,7 @@ const warmUpMs = Number(flags['warm-up']) * 1000;
 const rounds = Number(flags.rounds);
 const workerCounts = flags.workers.split(',').map(Number);
 const connections = Number(flags.connections);
-const cases = new Set(flags.cases.split(','));
+const cases = new Set(namesOf('cases', CASES));
 const isCount = (n) => Number.isInteger(n) && n > 0;
 if (
   !(durationMs >= 100) ||
@@ -93,12 +86,12 @@ const networks = namesOf('networks', NETWORK_NAMES);
 
 const log = (text) => console.error(text);
 if (flags.setup) {
-  await setUp({ log, interop: cases.has('d') });
+  await setUp({ log, interop: cases.has('go') });
   await build({ log });
 }
-if (cases.has('d') && !(await hasProgram(GO))) {
-  log(`${GO} is not installed (apt-get install go-dqlite): skipping case d`);
-  cases.delete('d');
+if (cases.has('go') && !(await hasProgram(GO))) {
+  log(`${GO} is not installed (apt-get install go-dqlite): skipping the case go`);
+  cases.delete('go');
 }
 const library = await describeLibrary();
 const { directory } = openScratch('bench');
@@ -108,56 +101,29 @@ let queue;
 let shop;
 let bySize;
 
-if (cases.has('f')) {
-  const { measureHttp } = await import('./bench/http-cases.mjs');
-  results.push(...(await measureHttp({ directory, connections, durationMs, rounds, log })));
+for (const [name, [file, measureCase]] of Object.entries(OWN_CLUSTERS)) {
+  if (!cases.has(name)) continue;
+  const module = await import(`./bench/${file}.mjs`);
+  results.push(...(await module[measureCase](directory, { connections, rounds, durationMs, log })));
 }
-if (cases.has('i')) {
-  const { measureHeartbeats } = await import('./bench/heartbeat-cases.mjs');
-  results.push(...(await measureHeartbeats({ durationMs, rounds, log })));
-}
-if (cases.has('h')) {
-  const { measureLarge } = await import('./bench/large-results.mjs');
-  results.push(...(await measureLarge(directory, { rounds, log })));
-}
-if (cases.has('j')) {
-  const { measureGrowingData } = await import('./bench/growing-data.mjs');
-  results.push(...(await measureGrowingData(directory, { rounds, durationMs, log })));
-}
-if (cases.has('k')) {
-  const { measureBackups } = await import('./bench/backups.mjs');
-  results.push(...(await measureBackups(directory, { rounds, log })));
-}
-if (cases.has('l')) {
+if (cases.has('queue')) {
   const { measureQueue } = await import('./bench/queue-cases.mjs');
   const { throughput, ...rest } = await measureQueue(directory, { rounds, durationMs, log });
   results.push(...throughput);
   queue = rest;
 }
-if (cases.has('m')) {
+if (cases.has('shop')) {
   const { measureShop } = await import('./bench/shop-cases.mjs');
   const options = { networks, rows, rounds, durationMs, warmUpMs, log };
   const measured = await measureShop(directory, options);
   results.push(...measured.results);
   shop = measured.networks;
 }
-if (cases.has('n')) {
+if (cases.has('cluster-size')) {
   const { measureSizes } = await import('./bench/size-cases.mjs');
   bySize = await measureSizes(directory, { sizes, log });
 }
-if (cases.has('o')) {
-  const { measureChanges } = await import('./bench/changes-cases.mjs');
-  results.push(...(await measureChanges(directory, { rounds, durationMs, log })));
-}
-if (cases.has('p')) {
-  const { measureReconciled } = await import('./bench/changes-reconciled.mjs');
-  results.push(...(await measureReconciled(directory, { rounds, durationMs, log })));
-}
-if (cases.has('q')) {
-  const { measureLayouts } = await import('./bench/layout-cases.mjs');
-  results.push(...(await measureLayouts(directory, { rounds, durationMs, log })));
-}
-if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
+if (DATABASE_CASES.some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);
 if (results.length > 0) console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
@@ -198,18 +164,18 @@ async function measureDatabase() {
     results.push(...(await measure(folder, workers)));
     await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   }
-  if (cases.has('e')) {
+  if (cases.has('save')) {
     const { measureSaves } = await import('./bench/saves.mjs');
     results.push(...(await measureSaves(directory, { workerCounts, rounds, durationMs, log })));
   }
-  if (cases.has('g')) {
+  if (cases.has('items')) {
     const { measureItems } = await import('./bench/items.mjs');
     const options = { workerCounts, rounds, durationMs, warmUpMs, log };
     results.push(...(await measureItems(directory, options)));
   }
 }
 
-/** Runs cases a to d with one number of workers, on fresh clusters. */
+/** Runs the cases tcp, tunnel, data-source and go with one number of workers, on fresh clusters. */
 async function measure(folder, workers) {
   const closing = [];
   const writes = [];
@@ -220,20 +186,20 @@ async function measure(folder, workers) {
     if (loads.close) closing.push(loads.close);
   };
   try {
-    if (cases.has('d')) {
+    if (cases.has('go')) {
       let runs = 0;
       const write = () =>
         goBenchmark({ directory: join(folder, `go-${(runs += 1)}`), workers, durationMs });
       add(GO, undefined, { write });
     }
-    if (cases.has('a')) {
+    if (cases.has('tcp')) {
       const { startTcpCluster } = await import('./bench/tcp-cluster.mjs');
       const { clientLoads } = await import('./bench/client-cases.mjs');
       const cluster = await startTcpCluster(folder);
       closing.push(cluster.close);
       add('client, tcp', GO, await clientLoads(cluster, { workers, durationMs }));
     }
-    if (cases.has('b') || cases.has('c')) {
+    if (cases.has('tunnel') || cases.has('data-source')) {
       const { startDaemonCluster } = await import('./bench/daemon-cluster.mjs');
       const { clientLoads, dataSourceLoads } = await import('./bench/client-cases.mjs');
       const { residentMemory } = await import('./bench/memory.mjs');
@@ -241,8 +207,9 @@ async function measure(folder, workers) {
       closing.push(cluster.close);
       memory ??= residentMemory(cluster.members[0]);
       const load = { workers, durationMs };
-      if (cases.has('b')) add('client, tunnel', 'client, tcp', await clientLoads(cluster, load));
-      if (cases.has('c')) {
+      if (cases.has('tunnel'))
+        add('client, tunnel', 'client, tcp', await clientLoads(cluster, load));
+      if (cases.has('data-source')) {
         add('data source', 'client, tunnel', await dataSourceLoads(cluster, load));
       }
     }

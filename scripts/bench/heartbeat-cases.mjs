@@ -19,7 +19,7 @@ const PATH = '/core/internal/heartbeat';
 const MEMBER_PROGRAM = fileURLToPath(new URL('heartbeat-members.mjs', import.meta.url));
 
 /** @param {{durationMs: number, rounds: number, log: (text: string) => void}} options */
-export async function measureHeartbeats({ durationMs, rounds, log }) {
+export async function measureHeartbeats(_directory, { durationMs, rounds, log }) {
   const keyPair = await generateKeyPair({ commonName: 'cluster' });
   const settings = JSON.stringify({ ...keyPair, count: MEMBERS });
   const members = fork(MEMBER_PROGRAM, [settings]);

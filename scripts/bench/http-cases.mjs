@@ -11,7 +11,7 @@ const WARM_UP_REQUESTS = 5_000;
 /**
  * @param {{directory: string, connections: number, durationMs: number, rounds: number, log: (text: string) => void}} options
  */
-export async function measureHttp({ directory, connections, durationMs, rounds, log }) {
+export async function measureHttp(directory, { connections, durationMs, rounds, log }) {
   const folder = join(directory, 'http');
   await mkdir(folder);
   const { subjects, close } = await startHttpSubjects(folder);

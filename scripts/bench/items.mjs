@@ -19,7 +19,9 @@ const VALUE_BYTES = 255;
 export async function measureItems(directory, { workerCounts, rounds, durationMs, warmUpMs, log }) {
   const program = await obtainEtcd(log);
   if (program === undefined) {
-    log('etcd is not installed (apt-get install etcd-server): case g runs without a baseline');
+    log(
+      'etcd is not installed (apt-get install etcd-server): the case items runs without a baseline',
+    );
   }
   const folder = join(directory, 'items');
   await mkdir(folder);

@@ -28,7 +28,9 @@ const FIVE = '5 voters';
 export async function measureLayouts(directory, options) {
   const obstacle = await findObstacle();
   if (obstacle !== undefined) {
-    options.log(`Skipping case q, which needs root, iproute2 and /dev/net/tun: ${obstacle}`);
+    options.log(
+      `Skipping the case layouts, which needs root, iproute2 and /dev/net/tun: ${obstacle}`,
+    );
     return [];
   }
   const network = await openDelayedNetwork(ROUND_TRIP_MS);

@@ -64,7 +64,7 @@ export async function measureQueue(directory, { rounds, durationMs, log }) {
 }
 
 async function findBaseline(log) {
-  const skip = (reason) => log(`${reason}: case l runs without a baseline`);
+  const skip = (reason) => log(`${reason}: the case queue runs without a baseline`);
   const programs = findPostgres();
   if (programs === undefined)
     return skip('PostgreSQL is not installed (apt-get install postgresql)');

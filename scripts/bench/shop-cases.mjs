@@ -21,7 +21,7 @@ export async function measureShop(directory, options) {
   const programs = findPostgres();
   if (programs === undefined) {
     options.log(
-      'PostgreSQL is not installed (apt-get install postgresql): case m runs without a baseline',
+      'PostgreSQL is not installed (apt-get install postgresql): the case shop runs without a baseline',
     );
   }
   const results = [];

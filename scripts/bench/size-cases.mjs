@@ -12,7 +12,7 @@ const IDLE_MS = 20_000;
 export async function measureSizes(directory, { sizes, log }) {
   const obstacle = await findObstacle();
   if (obstacle !== undefined) {
-    log(`Skipping case n, which needs root and iproute2: ${obstacle}`);
+    log(`Skipping the case cluster-size, which needs root and iproute2: ${obstacle}`);
     return [];
   }
   const results = [];

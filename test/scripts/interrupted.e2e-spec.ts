@@ -27,7 +27,12 @@ it('tests that are killed leave no daemon running', async () => {
 });
 
 it('a benchmark that is interrupted leaves nothing behind', async () => {
-  const bench = await startScript('scripts/bench.mjs', '--no-setup', '--cases=b', '--duration=1');
+  const bench = await startScript(
+    'scripts/bench.mjs',
+    '--no-setup',
+    '--cases=tunnel',
+    '--duration=1',
+  );
   await interrupt(bench, 'SIGINT');
   await expect.poll(bench.processes).toEqual([]);
   expect(bench.files().filter((name) => name !== 'node-compile-cache')).toEqual([]);
