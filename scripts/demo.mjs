@@ -37,8 +37,7 @@ async function main() {
   process.env.NODE_COMPILE_CACHE = join(directory, 'compiled');
   const members = await createMembers(directory, { single, withConsole: flags.keep });
   const cleanUp = async () => {
-    for (const member of members) member.destroy();
-    await Promise.all(members.map((member) => member.waitUntilGone()));
+    await Promise.all(members.map((member) => member.destroy()));
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   };
 
@@ -56,7 +55,9 @@ async function main() {
     if (flags.keep) link = await members[0].loginLink();
   } catch (error) {
     reporter.failure(error.message);
-    for (const member of members) reporter.note(`last lines of ${member.name}:\n${member.log()}`);
+    for (const member of members) {
+      reporter.note(`last lines of ${member.name}:\n${await member.log()}`);
+    }
     await cleanUp();
     return 1;
   }
@@ -72,9 +73,9 @@ async function main() {
 }
 
 function explainKept(members, directory, link) {
-  for (const member of members) member.leaveRunning();
+  for (const member of members) member.child.unref();
   const [first] = members;
-  const socket = join(first.stateDir, 'control.socket');
+  const socket = first.socketPath;
   reporter.note('');
   reporter.note('Open the console with this link. It works once, within ten minutes:');
   reporter.note(link);

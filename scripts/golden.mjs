@@ -117,7 +117,7 @@ async function generate(checkout, directory, output) {
   }
   await addSpareAndToken(dqlite, spare);
   await spare.control('shutdown');
-  await spare.waitUntilGone();
+  await spare.gone();
   const apiTokens = {};
   for (const founder of founders) {
     apiTokens[founder.name] = await createApiToken(founder);
@@ -143,7 +143,7 @@ async function generate(checkout, directory, output) {
   for (const founder of founders) {
     // A graceful shutdown would release the leases of the running job.
     await expectLock(founder);
-    await founder.killHard();
+    await founder.kill();
     await pack(directory, founder.name, join(output, `${founder.name}.tar.gz`));
     await founder.control('backup', join(output, `${founder.name}-offline.mcb`));
   }

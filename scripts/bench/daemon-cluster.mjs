@@ -32,8 +32,7 @@ export async function startDaemonCluster(directory, { places, voters = 3 } = {})
     });
   });
   const close = async () => {
-    for (const member of members) member.destroy();
-    await Promise.all(members.map((member) => member.waitUntilGone()));
+    await Promise.all(members.map((member) => member.destroy()));
   };
   try {
     await Promise.all(members.map((member) => member.start()));

@@ -79,7 +79,7 @@ async function fill(cluster, rows) {
 
 async function restart(member) {
   await member.control('shutdown');
-  await member.exited();
-  await member.waitUntilGone();
+  await member.exit();
+  await member.gone();
   await member.start();
 }

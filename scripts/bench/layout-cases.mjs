@@ -96,8 +96,7 @@ async function measure(clusters, { rounds, durationMs, log }) {
     results.push(against(results.at(-1), THREE));
   }
   const { follower } = await rolesOf(clusters.get(WITNESS));
-  follower.destroy();
-  await follower.waitUntilGone();
+  await follower.destroy();
   const alone = { ...caseOf(WITNESS, 'leader'), name: `${WITNESS}, one machine down` };
   for (const workers of WRITERS) {
     const [result] = await inRounds([alone], workers);

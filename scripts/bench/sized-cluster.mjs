@@ -117,10 +117,10 @@ export class SizedCluster {
     const leader = await this.leader();
     const others = this.members.filter((member) => member !== leader);
     const recovery = await this.#measure(() => {
-      leader.destroy();
+      leader.groups.kill();
       return this.#writeOnAll(others, 1);
     });
-    await leader.waitUntilGone();
+    await leader.gone();
     leader.spawn();
     await this.settle();
     return recovery;
@@ -158,8 +158,7 @@ export class SizedCluster {
   }
 
   async #killAll() {
-    for (const member of this.members) member.destroy();
-    await Promise.all(this.members.map((member) => member.waitUntilGone()));
+    await Promise.all(this.members.map((member) => member.destroy()));
   }
 
   async #measure(work) {
@@ -183,7 +182,9 @@ export class SizedCluster {
           } catch (cause) {
             const elapsedMs = performance.now() - startedAt;
             if (elapsedMs > TIMEOUT_MS) {
-              throw new Error(`${member.name} accepted no write:\n${member.log()}`, { cause });
+              throw new Error(`${member.name} accepted no write:\n${await member.log()}`, {
+                cause,
+              });
             }
             await sleep(Math.max(MIN_RETRY_MS, elapsedMs * RETRY_FRACTION));
           }

@@ -84,7 +84,7 @@ export async function clusterDemo(reporter, members, { keep }) {
   await reporter.step(`Kill the leader, ${leader.name}, with SIGKILL`, async () => {
     reporter.command(`kill -KILL ${leader.pid}`);
     const died = performance.now();
-    await leader.killHard();
+    await leader.kill();
     reporter.verify('its daemon and its database process have exited', true);
     await waitFor('the survivors accept a write', ELECTION_TIMEOUT_MS, () =>
       create(survivors[0], 'dies', names),
@@ -137,9 +137,9 @@ export async function clusterDemo(reporter, members, { keep }) {
 export async function stop(reporter, member) {
   reporter.command(`microctl shutdown    # on ${member.name}`);
   await member.control('shutdown');
-  const { code, signal } = await member.exited();
+  const { code, signal } = await member.exit();
   reporter.verify(`${member.name} exited with code 0`, code === 0, signal ?? code);
-  await member.waitUntilGone();
+  await member.gone();
 }
 
 /** Creates an item and records it as acknowledged. */

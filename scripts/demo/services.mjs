@@ -21,7 +21,7 @@ export async function showUpload(reporter, uploader, watcher) {
     try {
       await waitFor('the live list starts', TIMEOUT_MS, async () => live.events[0]);
       reporter.command(`curl --upload-file ${name} ${path}    # on ${uploader.name}`);
-      await uploader.overSocket('PUT', path, TEXT);
+      await uploader.overSocket('PUT', path, Buffer.from(TEXT));
       const list = await waitFor('the live list shows the word count', TIMEOUT_MS, async () =>
         live.events.find((documents) => documents.some(({ words }) => words !== null)),
       );
@@ -73,7 +73,7 @@ export async function startSlowJob(reporter, title, findMember) {
 async function trySlowJob(findMember, name) {
   const member = await findMember();
   const path = `${DOCUMENTS}/files/${name}?stallMs=${STALL_MS}`;
-  const { jobId: id } = await member.overSocket('PUT', path, TEXT);
+  const { jobId: id } = await member.overSocket('PUT', path, Buffer.from(TEXT));
   const lockName = `document:${name}`;
   const lock = await waitFor('the job holds its lock', TIMEOUT_MS, async () => {
     if ((await findJob(member, id)).attempts > 1) return null;

@@ -32,7 +32,7 @@ export async function singleMemberDemo(reporter, member, { keep }) {
   const job = await startSlowJob(reporter, 'Start a slow job', async () => member);
 
   await reporter.step('Kill the daemon with SIGKILL and restart it', async () => {
-    await member.killHard();
+    await member.kill();
     await member.start();
     const items = await itemsOf(member.overSocket('GET', '/1.0/items'));
     reporter.verify('every acknowledged item is present', same(items, names), items);

@@ -24,7 +24,7 @@ export async function showUpgrade(reporter, members) {
   async function restartAs(member, release) {
     reporter.command(`kill ${member.pid}; ITEMS_RELEASE=${release} microd ...    # ${member.name}`);
     process.kill(member.pid);
-    await member.exited();
+    await member.exit();
     await nextWrite();
     await member.start({ ITEMS_RELEASE: release });
     return (await member.overSocket('GET', '/1.0/items'))[0];

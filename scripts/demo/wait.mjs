@@ -1,30 +1,36 @@
 /** Polls for a condition with a timeout. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const POLL_MS = 100;
-
 /**
  * Calls `probe` until it returns a value other than undefined.
  *
  * @template T
  * @param {string} what describes the condition in the timeout error
  * @param {number} timeoutMs
- * @param {() => Promise<T | undefined>} question an error counts as "not yet"
+ * @param {() => Promise<T | undefined>} probe an error counts as "not yet"
+ * @param {{pollMs?: number, preposition?: string}} [options] `preposition` precedes `what` in the error
  * @returns {Promise<T>}
  */
-export async function waitFor(what, timeoutMs, probe) {
+export async function waitFor(
+  what,
+  timeoutMs,
+  probe,
+  { pollMs = 100, preposition = 'until' } = {},
+) {
   const deadline = performance.now() + timeoutMs;
-  let reason = '';
+  let cause;
   for (;;) {
     try {
       const result = await probe();
       if (result !== undefined) return result;
     } catch (error) {
-      reason = ` (${error.message})`;
+      cause = error;
     }
     if (performance.now() > deadline) {
-      throw new Error(`timed out after ${timeoutMs / 1000} s waiting until ${what}${reason}`);
+      const reason = cause ? ` (${cause.message ?? cause})` : '';
+      const message = `timed out after ${timeoutMs / 1000} s waiting ${preposition} ${what}${reason}`;
+      throw new Error(message, { cause });
     }
-    await sleep(POLL_MS);
+    await sleep(pollMs);
   }
 }

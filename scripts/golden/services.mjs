@@ -68,7 +68,11 @@ export async function createApiToken(member) {
 }
 
 async function upload(member, path, text, state) {
-  const { jobId } = await member.overSocket('PUT', `/1.0/documents/files/${path}`, text);
+  const { jobId } = await member.overSocket(
+    'PUT',
+    `/1.0/documents/files/${path}`,
+    Buffer.from(text),
+  );
   await waitFor(`the job of ${path} to be ${state}`, TIMEOUT_MS, async () =>
     (await rowsOf(member, 'queue/list', [QUEUE])).find(
       (job) => job.id === jobId && job.state === state,

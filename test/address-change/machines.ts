@@ -8,7 +8,7 @@ import type { Failpoint } from '@microcluster/nest/testing-seam';
 import { freeAddresses } from '../support/addresses.js';
 import { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import { configurationOf, leads } from '../support/leader.js';
+import { configurationOf, leads } from '../../scripts/demo/leader.mjs';
 import { testProgram } from '../support/programs.js';
 
 export const TIMEOUT_MS = 90_000;

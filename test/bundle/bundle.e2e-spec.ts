@@ -8,7 +8,7 @@ import { Sandbox } from '../docs/sandbox.js';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
-import { overSocket } from '../support/requests.js';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 
 const PAGE = 'libs/tools/README.md';
 const START_TIMEOUT_MS = 60_000;

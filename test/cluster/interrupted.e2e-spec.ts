@@ -13,7 +13,7 @@ import { isUninitialized } from '../membership/records.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
-import { overSocket } from '../support/requests.js';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 
 /** A `microd` that kills itself at a given failpoint. */
 const program = testProgram('test/failpoints/microd');

@@ -14,7 +14,7 @@ import { stringify } from 'yaml';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
-import { overSocket } from '../support/requests.js';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 import type { ListenerLetter } from './catalog.js';
 import { dialSocket, dialTls, exchange, KeptConnection, type Identity } from './raw-http.js';
 

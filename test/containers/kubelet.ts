@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { type Host, type Hosts, ipIn } from '../support/hosts.js';
-import type { ParsedResponse } from '../support/requests.js';
+import type { ParsedResponse } from '../../scripts/demo/requests.mjs';
 import { Container, type Mount } from './container.js';
 import type { ControlPlane } from './control-plane.js';
 import type { Image } from './image.js';

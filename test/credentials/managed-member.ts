@@ -2,7 +2,7 @@
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import type { Login } from '@microcluster/nest/client';
 import type { Daemon } from '../support/daemon.js';
-import { toParsedResponse, type ParsedResponse } from '../support/requests.js';
+import { toParsedResponse, type ParsedResponse } from '../../scripts/demo/requests.mjs';
 
 const TIMEOUT_MS = 60_000;
 

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Daemon } from '../support/daemon.js';
-import type { ParsedResponse } from '../support/requests.js';
+import type { ParsedResponse } from '../../scripts/demo/requests.mjs';
 
 export const MIB = 2 ** 20;
 export const WAIT = { timeout: 120_000, interval: 100 };

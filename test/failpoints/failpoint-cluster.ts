@@ -7,7 +7,7 @@ import { TestCluster, type TestClusterOptions, type TestMember } from '@microclu
 import type { Failpoint } from '@microcluster/nest/testing-seam';
 import { expectRecords } from '../membership/records.js';
 import { eventually } from '../support/eventually.js';
-import { overSocket } from '../support/requests.js';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 import { FailpointActions } from './failpoint-actions.js';
 
 /** A halted operation never responds, so calls need a timeout. */

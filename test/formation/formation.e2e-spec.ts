@@ -9,7 +9,7 @@ import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
-import { overTls } from '../support/requests.js';
+import { overTls } from '../../scripts/demo/requests.mjs';
 
 const TIMEOUT_MS = 120_000;
 const SECRET = randomBytes(32).toString('hex');

@@ -11,7 +11,7 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from '../support/load.js';
 import { raftTerm } from '../support/raft-term.js';
-import { overSocket, overTls } from '../support/requests.js';
+import { overSocket, overTls } from '../../scripts/demo/requests.mjs';
 import { descriptorLimit, resourcesOf, type Resources } from './resources.js';
 import { placeOf, FloodClients } from './flood-clients.js';
 

@@ -11,7 +11,7 @@ import {
 } from '../../libs/microcluster/src/http/listeners/raw-client.fixture.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { overTls } from '../support/requests.js';
+import { overTls } from '../../scripts/demo/requests.mjs';
 
 const ROTATE = '/core/1.0/cluster/certificates/cluster?generate=1';
 const WEB_SOCKET = {

@@ -8,8 +8,8 @@ import { expect } from 'vitest';
 import { z } from 'zod';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import { identityOf, leads, type MemberAt } from '../support/leader.js';
-import { overSocket } from '../support/requests.js';
+import { identityOf, leads, type MemberAt } from '../../scripts/demo/leader.mjs';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 
 const TIMEOUT_MS = 120_000;
 const QUERY_TIMEOUT_MS = 5_000;

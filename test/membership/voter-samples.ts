@@ -1,7 +1,7 @@
 /** Samples the number of voters continuously while a test changes the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
-import { identityOf, type MemberAt } from '../support/leader.js';
+import { identityOf, type MemberAt } from '../../scripts/demo/leader.mjs';
 
 const PAUSE_MS = 20;
 const QUERY_TIMEOUT_MS = 5_000;

@@ -1,7 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { eventually } from '../support/eventually.js';
-import { ProcessGroups, signalGroup } from '../support/process-group.js';
+import { signalGroup } from '../../scripts/demo/process-group.mjs';
+import { ProcessGroups } from '../support/process-group.js';
 
 const WAIT_MS = 180_000;
 export const READY = /Watching for changes/;

@@ -1,7 +1,7 @@
 /** Interrupts the other commands that start daemons: the tests and the benchmark. */
 import { expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
-import { signalGroup } from '../support/process-group.js';
+import { signalGroup } from '../../scripts/demo/process-group.mjs';
 import { type Script, startScript } from './script.js';
 
 const START_TIMEOUT_MS = 180_000;

@@ -9,7 +9,7 @@ import { request as httpsRequest, Agent } from 'node:https';
 import { IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
-import { overTls } from '../support/requests.js';
+import { overTls } from '../../scripts/demo/requests.mjs';
 import { Members, requestServer, isClosed, presentedAt, type Member } from './members.js';
 
 const DEDICATED = 'certificates/additional-api.crt';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { freeAddresses } from '../support/addresses.js';
 import { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
-import { overTls, type ParsedResponse } from '../support/requests.js';
+import { overTls, type ParsedResponse } from '../../scripts/demo/requests.mjs';
 
 const PROGRAM = testProgram('test/servers/application');
 

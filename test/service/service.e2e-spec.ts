@@ -11,7 +11,7 @@ import { ListeningSocket } from '../../libs/dqlite/src/native/listening-socket.f
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { REPOSITORY } from '../support/programs.js';
-import { overSocket } from '../support/requests.js';
+import { overSocket } from '../../scripts/demo/requests.mjs';
 
 const TIMEOUT_MS = 120_000;
 

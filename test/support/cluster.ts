@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { findLeader } from '../../scripts/demo/leader.mjs';
 import { freeAddresses } from './addresses.js';
 import { Daemon, type DaemonOptions } from './daemon.js';
 import { eventually } from './eventually.js';
-import { leads } from './leader.js';
 
 const TIMEOUT_MS = 120_000;
 
@@ -105,16 +105,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** The leader among the `running` members. */
-  async leader(running: readonly Daemon[] = this.members): Promise<Daemon> {
-    return eventually('a leader', TIMEOUT_MS, async () => {
-      const responses = await Promise.allSettled(running.map(leads));
-      const leader = running.find((_, at) => {
-        const response = responses[at];
-        return response?.status === 'fulfilled' && response.value;
-      });
-      if (!leader) throw new Error('no member reports that it leads');
-      return leader;
-    });
+  leader(running: readonly Daemon[] = this.members): Promise<Daemon> {
+    return findLeader(running, TIMEOUT_MS);
   }
 
   /** Kills all remaining processes and deletes the folder. */

@@ -1,19 +1,14 @@
 /** A real `microd` for end-to-end tests: its process, its command line, and requests to it. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
-import { closeSync, openSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
+import { Launcher } from '../../scripts/demo/launcher.mjs';
+import { type ParsedResponse, overSocket, overTls } from '../../scripts/demo/requests.mjs';
 import { ProcessGroups } from './process-group.js';
-import { type ParsedResponse, overSocket, overTls } from './requests.js';
 import { REPOSITORY, runProgram, type ProgramResult } from './programs.js';
-import { eventually } from './eventually.js';
 
-const READY_TIMEOUT_MS = 120_000;
+const MICROD = join(REPOSITORY, 'dist/microd/main.js');
 /** For a bootstrap or join. */
 const INITIALIZE_TIMEOUT_MS = 120_000;
-const EXIT_TIMEOUT_MS = 120_000;
 /** Short, so that tests see trust changes, role changes and failures quickly. */
 const DEFAULT_HEARTBEAT = '500ms';
 /** Half the default, which halves election times and is still enough for a loaded machine. */
@@ -39,89 +34,27 @@ export interface DaemonOptions {
   readonly args?: readonly string[];
 }
 
-export interface Exit {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-}
-
-/** One daemon, which can be started, killed and restarted. */
-export class Daemon {
-  readonly name: string;
-  readonly address: string;
-  readonly stateDir: string;
-  readonly logFile: string;
+export class Daemon extends Launcher {
   /** Added to the environment of the next start, for example to select another release. */
   readonly nextEnvironment: Record<string, string> = {};
   /** Added to the command line of the next start, for flags that differ between the members. */
   readonly nextArguments: string[] = [];
-  private child: ChildProcess | undefined;
-  private readonly groups: ProcessGroups;
 
   constructor(private readonly options: DaemonOptions) {
-    this.name = options.name;
-    this.address = options.address;
-    this.stateDir = options.stateDir;
-    this.logFile = options.logFile;
-    this.groups = new ProcessGroups(options.name);
-  }
-
-  get pid(): number {
-    if (this.child?.pid === undefined) throw new Error(`${this.name} was not started`);
-    return this.child.pid;
-  }
-
-  get socketPath(): string {
-    return join(this.stateDir, 'control.socket');
+    super(options, new ProcessGroups(options.name));
   }
 
   /** Starts the process without waiting until it responds. */
   spawn(): ChildProcess {
-    const log = openSync(this.logFile, 'a');
-    const [command = process.execPath, ...prefix] = [
-      ...(this.options.prefix ?? []),
-      process.execPath,
-    ];
-    const child = spawn(
-      command,
-      [
-        ...prefix,
-        this.options.program ?? join(REPOSITORY, 'dist/microd/main.js'),
-        '--state-dir',
-        this.stateDir,
-        '--heartbeat',
-        this.options.heartbeat ?? DEFAULT_HEARTBEAT,
-        ...(this.options.args ?? []),
-        ...this.nextArguments,
-      ],
-      { detached: true, stdio: ['ignore', log, log], env: this.environment() },
-    );
-    closeSync(log);
-    this.groups.add(child);
-    this.child = child;
-    return child;
-  }
-
-  /** Starts the process and waits until it is ready. */
-  async start(): Promise<void> {
-    const child = this.spawn();
-    const over = new AbortController();
-    const died = once(child, 'exit', { signal: over.signal }).then(async ([code, signal]) => {
-      throw new Error(`${this.name} exited with ${signal ?? `code ${code}`}:\n${await this.log()}`);
-    });
-    try {
-      await Promise.race([died, this.ready()]);
-    } finally {
-      over.abort();
-      died.catch(() => undefined);
-    }
-  }
-
-  /** Waits until a process that was started with {@link spawn} is ready. */
-  async ready(): Promise<void> {
-    await eventually(`${this.name} to be ready`, READY_TIMEOUT_MS, async () => {
-      const { status, error } = await this.request('GET', '/core/1.0/ready');
-      if (status !== 200) throw new Error(error);
-    });
+    const {
+      prefix = [],
+      program = MICROD,
+      heartbeat = DEFAULT_HEARTBEAT,
+      args = [],
+    } = this.options;
+    const flags = ['--state-dir', this.stateDir, '--heartbeat', heartbeat, ...args];
+    const command = [...prefix, process.execPath, program, ...flags, ...this.nextArguments];
+    return this.launch(command, this.environment());
   }
 
   /** Bootstraps a cluster, as `microctl init --bootstrap` does. */
@@ -193,11 +126,6 @@ export class Daemon {
     return runProgram('microctl', argv, this.environment(), '', this.options.controlPrefix);
   }
 
-  /** A request over the control socket. */
-  request(method: string, path: string, body?: unknown): Promise<ParsedResponse> {
-    return overSocket(this.socketPath, method, path, body);
-  }
-
   /** A request over mutual TLS with the certificate of another daemon, or without one. */
   async requestTls(
     caller: Daemon | undefined,
@@ -205,69 +133,11 @@ export class Daemon {
     path: string,
     body?: unknown,
   ): Promise<ParsedResponse> {
-    const clusterCertificate = await this.file('cluster.crt');
-    const servername = /DNS:([^,]+)/.exec(
-      new X509Certificate(clusterCertificate).subjectAltName ?? '',
-    )?.[1];
-    const identity = caller
-      ? { cert: await caller.file('server.crt'), key: await caller.file('server.key') }
-      : {};
-    const tls = { ...identity, ca: clusterCertificate, ...(servername ? { servername } : {}) };
-    return overTls(this.address, tls, method, path, body);
+    return overTls(this.address, await this.tlsOptions(caller), method, path, body);
   }
 
-  /** The text of a file in the state directory. */
-  file(path: string): Promise<string> {
-    return readFile(join(this.stateDir, path), 'utf8');
-  }
-
-  /** Sends a signal to the daemon, but not to its database process. */
-  signal(signal: NodeJS.Signals): void {
-    process.kill(this.pid, signal);
-  }
-
-  /** Kills the daemon with SIGKILL, and waits until its database process has exited too. */
-  async kill(): Promise<void> {
-    if (this.isRunning()) this.signal('SIGKILL');
-    await this.exit();
-    await this.gone();
-  }
-
-  /** Stops the daemon with SIGTERM. */
-  async stop(): Promise<Exit> {
-    if (this.isRunning()) this.signal('SIGTERM');
-    const exit = await this.exit();
-    await this.gone();
-    return exit;
-  }
-
-  /** Waits for the process to exit. */
-  async exit(): Promise<Exit> {
-    const { child } = this;
-    if (!child) throw new Error(`${this.name} was not started`);
-    if (this.isRunning())
-      await once(child, 'exit', { signal: AbortSignal.timeout(EXIT_TIMEOUT_MS) });
-    return { code: child.exitCode, signal: child.signalCode };
-  }
-
-  /** Waits until the daemon and all its children have exited. */
-  async gone(): Promise<void> {
-    await this.groups.gone();
-  }
-
-  /** Kills the daemon and all its children. */
-  async destroy(): Promise<void> {
-    await this.groups.destroy();
-  }
-
-  /** The last lines that the daemon logged. */
-  async log(lines = 30): Promise<string> {
-    const text = await readFile(this.logFile, 'utf8').catch(() => '');
-    return `--- log of ${this.name}\n${text.trimEnd().split('\n').slice(-lines).join('\n')}`;
-  }
-
-  isRunning(): boolean {
-    return this.child?.exitCode === null && this.child.signalCode === null;
+  override async log(lines = 30): Promise<string> {
+    return `--- log of ${this.name}\n${await super.log(lines)}`;
   }
 
   private environment(): NodeJS.ProcessEnv {

@@ -18,7 +18,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { z } from 'zod';
 import { ProcessGroups } from './process-group.js';
-import { type ParsedResponse, toParsedResponse } from './requests.js';
+import { type ParsedResponse, toParsedResponse } from '../../scripts/demo/requests.mjs';
 
 const TIMEOUT_MS = 60_000;
 const REQUEST_PROGRAM = join(import.meta.dirname, 'host-request.mjs');

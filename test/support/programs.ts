@@ -1,8 +1,9 @@
 /** Runs the built programs as an operator would. */
 import { execFile, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
 /** The repository. */
@@ -39,28 +40,22 @@ export async function runFile(file: string, args: readonly string[]): Promise<vo
 }
 
 /** Runs `dist/<program>/main.js` with `input` on its standard input, and waits for it to exit. */
-export function runProgram(
+export async function runProgram(
   program: 'microctl' | 'microd',
   args: readonly string[],
   env: NodeJS.ProcessEnv = process.env,
   input = '',
   prefix: readonly string[] = [],
 ): Promise<ProgramResult> {
-  return new Promise((done, reject) => {
-    const file = resolve(REPOSITORY, 'dist', program, 'main.js');
-    const [command, ...rest] = [...prefix, process.execPath, file, ...args];
-    const child = spawn(command ?? process.execPath, rest, { env, stdio: 'pipe' });
-    let out = '';
-    let err = '';
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      out += chunk;
-    });
-    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-      err += chunk;
-    });
-    child.once('error', reject);
-    child.once('close', (code) => done({ code, out, err }));
-    child.stdin.on('error', () => undefined); // it may exit without reading
-    child.stdin.end(input);
-  });
+  const file = resolve(REPOSITORY, 'dist', program, 'main.js');
+  const [command, ...rest] = [...prefix, process.execPath, file, ...args];
+  const child = spawn(command ?? process.execPath, rest, { env, stdio: 'pipe' });
+  // The program may exit without reading its input.
+  child.stdin.on('error', () => undefined).end(input);
+  const [out, err] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'close'),
+  ]);
+  return { code: child.exitCode, out, err };
 }

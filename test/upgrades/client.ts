@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import type { ParsedResponse } from '../support/requests.js';
+import type { ParsedResponse } from '../../scripts/demo/requests.mjs';
 
 const RETRY_MS = 20;
 const PROGRESS_TIMEOUT_MS = 120_000;

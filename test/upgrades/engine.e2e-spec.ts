@@ -5,7 +5,7 @@ import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
-import { identityOf } from '../support/leader.js';
+import { identityOf } from '../../scripts/demo/leader.mjs';
 import { databaseLibraries } from '../support/mapped-libraries.js';
 import { lostWrites, Writer } from '../support/writer.js';
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { databaseProcess } from '../../cluster/processes.js';
 import { Daemon, type DaemonOptions } from '../../support/daemon.js';
 import { raftTerm } from '../../support/raft-term.js';
-import { overSocket } from '../../support/requests.js';
+import { overSocket } from '../../../scripts/demo/requests.mjs';
 import { executionRecordSchema, type Execution } from '../history/execution.js';
 
 const QUERY_TIMEOUT_MS = 5_000;

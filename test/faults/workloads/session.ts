@@ -1,5 +1,5 @@
 /** A client of one member that classifies the outcome of each request. */
-import { overSocket } from '../../support/requests.js';
+import { overSocket } from '../../../scripts/demo/requests.mjs';
 
 /** The client's timeout. The member may still execute the request afterwards. */
 const CLIENT_TIMEOUT_MS = 12_000;
