@@ -250,8 +250,8 @@ export class SimulatedCluster {
   }
 
   /** Tracks an operation. It may fail, but it must finish. */
-  private follow({ lifecycle }: SimulatedMember, operation: Promise<void>): void {
-    const settled = Promise.race([operation.catch(() => undefined), lifecycle.over]);
+  private follow({ incarnation }: SimulatedMember, operation: Promise<void>): void {
+    const settled = Promise.race([operation.catch(() => undefined), incarnation.over]);
     this.running.add(settled);
     void settled.finally(() => this.running.delete(settled));
   }

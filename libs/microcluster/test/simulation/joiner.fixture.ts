@@ -41,7 +41,7 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
     {
       done: 'join:database-opened',
       run: () =>
-        world.scheduler.effect(member.lifecycle, `${member.name} becomes a node`, () => {
+        world.scheduler.effect(member.incarnation, `${member.name} becomes a node`, () => {
           member.hasDatabase = true;
           world.replication.join(member.address);
         }),

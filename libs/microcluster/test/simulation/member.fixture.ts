@@ -27,7 +27,7 @@ import { Removal } from '../../src/cluster/removal/removal.js';
 import { UpgradeNotices } from '../../src/cluster/upgrade/upgrade-notices.js';
 import { SimulatedClient, type Caller, type SimulatedRequest } from './network.fixture.js';
 import type { SimulatedReplication } from './replication.fixture.js';
-import { Life, type Scheduler } from './scheduler.fixture.js';
+import { Incarnation, type Scheduler } from './scheduler.fixture.js';
 import { SimulatedTrust } from './trusted.fixture.js';
 
 /** The heartbeat interval, in milliseconds. */
@@ -74,7 +74,7 @@ export class SimulatedMember {
   /** On disk: whether there is a database. */
   hasDatabase = false;
   phase: MemberPhase = 'none';
-  lifecycle = new Life();
+  incarnation = new Incarnation();
   services: Services;
 
   constructor(
@@ -87,7 +87,7 @@ export class SimulatedMember {
   }
 
   get isUp(): boolean {
-    return !this.lifecycle.isOver;
+    return !this.incarnation.isOver;
   }
 
   /** Whether its engine runs. */
@@ -96,19 +96,19 @@ export class SimulatedMember {
   }
 
   crash(): void {
-    this.lifecycle.end();
+    this.incarnation.end();
   }
 
   /** Starts a new process on the same disk. */
   boot(): void {
-    this.lifecycle = new Life();
+    this.incarnation = new Incarnation();
     this.services = this.assemble();
     this.phase = 'none';
   }
 
   /** Imitates `forgetMember`. */
   forget(): Promise<void> {
-    return this.world.scheduler.effect(this.lifecycle, `${this.name} forgets`, () => {
+    return this.world.scheduler.effect(this.incarnation, `${this.name} forgets`, () => {
       this.trust.clear();
       this.hasDatabase = false;
       this.contacted = [];
@@ -124,7 +124,7 @@ export class SimulatedMember {
 
   write<T>(work: (tables: Tables) => Promise<T>): Promise<T> {
     const { scheduler, replication, transaction } = this.world;
-    return scheduler.effect(this.lifecycle, `a transaction of ${this.name}`, () => {
+    return scheduler.effect(this.incarnation, `a transaction of ${this.name}`, () => {
       const isNode = replication.members().some(({ address }) => address === this.address);
       if (!isNode || !this.hasDatabase) throw new Error(`${this.name} has no database`);
       return transaction(work);
@@ -198,11 +198,11 @@ export class SimulatedMember {
   }
 
   private assemble() {
-    const { world, identity, trust, lifecycle } = this;
+    const { world, identity, trust, incarnation } = this;
     const args = { timeouts: TIMEOUTS, heartbeatIntervalMs: INTERVAL, stateDir: '/nonexistent' };
     const peers = new SimulatedPeers(this.caller(), identity, trust);
     const propagation = new TrustPropagation(trust, peers);
-    const runtime = { opened: this.engine(lifecycle) };
+    const runtime = { opened: this.engine(incarnation) };
     const queue = new MembershipQueue(64);
     const failpoints = new Failpoints();
     const hooks = { run: () => Promise.resolve() };
@@ -258,17 +258,17 @@ export class SimulatedMember {
     };
   }
 
-  private engine(lifecycle: Life): ReplicationMembers {
+  private engine(incarnation: Incarnation): ReplicationMembers {
     const { scheduler, replication } = this.world;
     return {
       leader: async () => replication.leader(),
       members: async () => replication.members(),
       removeMember: (id) =>
-        scheduler.effect(lifecycle, `node ${id} is removed`, () => {
+        scheduler.effect(incarnation, `node ${id} is removed`, () => {
           replication.remove(id);
         }),
       transferLeadership: () =>
-        scheduler.effect(lifecycle, 'leadership is transferred', () => {
+        scheduler.effect(incarnation, 'leadership is transferred', () => {
           replication.transfer();
         }),
     };
@@ -295,7 +295,7 @@ export class SimulatedMember {
     const { scheduler, memberAt } = this.world;
     return {
       scheduler,
-      lifecycle: this.lifecycle,
+      incarnation: this.incarnation,
       identity: this.identity.clientIdentity,
       listenerAt: (address) => {
         const member = memberAt(address);

@@ -2,7 +2,7 @@
 import { MicroclusterClient } from '../../src/client/microcluster-client.js';
 import { MicroclusterClientError } from '../../src/errors/client-error.js';
 import { isMicroclusterError } from '../../src/errors/microcluster-error.js';
-import { EffectFailed, type Life, type Scheduler } from './scheduler.fixture.js';
+import { EffectFailed, type Incarnation, type Scheduler } from './scheduler.fixture.js';
 
 /** A request as the listener receives it. */
 export interface SimulatedRequest {
@@ -17,7 +17,7 @@ export interface SimulatedRequest {
 
 /** A member that handles requests. */
 export interface Listener {
-  readonly lifecycle: Life;
+  readonly incarnation: Incarnation;
   /** @throws MicroclusterError which becomes the error response */
   handle(request: SimulatedRequest): Promise<unknown>;
 }
@@ -25,7 +25,7 @@ export interface Listener {
 /** The calling member and its environment. */
 export interface Caller {
   readonly scheduler: Scheduler;
-  readonly lifecycle: Life;
+  readonly incarnation: Incarnation;
   readonly identity: { readonly certificate: string; readonly privateKey: string };
   /** Returns the listener at an address, if there is one. */
   readonly listenerAt: (address: string) => Listener | undefined;
@@ -47,7 +47,7 @@ export class SimulatedClient extends MicroclusterClient {
   override async request(
     ...[method, path, options = {}]: Parameters<MicroclusterClient['request']>
   ): Promise<unknown> {
-    const { scheduler, lifecycle, identity, listenerAt } = this.#caller;
+    const { scheduler, incarnation, identity, listenerAt } = this.#caller;
     const call = `${method} ${path}`;
     const request: SimulatedRequest = {
       call,
@@ -57,13 +57,13 @@ export class SimulatedClient extends MicroclusterClient {
       certificate: identity.certificate,
     };
     try {
-      const begun = await scheduler.effect(lifecycle, call, () => {
+      const begun = await scheduler.effect(incarnation, call, () => {
         const listener = listenerAt(this.#address);
         if (listener === undefined) throw new EffectFailed(call, 'failed');
         return { reply: replyOf(listener, request) };
       });
       const reply = await begun.reply;
-      await scheduler.effect(lifecycle, `the response to ${call}`, () => undefined);
+      await scheduler.effect(incarnation, `the response to ${call}`, () => undefined);
       if ('error' in reply) throw reply.error;
       return reply.metadata;
     } catch (error) {
@@ -73,7 +73,7 @@ export class SimulatedClient extends MicroclusterClient {
 }
 
 async function replyOf(listener: Listener, request: SimulatedRequest): Promise<Reply> {
-  const died = listener.lifecycle.over.then((): Reply => ({
+  const died = listener.incarnation.over.then((): Reply => ({
     error: MicroclusterClientError.local('DISCONNECTED', 'the member died'),
   }));
   const handled = listener.handle(request).then(

@@ -5,7 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 export type Outcome = 'done' | 'failed' | 'lost';
 
 /** One run of a member's process. After it ends, none of its operations continue. */
-export class Life {
+export class Incarnation {
   isOver = false;
   private readonly listeners: (() => void)[] = [];
 
@@ -31,7 +31,7 @@ export class EffectFailed extends Error {
 }
 
 interface Pending {
-  readonly lifecycle: Life;
+  readonly incarnation: Incarnation;
   readonly settle: (outcome: Outcome) => Promise<void>;
 }
 
@@ -40,25 +40,26 @@ export class Scheduler {
   private pending: Pending[] = [];
 
   get isIdle(): boolean {
-    this.pending = this.pending.filter(({ lifecycle }) => !lifecycle.isOver);
+    this.pending = this.pending.filter(({ incarnation }) => !incarnation.isOver);
     return this.pending.length === 0;
   }
 
-  /** Queues an effect. The promise never settles once `lifecycle` has ended. */
-  effect<T>(lifecycle: Life, what: string, work: () => T | Promise<T>): Promise<T> {
+  /** Queues an effect. The promise never settles once `incarnation` has ended. */
+  effect<T>(incarnation: Incarnation, what: string, work: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const settle = async (outcome: Outcome) => {
         if (outcome === 'failed') return reject(new EffectFailed(what, outcome));
         try {
           const value = await work();
-          if (lifecycle.isOver) return;
+          if (incarnation.isOver) return;
           if (outcome === 'lost') reject(new EffectFailed(what, outcome));
           else resolve(value);
         } catch (error) {
-          if (!lifecycle.isOver) reject(error instanceof Error ? error : new Error(String(error)));
+          if (!incarnation.isOver)
+            reject(error instanceof Error ? error : new Error(String(error)));
         }
       };
-      this.pending.push({ lifecycle, settle });
+      this.pending.push({ incarnation, settle });
     });
   }
 

@@ -37,7 +37,7 @@ const INTERNAL = 6;
 interface Process {
   readonly release: number;
   readonly notices: UpgradeNotices;
-  readonly lifecycle: AbortController;
+  readonly incarnation: AbortController;
   state: LifecycleState;
 }
 
@@ -144,7 +144,7 @@ export class VirtualCluster {
 
   /** Imitates SIGKILL: uncommitted work is lost, and the row stays. */
   crash(name: string): void {
-    this.processes.get(name)?.lifecycle.abort(new Error('killed'));
+    this.processes.get(name)?.incarnation.abort(new Error('killed'));
     this.processes.delete(name);
   }
 
@@ -171,13 +171,13 @@ export class VirtualCluster {
   }
 
   private async run(name: string, process: Process, complete: () => Promise<void>): Promise<void> {
-    const { notices, lifecycle } = process;
+    const { notices, incarnation } = process;
     try {
-      await awaitUpgrade(this.stepsOf(name, process), notices, lifecycle.signal, (blockedBy) => {
+      await awaitUpgrade(this.stepsOf(name, process), notices, incarnation.signal, (blockedBy) => {
         this.happen(process, { type: 'wait', blockedBy });
       });
       await complete();
-      lifecycle.signal.throwIfAborted();
+      incarnation.signal.throwIfAborted();
     } catch {
       // The process exited because its start failed, or it was killed.
       if (this.processes.get(name) === process) this.processes.delete(name);
@@ -275,7 +275,7 @@ export class VirtualCluster {
   }
 
   /** Admits one writer at a time. It takes time, and has no effect if its process dies before the commit. */
-  private async transaction<T>({ lifecycle }: Process, work: () => T): Promise<T> {
+  private async transaction<T>({ incarnation }: Process, work: () => T): Promise<T> {
     const before = this.lock;
     let release = () => {};
     this.lock = new Promise((resolve) => {
@@ -286,7 +286,7 @@ export class VirtualCluster {
       await new Promise((resolve) => {
         setTimeout(resolve, this.chance.delay());
       });
-      lifecycle.signal.throwIfAborted();
+      incarnation.signal.throwIfAborted();
       return work();
     } finally {
       release();
@@ -328,5 +328,5 @@ function versionsOf(release: number): SchemaVersions {
 }
 
 function newProcess(release: number, state: LifecycleState): Process {
-  return { release, state, notices: new UpgradeNotices(), lifecycle: new AbortController() };
+  return { release, state, notices: new UpgradeNotices(), incarnation: new AbortController() };
 }
