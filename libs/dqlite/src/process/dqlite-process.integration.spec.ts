@@ -7,6 +7,7 @@ import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixt
 import { leaderOf, RawClient } from '../native/raw-client.fixture.js';
 import type { NodeStartOptions, NodeStatus } from '../node-host.js';
 import { timeLimit } from '../time-limit.js';
+import { Backoff } from './backoff.js';
 import { DqliteProcess } from './dqlite-process.js';
 
 function isAlive(pid: number): boolean {
@@ -178,17 +179,14 @@ describe('DqliteProcess', () => {
 
   it('resumes from each suspension without back-off', async () => {
     await host.start(options);
-    const pauses: number[] = [];
+    using backoff = vi.spyOn(Backoff.prototype, 'next');
     for (let round = 0; round < 8; round += 1) {
       host.suspend();
       await eventually('the process to exit', () => host.status === 'restarting');
-      const before = performance.now();
       host.resume();
       await eventually('the restart', () => host.status === 'running');
-      pauses.push(performance.now() - before);
     }
-    // After eight crashes, the delay would be ten seconds.
-    expect(Math.max(...pauses)).toBeLessThan(8_000);
+    expect(backoff).not.toHaveBeenCalled();
   });
 
   it('restarts with new options without reporting a crash, and keeps its data', async () => {

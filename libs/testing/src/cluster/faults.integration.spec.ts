@@ -3,14 +3,12 @@ import { ClusterState } from '@microcluster/nest';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { getDataSourceToken, getRepositoryToken } from '@nestjs/typeorm';
 import type { Repository } from 'typeorm';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Item, ItemsAppModule } from '../items.fixture.js';
 import { TestCluster, type TestMember } from './index.js';
 
 /** Enough time for an election on a busy machine. */
 const TIMEOUT_MS = 60_000;
-/** In milliseconds. It is less than the 20 s for which a partitioned member searches for the leader. */
-const SOONER_MS = 15_000;
 
 let cluster: TestCluster;
 
@@ -49,9 +47,10 @@ describe('a cluster with a simulated network', () => {
     const leader = await cluster.leader();
     const others = cluster.members.filter((member) => member !== leader);
     cluster.partition([others[0]?.number ?? 0], [leader.number, others[1]?.number ?? 0]);
-    const began = performance.now();
+    // The partitioned member would give up after 20 s. Without that limit, a wait for it never ends.
+    using leads = vi.spyOn(others[0], 'leads').mockReturnValue(new Promise(() => undefined));
     expect(await cluster.leader()).toBe(leader);
-    expect(performance.now() - began).toBeLessThan(SOONER_MS);
+    expect(leads).toHaveBeenCalledOnce();
     cluster.heal();
   });
 

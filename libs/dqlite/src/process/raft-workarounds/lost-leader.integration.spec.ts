@@ -8,13 +8,15 @@ import { clientOf, freeze, unfreeze, startVoters, type Voter } from './voters.fi
 const LATENCY_MS = 1_000;
 /** Raft starts no election by itself before this timeout. */
 const ELECTION_TIMEOUT_MS = 15 * LATENCY_MS;
+/** With this latency, the election timeout outlasts `eventually`. Raft itself cannot cause an election that a test sees. */
+const LONG_LATENCY_MS = 5_000;
 
 it.each([
   ['the database process of the leader', false],
   ['the whole leader', true],
 ])('elects another leader immediately when %s has exited', async (_what, isWhole) => {
-  const { leader, others } = await startVoters(LATENCY_MS);
-  const killedAt = performance.now();
+  const { leader, others } = await startVoters(LONG_LATENCY_MS);
+  const { term } = await readVote(leader.directory);
   if (isWhole) leader.server.close();
   leader.process.suspend();
 
@@ -23,7 +25,8 @@ it.each([
     return known.every(({ address }) => others.some((node) => node.address === address));
   });
 
-  expect(performance.now() - killedAt).toBeLessThan(ELECTION_TIMEOUT_MS);
+  for (const { directory } of others)
+    expect((await readVote(directory)).term).toBeGreaterThan(term);
 });
 
 it.each([
