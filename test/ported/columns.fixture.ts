@@ -3,7 +3,7 @@ import type { ColumnType, EntitySchemaColumnOptions, ValueTransformer } from 'ty
 import type { ServerType } from './servers.fixture.js';
 import * as values from './values.fixture.js';
 
-export type Options = EntitySchemaColumnOptions;
+export type Options = EntitySchemaColumnOptions & { utc?: boolean };
 /** Selects the calls that an application would make. With `key`, the column is also a primary, foreign and unique key. */
 export type Trait = 'number' | 'text' | 'time' | 'array' | 'document' | 'key';
 export interface Column {

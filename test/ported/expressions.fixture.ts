@@ -47,7 +47,9 @@ const CONDITIONS = [
 /** Also counts the rows that a condition finds by their own value, which shows whether it has its stored form. */
 async function assignAndFind(t: Tables, sql: string, a: unknown): Promise<unknown> {
   await t.assign(sql, t.serialize(a));
-  const rows = (await t.all()).filter(({ v }) => t.isComparable(v));
+  const rows = ((await t.all()) as { id: number; v: unknown }[]).filter(({ v }) =>
+    t.isComparable(v),
+  );
   if (rows.length === 0) return undefined;
   return t.items.countBy(rows.map(({ id, v }) => ({ id, v: Equal(v) })));
 }

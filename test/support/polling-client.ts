@@ -12,6 +12,7 @@ export class PollingClient {
 
   private constructor(host: Host, program: string, args: readonly string[]) {
     const client = host.spawn(process.execPath, [join(import.meta.dirname, program), ...args]);
+    if (client.stdout === null) throw new Error(`${program} has no standard output`);
     createInterface(client.stdout).on('line', (line) => this.successes.push(JSON.parse(line)));
   }
 

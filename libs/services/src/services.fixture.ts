@@ -71,7 +71,8 @@ export function accessTo(get) {
     /** What `microctl GROUP COMMAND ARGS` sends. */
     command: (line, ...args) =>
       request('POST', `/core/control/commands/${line.replace(' ', '/')}`, { args }),
-    findings: async () => (await request('GET', '/core/internal/report')).findings ?? [],
+    findings: async () =>
+      ((await request('GET', '/core/internal/report')) as { findings?: unknown[] }).findings ?? [],
     async backUp() {
       const directory = await mkdtemp(path.join(tmpdir(), 'services-'));
       onTestFinished(() => rm(directory, { recursive: true }));
@@ -88,7 +89,10 @@ export const of = (member) => accessTo((token) => member.get(token));
 export function captureLog(): string[] {
   const lines: string[] = [];
   for (const level of ['warn', 'error'] as const) {
-    const spy = vi.spyOn(Logger.prototype, level).mockImplementation(function (line) {
+    const spy = vi.spyOn(Logger.prototype, level).mockImplementation(function (
+      this: { context?: string },
+      line,
+    ) {
       if (this.context?.startsWith('Cluster')) lines.push(String(line));
     });
     onTestFinished(() => spy.mockRestore());
@@ -98,7 +102,7 @@ export function captureLog(): string[] {
 
 /** A promise that the test resolves. */
 export function deferred<T = void>() {
-  let resolve: (value: T) => void;
+  let resolve!: (value: T) => void;
   const promise = new Promise<T>((done) => (resolve = done));
   return Object.assign(promise, { resolve });
 }

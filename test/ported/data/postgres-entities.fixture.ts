@@ -81,8 +81,9 @@ class User {
   @orm.Column('varchar', { length: 40 }) email!: string;
   @orm.Column('text', { select: false, transformer: { to: (it) => `hash(${it})`, from: () => '' } })
   password!: string;
-  @orm.Column('boolean', { insert: false, update: false, default: false }) isAdmin!: boolean;
-  @orm.Column('text', { generatedType: 'STORED', asExpression: 'upper(email)' }) loudEmail!: string;
+  @orm.Column({ type: 'boolean', insert: false, update: false, default: false }) isAdmin!: boolean;
+  @orm.Column({ type: 'text', generatedType: 'STORED', asExpression: 'upper(email)' })
+  loudEmail!: string;
   @orm.VirtualColumn('int', { query: () => 'SELECT 1' }) one!: number;
   @orm.Column(() => Address) address!: Address;
   @orm.Column('simple-array', { default: '' }) roles!: string[];

@@ -18,7 +18,10 @@ it('offers a witness last as the successor of a hung leader', async () => {
     address,
     isVoter: true,
   }));
-  const dial = async (address, signal) => ({ stream: await dialTcp(address, signal) });
+  const dial = async (address, signal) => ({
+    stream: await dialTcp(address, signal),
+    fingerprint: undefined,
+  });
 
   const order = [];
   for await (const { address } of successorsOf(leader.address, members, dial)) order.push(address);

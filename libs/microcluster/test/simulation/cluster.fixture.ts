@@ -5,15 +5,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { applyMigrations } from '../../src/database/migrations/apply/migrations.js';
 import type { FixtureSession } from '../../src/database/sql/sqlite-session.fixture.js';
-import { ExposedKeysTable } from '../../src/database/tables/exposed-keys-table.js';
-import { FormationTables } from '../../src/database/tables/formation-tables.js';
-import { MembersTable } from '../../src/database/tables/members-table.js';
-import { RemovalsTable } from '../../src/database/tables/removals-table.js';
 import { ReservationsTable } from '../../src/database/tables/reservations-table.js';
-import { TokensTable } from '../../src/database/tables/tokens-table.js';
 import type { JoinToken } from '../../src/protocol/join-token.js';
 import type { KeyPair } from '../../src/state/certificates/generate.js';
 import type { Tables } from '../../src/cluster/records/core-tables.js';
+import { tablesOf } from '../../src/cluster/records/tables.fixture.js';
 import { join, start } from './joiner.fixture.js';
 import { SimulatedMember, type World } from './member.fixture.js';
 import { SimulatedReplication } from './replication.fixture.js';
@@ -96,13 +92,7 @@ export class SimulatedCluster {
   }
 
   private get tables(): Tables {
-    return {
-      members: new MembersTable(this.session),
-      tokens: new TokensTable(this.session),
-      removals: new RemovalsTable(this.session),
-      exposedKeys: new ExposedKeysTable(this.session),
-      formation: new FormationTables(this.session),
-    };
+    return tablesOf(this.session);
   }
 
   /** Applies one event, and lets every operation run until its next effect. */

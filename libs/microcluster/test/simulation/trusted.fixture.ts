@@ -1,5 +1,6 @@
 /** An in-memory trust store. Like files, it survives a restart. */
 import { MicroclusterError } from '../../src/errors/microcluster-error.js';
+import { TrustedConnections } from '../../src/state/trust/trusted-connections.js';
 import {
   trustEntry,
   type TrustEntry,
@@ -7,6 +8,7 @@ import {
 } from '../../src/state/trust/trusted-member.js';
 
 export class SimulatedTrust {
+  readonly connections = new TrustedConnections();
   private entries: readonly TrustEntry[] = [];
 
   list(): TrustEntry[] {

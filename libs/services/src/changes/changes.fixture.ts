@@ -121,7 +121,7 @@ export const withDevices = (count) => ({
 
 /** Moves the services' monotonic clock forward, until the test finishes. */
 export function advanceClock(ms) {
-  const now = performance.now.getMockImplementation?.() ?? performance.now;
+  const now = vi.mocked(performance.now).getMockImplementation?.() ?? performance.now;
   const spy = vi.spyOn(performance, 'now').mockImplementation(() => now() + ms);
   onTestFinished(() => spy.mockRestore());
 }

@@ -351,6 +351,8 @@ it('tells the operator about jobs that no member processes, with a command that 
     name: "it's",
     paused: false,
     failed: 0,
+    completed: 0,
+    delayed: 0,
     waiting: 2,
     active: 0,
     longestWaitMs: 61_000,

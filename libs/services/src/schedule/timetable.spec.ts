@@ -144,7 +144,7 @@ describe('decideTick', () => {
     const now = 10 * 365 * 86_400_000 + 500;
     const decision = decideTick({
       ...facts,
-      timetable: { next: (time) => (calls++, next(time)) },
+      timetable: { ...facts.timetable, next: (time) => (calls++, next(time)) },
       now,
       catchUpFrom: now,
     });

@@ -52,7 +52,9 @@ export async function connect(url: string, options = {}) {
     if (typeof event.at(-1) === 'function') event.pop()(event[1]);
     events.push(event);
   });
-  await new Promise((resolve, reject) => client.on('connect', resolve).on('connect_error', reject));
+  await new Promise<void>((resolve, reject) =>
+    client.on('connect', resolve).on('connect_error', reject),
+  );
   return Object.assign(client, { events });
 }
 

@@ -19,8 +19,8 @@ export const AUDIT_MIGRATIONS = [
 @Injectable()
 @CliGroup('audit', 'Read the audit log')
 export class Audit {
-  readonly received = [];
-  readonly gaps = [];
+  readonly received: unknown[] = [];
+  readonly gaps: unknown[] = [];
   findings = () => [];
   isReady = true;
 
@@ -65,7 +65,7 @@ export function auditApplication(
       MicroclusterModule.forRoot({
         stateDir: 'unused',
         version: '1.0.0',
-        migrations: [(sql) => sql.execute('CREATE TABLE notes (text TEXT)')],
+        migrations: [async (sql) => void (await sql.execute('CREATE TABLE notes (text TEXT)'))],
       }),
       ...features.map((feature) => MicroclusterModule.forFeature(feature)),
     ],

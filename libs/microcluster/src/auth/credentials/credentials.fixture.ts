@@ -38,6 +38,7 @@ export async function openMember({ isEnabled = true } = {}) {
   const peers = {
     notify: vi.fn<() => Promise<void>>(async () => undefined),
     spread: vi.fn<() => Promise<void>>(async () => undefined),
+    managementUrls: async () => new Map<string, string>(),
   };
   const clock = new ClusterClock();
   const reopen = () => CredentialStore.open({ directory, lifecycle, clock, isEnabled, logger });

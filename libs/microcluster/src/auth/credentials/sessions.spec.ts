@@ -40,8 +40,13 @@ it('rejects a hand-over code after ten minutes, and shows the clock', async () =
 it('ends an open request when its session expires', async () => {
   const { sessions, apiTokens, store } = await openMember();
   const { token } = await sessions.issue(GRANT);
-  const credentials = new MemberCredentials({ sessions, apiTokens, store });
+  const tickets = { redeem: () => expect.unreachable('the request has no ticket') };
+  const credentials = new MemberCredentials({ sessions, apiTokens, tickets, store });
   const { ended } = await credentials.authenticate({
+    method: 'GET',
+    path: '/core/1.0/events',
+    source: '127.0.0.1',
+    scope: 'viewer',
     query: new URLSearchParams(),
     headers: { authorization: `Bearer ${token}` },
     closed: new AbortController().signal,

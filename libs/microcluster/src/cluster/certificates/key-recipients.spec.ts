@@ -11,6 +11,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { trustEntry } from '../../state/trust/trusted-member.js';
+import { timeoutsOf } from '../../settings/settings.fixture.js';
 import { KeyProofs } from './key-proofs.js';
 import { KeyRecipients } from './key-recipients.js';
 import { writePendingIdentity } from './pending-identity.js';
@@ -63,7 +64,7 @@ async function getsKey(prove: Prove): Promise<boolean> {
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const recipients = new KeyRecipients({
-    args: { timeouts: { request: 60_000 } },
+    args: { timeouts: timeoutsOf(60_000) },
     identity,
     proofs,
   });

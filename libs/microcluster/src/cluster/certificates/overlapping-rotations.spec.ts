@@ -14,6 +14,7 @@ import { generateKeyPair, type KeyPair } from '../../state/certificates/generate
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { trustEntry } from '../../state/trust/trusted-member.js';
 import { Failpoints, type Failpoint } from '../member/failpoints.js';
 import { Peers } from '../peers/peers.js';
@@ -57,6 +58,7 @@ async function memberWithPeer(presented: KeyPair) {
   const trust = {
     list: () => [trustEntry({ name: 'c2', address: other.address, certificate: own.certificate })],
     byFingerprint: () => trust.list()[0],
+    connections: new TrustedConnections(),
   };
   const proofs = new KeyProofs({ state, identity, trust });
   const other = await peerPresenting(presented, proofs);
@@ -66,6 +68,7 @@ async function memberWithPeer(presented: KeyPair) {
     ...common,
     declared: { additionalNamed: () => undefined },
     servers: { refreshCertificates: async () => undefined },
+    management: { refreshCertificate: async () => undefined },
     listeners: { has: () => false, setKeyPair: () => undefined },
     failpoints: new Failpoints((point) => at.get(point)?.()),
     isMember: () => true,

@@ -52,7 +52,10 @@ async function founder(...secrets: KeyObject[]) {
   const deps = {
     settings: { founders: FOUNDERS },
     machine: { secrets, self: machineOf('n2'), update },
-    admissions: { request: () => Promise.reject(new Error('n2 is not a member')) },
+    admissions: {
+      request: () => Promise.reject(new Error('n2 is not a member')),
+      joinableReleases: async () => [],
+    },
   };
   const replies: Reply[] = [];
   const address = await serve(async (body, binding) => {

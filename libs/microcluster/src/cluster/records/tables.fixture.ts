@@ -1,9 +1,12 @@
 /** The framework's tables in a separate test database. */
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
+import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
 import {
   openFixtureSession,
   type FixtureSession,
 } from '../../database/sql/sqlite-session.fixture.js';
+import { AuditTable } from '../../database/tables/audit-table.js';
+import { BackupIdTable } from '../../database/tables/backup-id-table.js';
 import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
@@ -22,18 +25,25 @@ export interface FixtureTables {
   readonly close: FixtureSession['close'];
 }
 
-/** Creates empty tables for a release with these extensions. */
-export async function openTables(extensions: readonly string[] = []): Promise<FixtureTables> {
-  const session = await openFixtureSession();
-  await applyMigrations(session, { extensions, external: [] });
-  const tables = {
+export function tablesOf(session: FixtureSession): Tables {
+  return {
+    audit: new AuditTable(session),
     members: new MembersTable(session),
     tokens: new TokensTable(session),
     removals: new RemovalsTable(session),
     exposedKeys: new ExposedKeysTable(session),
     formation: new FormationTables(session),
+    backupId: new BackupIdTable(session),
     credentials: new CredentialsTables(session),
+    schemaState: () => readSchemaState(session),
   };
+}
+
+/** Creates empty tables for a release with these extensions. */
+export async function openTables(extensions: readonly string[] = []): Promise<FixtureTables> {
+  const session = await openFixtureSession();
+  await applyMigrations(session, { extensions, external: [] });
+  const tables = tablesOf(session);
   const records: FixtureTables['records'] = {
     read: (work) => work(tables),
     write: (work) => session.transaction(() => work(tables)),

@@ -39,7 +39,7 @@ describe('the standard flags', () => {
   it("yield to the program's own flag of the same name", () => {
     const { values, settings } = parseInvocation(
       { options: { '-f, --failure-domain <name>': 'the rack' } },
-      { argv: ['notes', '--failure-domain', 'rack-a'], environment: {} },
+      { argv: ['notes', '--failure-domain', 'rack-a'], environment: {}, out() {}, err() {} },
     );
     expect([values.failureDomain, settings]).toEqual(['rack-a', []]);
   });

@@ -4,6 +4,8 @@ import { latestOf } from './stored-backups.js';
 const inDays = (...days: number[]) =>
   days.map((day) => ({
     owner: 'a',
+    size: 1,
+    isEncrypted: false,
     location: `day ${day}`,
     time: new Date(Date.now() + day * 86_400_000),
   }));

@@ -10,7 +10,7 @@ const restoring =
     requireUsableSchema(
       {
         versions: versionsOf(backup),
-        expansions: expands.map((version) => ({ owner: 'a', version })),
+        expansions: expands.map((version) => ({ owner: 'a', version, name: `Expand${version}` })),
         source: 'The backup',
       },
       versionsOf(local),

@@ -70,7 +70,7 @@ it('expects no virtual address on a witness', () => {
   const reports = [
     { virtual_address: holder },
     { virtual_address: standby },
-    { placement: { witness: true } },
+    { placement: { voters: 3, witness: true, failure_domain: '' } },
   ];
   const members = reports.map((it, at) => machine(at + 1, reported({ ...report(at + 1), ...it })));
   expect(diagnose(healthy({ members })).filter(({ check }) => check === 'virtual-address')).toEqual(
