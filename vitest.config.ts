@@ -44,7 +44,7 @@ export default defineConfig({
           include: [
             'libs/*/{src,test}/**/*.spec.ts',
             'libs/console/ui/**/*.spec.ts',
-            'libs/engine/*.spec.ts',
+            'libs/engine/**/*.spec.ts',
             'src/**/*.spec.ts',
             'scripts/**/*.spec.ts',
             'test/faults/**/*.spec.ts',

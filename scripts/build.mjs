@@ -8,8 +8,8 @@ import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildConsoleUi } from './console-ui.mjs';
-import { withLock } from './setup/lock.mjs';
-import { run, tail } from './setup/run.mjs';
+import { withLock } from '../libs/engine/support/lock.mjs';
+import { run, tail } from '../libs/engine/support/run.mjs';
 import { root, setUp } from './setup.mjs';
 
 const DATABASE_PROCESS = { 'database-process': 'libs/dqlite/dist/process/main.js' };

@@ -21,7 +21,7 @@ import {
 } from './golden/services.mjs';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
-import { run } from './setup/run.mjs';
+import { run } from '../libs/engine/support/run.mjs';
 
 const TIMEOUT_MS = 60_000;
 /** No other test uses these loopback addresses, so the test can open copies at them. */

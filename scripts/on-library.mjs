@@ -3,7 +3,7 @@
  * `node scripts/on-library.mjs 1.18.1 npm test -- --project unit libs/dqlite`. Run `npm run setup` first.
  */
 import { DEBIAN_LIBRARIES, libraryEnvironment } from './setup/debian-libraries.mjs';
-import { run } from './setup/run.mjs';
+import { run } from '../libs/engine/support/run.mjs';
 import { root } from './setup.mjs';
 
 const [choice = '', command, ...args] = process.argv.slice(2);

@@ -8,7 +8,7 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
-import { run, runOrThrow } from './setup/run.mjs';
+import { run, runOrThrow } from '../libs/engine/support/run.mjs';
 
 const [command, ...args] = process.argv.slice(2);
 if (command === undefined) {

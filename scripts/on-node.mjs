@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { run, tail } from './setup/run.mjs';
+import { run, tail } from '../libs/engine/support/run.mjs';
 
 const [version, command, ...args] = process.argv.slice(2);
 if (version === undefined || !/^\d+(\.\d+)*$/.test(version) || command === undefined) {

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { optionsOf } from './options.mjs';
 import { ENGINES } from './release/published-files.mjs';
 import { callersPath, tarballsIn } from './release/tarballs.mjs';
-import { run, runOrThrow, tail } from './setup/run.mjs';
+import { run, runOrThrow, tail } from '../libs/engine/support/run.mjs';
 
 /** Each package comes after those that it needs. */
 const ORDER = [

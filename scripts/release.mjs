@@ -25,7 +25,7 @@ import {
 } from './release/tarballs.mjs';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
-import { runOrThrow } from './setup/run.mjs';
+import { runOrThrow } from '../libs/engine/support/run.mjs';
 
 const flags = optionsOf(import.meta.filename, {
   repository: { type: 'string', default: '' },

@@ -18,7 +18,7 @@ import {
 } from '../libs/engine/cache.mjs';
 import { missingTools } from '../libs/engine/dependencies.mjs';
 import { optionsOf } from './options.mjs';
-import { withLock } from './setup/lock.mjs';
+import { withLock } from '../libs/engine/support/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
 import { progress } from './setup/progress.mjs';

@@ -1,9 +1,9 @@
 import { cp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from './folder.fixture.js';
+import { temporaryFolder } from '../libs/engine/support/folder.fixture.js';
 import { root } from './setup.mjs';
-import { run } from './setup/run.mjs';
+import { run } from '../libs/engine/support/run.mjs';
 
 const libraries = (await readdir(join(root, 'libs'))).filter((name) => name !== 'engine');
 const MANIFESTS = [

@@ -1,7 +1,7 @@
 /** Applies patches to an unpacked release of libdqlite or SQLite, and writes them as unified diffs. */
 import { copyFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run, tail } from '../../scripts/setup/run.mjs';
+import { run, tail } from './support/run.mjs';
 import { SERIES } from './series.mjs';
 
 const NOTICE = '/* Modified for @microcluster/dqlite: see patches/ beside this source. */\n';

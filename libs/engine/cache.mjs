@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cacheEntry, cacheFolder } from '../../scripts/setup/cache.mjs';
-import { withLock } from '../../scripts/setup/lock.mjs';
+import { cacheEntry, cacheFolder } from './support/cache.mjs';
+import { withLock } from './support/lock.mjs';
 import { buildEnginePackage, ENGINE_PACKAGE, RECIPE_FOLDER } from './recipe.mjs';
 
 /** Written last: it names the recipe of a complete copy. */

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PrivateApt } from '../../scripts/setup/apt.mjs';
-import { run, runOrThrow } from '../../scripts/setup/run.mjs';
+import { PrivateApt } from './support/apt.mjs';
+import { run, runOrThrow } from './support/run.mjs';
 import { hasProgram } from '../../scripts/setup/system-packages.mjs';
 import { cachedSqlite, SQLITE_SONAME } from './sqlite.mjs';
 

@@ -3,7 +3,7 @@ import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { runOrThrow } from './support/run.mjs';
 import { findSystemLibraries, missingTools, withSqlite } from './dependencies.mjs';
 import { applyPatches, writeDiffs } from './apply-patches.mjs';
 import { LIBDQLITE, obtainSource, SQLITE, unpack } from './source.mjs';

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { debianArchive, downloadWithApt, PrivateApt } from '../../scripts/setup/apt.mjs';
-import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { debianArchive, downloadWithApt, PrivateApt } from './support/apt.mjs';
+import { runOrThrow } from './support/run.mjs';
 
 /**
  * @typedef {object} Release

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { temporaryFolder } from './support/folder.fixture.js';
 import { canReplace, LIBDQLITE, obtainSource, SQLITE } from './source.mjs';
 
 const CONTENT = 'the tarball';

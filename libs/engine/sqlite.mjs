@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cacheEntry, cacheFolder } from '../../scripts/setup/cache.mjs';
-import { runOrThrow } from '../../scripts/setup/run.mjs';
+import { cacheEntry, cacheFolder } from './support/cache.mjs';
+import { runOrThrow } from './support/run.mjs';
 import { applyPatches } from './apply-patches.mjs';
 import { SQLITE_SERIES } from './series.mjs';
 import { obtainSource, SQLITE, unpack } from './source.mjs';

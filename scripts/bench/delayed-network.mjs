@@ -4,7 +4,7 @@
  *
  * The namespaces have no names and no link to this machine's network. The kernel removes each with its last process.
  */
-import { run, runOrThrow, tail } from '../setup/run.mjs';
+import { run, runOrThrow, tail } from '../../libs/engine/support/run.mjs';
 import { startChild } from './remote-calls.mjs';
 
 const DELAY_LINE = new URL('delay-line.mjs', import.meta.url);

@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../setup.mjs';
-import { cacheEntry, cacheFolder } from '../setup/cache.mjs';
-import { runOrThrow } from '../setup/run.mjs';
+import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 
 const PG_BOSS_VERSION = '12.40.0';
 /** Used if this process runs on a Node older than 22.12. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
-import { tail } from '../setup/run.mjs';
+import { tail } from '../../libs/engine/support/run.mjs';
 import { LOOPBACK } from './networks.mjs';
 
 const execFile = promisify(execFileWithCallback);

@@ -3,7 +3,7 @@
  * its packets. Unix sockets in the file system are not affected, so clients outside still reach the daemons.
  */
 import { readFileSync } from 'node:fs';
-import { run, runOrThrow, tail } from '../setup/run.mjs';
+import { run, runOrThrow, tail } from '../../libs/engine/support/run.mjs';
 import { startChild } from './remote-calls.mjs';
 
 const NAMESPACE_PROCESS = new URL('namespace-process.mjs', import.meta.url);

@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runOrThrow } from '../setup/run.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { countIdleCommits, untilNoLease } from './idle-commits.mjs';
 import { installPgBoss } from './packages.mjs';
 import { findPostgres } from './postgres.mjs';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../folder.fixture.js';
+import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { underRequests } from './http-load.mjs';
 import { LOOPBACK } from './networks.mjs';
 import { violationsOf } from './shop-invariant.mjs';

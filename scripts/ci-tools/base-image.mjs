@@ -2,8 +2,8 @@
 import { appendFile, copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { debianArchive } from '../setup/apt.mjs';
-import { runOrThrow } from '../setup/run.mjs';
+import { debianArchive } from '../../libs/engine/support/apt.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { fromDebian } from './sources.mjs';
 
 const IMAGE = 'docker.io/library/node:24-bookworm-slim';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cacheEntry, cacheFolder } from '../setup/cache.mjs';
+import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
 import { CI_TOOLS } from './tools.mjs';
 
 /**

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { cachedEngine } from '../../libs/engine/cache.mjs';
 import { cachedSqlite, SQLITE_SONAME } from '../../libs/engine/sqlite.mjs';
 import { root } from '../setup.mjs';
-import { runOrThrow } from '../setup/run.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { fromConda } from './sources.mjs';
 
 const MODULE = 'github.com/canonical/microcluster/v3';

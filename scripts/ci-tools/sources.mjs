@@ -1,8 +1,8 @@
 /** Unpacks a tool from conda-forge, Debian or npm into a folder. Every download has the deadline of `runOrThrow`. */
 import { mkdir, rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PrivateApt } from '../setup/apt.mjs';
-import { runOrThrow } from '../setup/run.mjs';
+import { PrivateApt } from '../../libs/engine/support/apt.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { hasProgram } from '../setup/system-packages.mjs';
 
 /**

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { tail } from '../setup/run.mjs';
+import { tail } from '../../libs/engine/support/run.mjs';
 import { overSocket } from './requests.mjs';
 import { waitFor } from './wait.mjs';
 

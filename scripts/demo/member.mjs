@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text as readText } from 'node:stream/consumers';
-import { run } from '../setup/run.mjs';
+import { run } from '../../libs/engine/support/run.mjs';
 import { Launcher } from './launcher.mjs';
 import { ProcessGroups } from './process-group.mjs';
 import { open, overTls, send } from './requests.mjs';

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { engineFolderOf, gitEngineFolderOf } from '../../libs/engine/cache.mjs';
 import { build } from '../build.mjs';
 import { root, setUp } from '../setup.mjs';
-import { runOrThrow } from '../setup/run.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 
 /** Matches the file names that `npm pack` gives our packages, for any version and platform. */
 const TARBALL =

@@ -1,9 +1,9 @@
 /** Unpacks Debian's builds of libdqlite and libcowsql into the cache, for tests. Nothing is installed. */
 import { copyFile, mkdir, realpath } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { PrivateApt } from './apt.mjs';
-import { cacheEntry, cacheFolder } from './cache.mjs';
-import { runOrThrow } from './run.mjs';
+import { PrivateApt } from '../../libs/engine/support/apt.mjs';
+import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
 
 /**
  * `version` is what the library reports, which lags behind its release. A library with `glibc` needs that version or a

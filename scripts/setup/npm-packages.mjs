@@ -1,7 +1,7 @@
 /** Installs the npm packages of package-lock.json if they are missing. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run, tail } from './run.mjs';
+import { run, tail } from '../../libs/engine/support/run.mjs';
 
 /**
  * Whether the installed packages match package-lock.json. Optional packages may be missing.

@@ -1,6 +1,6 @@
 /** Detects missing system packages, and installs them with apt if that needs no password. */
 import { existsSync, readdirSync } from 'node:fs';
-import { run, tail } from './run.mjs';
+import { run, tail } from '../../libs/engine/support/run.mjs';
 
 const LIBRARY_FOLDERS = [
   '/usr/lib/x86_64-linux-gnu',

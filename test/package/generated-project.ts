@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { withLock } from '../../scripts/setup/lock.mjs';
+import { withLock } from '../../libs/engine/support/lock.mjs';
 import { blocksBelow, commandsOf } from '../docs/document.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
 import { REPOSITORY } from '../support/programs.js';

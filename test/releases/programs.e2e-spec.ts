@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run } from '../../scripts/setup/run.mjs';
+import { run } from '../../libs/engine/support/run.mjs';
 import { freeAddresses } from '../support/addresses.js';
 import { TestCluster } from '../support/cluster.js';
 import { REPOSITORY } from '../support/programs.js';

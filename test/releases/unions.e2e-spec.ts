@@ -2,7 +2,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { REPOSITORY } from '../support/programs.js';
 import { RELEASES, unpack } from './releases.js';
 import { readReports } from './reported-names.js';

@@ -1,6 +1,6 @@
 /** Keeps the fakes in the fixtures in step with the interfaces that they stand in for. */
 import { expect, it } from 'vitest';
-import { run } from '../../scripts/setup/run.mjs';
+import { run } from '../../libs/engine/support/run.mjs';
 import { REPOSITORY } from '../support/programs.js';
 
 /**

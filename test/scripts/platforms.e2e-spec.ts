@@ -2,7 +2,7 @@
 import { cp, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../scripts/folder.fixture.js';
+import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { REPOSITORY } from '../support/programs.js';
 import { startScript } from './script.js';
 

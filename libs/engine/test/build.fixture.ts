@@ -4,7 +4,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll } from 'vitest';
-import { runOrThrow } from '../../../scripts/setup/run.mjs';
+import { runOrThrow } from '../support/run.mjs';
 import { findDependencies } from '../dependencies.mjs';
 import { prepareTree } from '../recipe.mjs';
 import { obtainSource } from '../source.mjs';

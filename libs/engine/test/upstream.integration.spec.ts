@@ -1,6 +1,6 @@
 /** libdqlite's own test suites, on the patched source. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { run, tail } from '../../../scripts/setup/run.mjs';
+import { run, tail } from '../support/run.mjs';
 import { useBuilder, type Build } from './build.fixture.js';
 
 interface Suite {

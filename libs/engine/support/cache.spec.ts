@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../folder.fixture.js';
+import { temporaryFolder } from './folder.fixture.js';
 import { cacheEntry, cacheFolder } from './cache.mjs';
 
 const quiet = { log: () => undefined };

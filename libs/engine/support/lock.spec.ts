@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../folder.fixture.js';
+import { temporaryFolder } from './folder.fixture.js';
 import { withLock } from './lock.mjs';
 
 const quiet = () => undefined;
