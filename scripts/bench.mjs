@@ -19,11 +19,11 @@
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { hasProgram } from '../libs/engine/support/run.mjs';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
-import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';

@@ -10,6 +10,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { hasProgram } from '../libs/engine/support/run.mjs';
 import {
   cachedEngine,
   engineFolderOf,
@@ -29,7 +30,7 @@ import {
   hasSqliteLibrary,
   sqlite3Works,
 } from './setup/sqlite3.mjs';
-import { hasProgram, hasSystemDqlite, installSystemPackages } from './setup/system-packages.mjs';
+import { hasSystemDqlite, installSystemPackages } from './setup/system-packages.mjs';
 
 /** The repository. */
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');

@@ -2,8 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from './support/folder.fixture.js';
-import { root } from '../../scripts/setup.mjs';
+import { root, temporaryFolder } from './support/folder.fixture.js';
 import { applyPatches } from './apply-patches.mjs';
 import { SERIES, SQLITE_SERIES } from './series.mjs';
 

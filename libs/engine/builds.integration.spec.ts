@@ -2,9 +2,8 @@
 import { cp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from './support/folder.fixture.js';
+import { root, temporaryFolder } from './support/folder.fixture.js';
 import { runOrThrow } from './support/run.mjs';
-import { root } from '../../scripts/setup.mjs';
 import { DqliteClient } from '../dqlite/src/client/index.js';
 import { BOOTSTRAP_ID } from '../dqlite/src/native/node-id.js';
 import { freeAddress } from '../dqlite/src/native/node.fixture.js';

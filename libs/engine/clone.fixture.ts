@@ -5,8 +5,7 @@ import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { ProcessGroups } from '../../test/support/process-group.js';
-import { temporaryFolder } from './support/folder.fixture.js';
-import { root } from '../../scripts/setup.mjs';
+import { root, temporaryFolder } from './support/folder.fixture.js';
 
 const UNPRIVILEGED = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 

@@ -3,8 +3,7 @@ import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PrivateApt } from './support/apt.mjs';
-import { run, runOrThrow } from './support/run.mjs';
-import { hasProgram } from '../../scripts/setup/system-packages.mjs';
+import { hasProgram, run, runOrThrow } from './support/run.mjs';
 import { cachedSqlite, SQLITE_SONAME } from './sqlite.mjs';
 
 /** @typedef {{soname: string, file: string, license?: string}} Library */

@@ -2,9 +2,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from './support/folder.fixture.js';
+import { root, temporaryFolder } from './support/folder.fixture.js';
 import { run, runOrThrow } from './support/run.mjs';
-import { root } from '../../scripts/setup.mjs';
 import { prepareTree } from './recipe.mjs';
 import { SERIES } from './series.mjs';
 import { obtainSource } from './source.mjs';

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from './support/folder.fixture.js';
-import { root } from '../../scripts/setup.mjs';
+import { root, temporaryFolder } from './support/folder.fixture.js';
 import { DqliteClient } from '../dqlite/src/client/index.js';
 import { BOOTSTRAP_ID } from '../dqlite/src/native/node-id.js';
 import { freeAddress } from '../dqlite/src/native/node.fixture.js';

@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { hasProgram } from '../../libs/engine/support/run.mjs';
 import { findProgram, installTools } from '../ci-tools/cache.mjs';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
 import { root } from '../setup.mjs';
-import { hasProgram } from '../setup/system-packages.mjs';
 import { letters } from './load.mjs';
 
 const START_TIMEOUT_MS = 60_000;

@@ -2,8 +2,7 @@
 import { mkdir, rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PrivateApt } from '../../libs/engine/support/apt.mjs';
-import { runOrThrow } from '../../libs/engine/support/run.mjs';
-import { hasProgram } from '../setup/system-packages.mjs';
+import { hasProgram, runOrThrow } from '../../libs/engine/support/run.mjs';
 
 /**
  * @typedef {object} Tool

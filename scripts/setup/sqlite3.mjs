@@ -10,8 +10,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { availableParallelism } from 'node:os';
 import { installPackages, packagesAreInstalled } from './npm-packages.mjs';
-import { run, tail } from '../../libs/engine/support/run.mjs';
-import { hasProgram } from './system-packages.mjs';
+import { hasProgram, run, tail } from '../../libs/engine/support/run.mjs';
 
 /** The prefix of the library and its headers on Debian and most other distributions. */
 const SYSTEM = '/usr';

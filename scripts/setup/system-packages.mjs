@@ -1,6 +1,6 @@
 /** Detects missing system packages, and installs them with apt if that needs no password. */
 import { existsSync, readdirSync } from 'node:fs';
-import { run, tail } from '../../libs/engine/support/run.mjs';
+import { hasProgram, run, tail } from '../../libs/engine/support/run.mjs';
 
 const LIBRARY_FOLDERS = [
   '/usr/lib/x86_64-linux-gnu',
@@ -27,12 +27,6 @@ export async function hasSystemDqlite() {
 
 function isLibrary(file) {
   return LIBRARY.test(file);
-}
-
-/** Whether a program is on the PATH. */
-export async function hasProgram(name) {
-  const { code } = await run('sh', ['-c', `command -v ${name}`]);
-  return code === 0;
 }
 
 let updated = false;

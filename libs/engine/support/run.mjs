@@ -50,6 +50,12 @@ export async function runOrThrow(command, args, options) {
   return output;
 }
 
+/** Whether a program is on the PATH. */
+export async function hasProgram(name) {
+  const { code } = await run('sh', ['-c', `command -v ${name}`]);
+  return code === 0;
+}
+
 /** The last lines of a program's output, for an error message. */
 export function tail(output, lines = 15) {
   return output.trimEnd().split('\n').slice(-lines).join('\n');
