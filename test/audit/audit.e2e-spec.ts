@@ -8,15 +8,15 @@ import {
   dialPlain,
   requestText,
 } from '../../libs/microcluster/src/http/listeners/raw-client.fixture.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 const WAIT = { timeout: 60_000 };
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   for (const member of cluster.members) {
     member.nextArguments.push('--management-address', `http://${await freeAddress()}`);
   }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { ciTool } from '../support/ci-tool.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runFile, runProgram } from '../support/programs.js';
@@ -33,9 +33,9 @@ beforeAll(async () => {
 afterAll(() => server?.[Symbol.asyncDispose]());
 
 describe.skipIf(!weed || !age)('backups in S3', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   /** The machine that replaces the cluster. Its folder also holds the keys. */
-  let spare: TestCluster;
+  let spare: DaemonCluster;
   let env: Record<string, string>;
   let recipient: string;
   /** The URL of the first cluster's backups. */
@@ -71,7 +71,7 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
   }
 
   beforeAll(async () => {
-    spare = await TestCluster.prepare(1, { args: ['--verbose'] });
+    spare = await DaemonCluster.prepare(1, { args: ['--verbose'] });
     for (const name of ['key', 'other-key']) await runFile(keygen, ['-o', file(name)]);
     recipient = /age1\w+/.exec(await readFile(file('key'), 'utf8'))?.[0] ?? '';
     await writeCredentials(server.credentials.secretAccessKey);
@@ -84,7 +84,7 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
       MICROCLUSTER_BACKUP_INTERVAL: '1s',
       MICROCLUSTER_BACKUP_KEEP: '2',
     };
-    cluster = await TestCluster.form(3, { env, args: ['--verbose'] });
+    cluster = await DaemonCluster.form(3, { env, args: ['--verbose'] });
     await cluster
       .member(1)
       .control('sql', `CREATE TABLE notes (text); INSERT INTO notes VALUES ('${NOTE}')`);

@@ -2,7 +2,7 @@ import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { runProgram } from '../support/programs.js';
 
@@ -23,10 +23,10 @@ async function doctor(daemon: Daemon, ...args: string[]) {
 }
 
 describe('the doctor and the dry run of a removal', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(3);
+    cluster = await DaemonCluster.form(3);
     await cluster.settled();
   });
   afterAll(() => cluster.close());

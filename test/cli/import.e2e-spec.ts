@@ -5,7 +5,7 @@ import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { REPOSITORY, runProgram } from '../support/programs.js';
@@ -15,13 +15,13 @@ const SCRIPT = `INSERT INTO books (title) VALUES ('${'x'.repeat(5_000)}');\n`.re
 
 const WAIT_MS = 60_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let daemon: Daemon;
 let directory: string;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'import-'));
-  cluster = await TestCluster.form(1);
+  cluster = await DaemonCluster.form(1);
   daemon = cluster.member(1);
   await daemon.control('sql', 'CREATE TABLE books (id INTEGER PRIMARY KEY, title TEXT)');
 });

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { Microcluster, RemoteMicrocluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { runProgram, type ProgramResult } from '../support/programs.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let url: string;
 let fingerprint: string;
 
@@ -30,7 +30,7 @@ async function admin(...argv: string[]): Promise<string> {
 }
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   const [address = ''] = await freeAddresses(1);
   url = `https://${address}`;
   const first = cluster.member(1);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { REPOSITORY, runFile, runProgram } from '../support/programs.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 it('fails when the disk fills up while it writes its output', async () => {
@@ -23,11 +23,11 @@ it('fails when the disk fills up while it writes its output', async () => {
 });
 
 describe('microctl on an uninitialized daemon', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let daemon: Daemon;
 
   beforeAll(async () => {
-    cluster = await TestCluster.prepare(1, { engine: 'sqlite' });
+    cluster = await DaemonCluster.prepare(1, { engine: 'sqlite' });
     daemon = cluster.member(1);
     await daemon.start();
   });
@@ -69,11 +69,11 @@ describe('microctl on an uninitialized daemon', () => {
 });
 
 describe('microctl on a member', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let daemon: Daemon;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(1, { engine: 'sqlite' });
+    cluster = await DaemonCluster.form(1, { engine: 'sqlite' });
     daemon = cluster.member(1);
   });
   afterAll(() => cluster.close());

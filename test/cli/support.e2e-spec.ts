@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { MicroclusterClient } from '@microcluster/nest/client';
 import { ArchiveContents } from '../../libs/microcluster/src/operations/support/archive-contents.js';
 import { collectMember } from '../../libs/microcluster/src/operations/support/collect-member.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
@@ -34,13 +34,13 @@ const bucket = createServer(({ headers }, response) => {
     .writeHead(403)
     .end(`<Error><Code>AccessDenied</Code><Message>${message}</Message></Error>`);
 });
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: Daemon;
 let c2: Daemon;
 
 beforeAll(async () => {
   await once(bucket.listen(0, '127.0.0.1'), 'listening');
-  cluster = await TestCluster.prepare(2, {
+  cluster = await DaemonCluster.prepare(2, {
     program: testProgram('test/cli/support-application'),
     env: {
       TEST_CUSTOMER: PLANTED.customer,

@@ -4,16 +4,16 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { Daemon } from '../support/daemon.js';
 import { runProgram } from '../support/programs.js';
 
 describe('a member with the sqlite engine', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let member: Daemon;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(1, { engine: 'sqlite' });
+    cluster = await DaemonCluster.form(1, { engine: 'sqlite' });
     member = cluster.member(1);
   });
   afterAll(() => cluster.close());
@@ -81,7 +81,7 @@ describe('a member with the sqlite engine', () => {
   it('migrates its data when restarted on dqlite, and then accepts peers', async () => {
     const { name, address, stateDir, logFile } = member;
     const moved = new Daemon({ name, address, stateDir, logFile, engine: 'dqlite' });
-    await using others = await TestCluster.prepare(1);
+    await using others = await DaemonCluster.prepare(1);
     const joiner = new Daemon({ ...others.member(1), name: 'c2', engine: 'dqlite' });
     try {
       await Promise.all([moved.start(), joiner.start()]);
@@ -110,8 +110,8 @@ describe('a member with the sqlite engine', () => {
 
 describe('a join request to a daemon with the sqlite engine', () => {
   it('is rejected before the cluster is contacted, and leaves the token and the daemon usable', async () => {
-    await using cluster = await TestCluster.form(1);
-    await using embedded = await TestCluster.prepare(1, { engine: 'sqlite' });
+    await using cluster = await DaemonCluster.form(1);
+    await using embedded = await DaemonCluster.prepare(1, { engine: 'sqlite' });
     const [issuer, joiner] = [cluster.member(1), embedded.member(1)];
     await joiner.start();
     const [address = ''] = await freeAddresses(1);

@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runProgram } from '../support/programs.js';
@@ -21,8 +21,8 @@ const CUT_OFF_MS = 1_000;
 const LEADER = 1;
 
 /** Defines the tests for a cluster of three online members. They leave the third member stopped. */
-export function describeFaults(given: () => TestCluster): void {
-  let cluster: TestCluster;
+export function describeFaults(given: () => DaemonCluster): void {
+  let cluster: DaemonCluster;
   let first: Daemon;
   let second: Daemon;
   let third: Daemon;

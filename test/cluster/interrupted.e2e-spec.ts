@@ -10,7 +10,7 @@ import { FAILPOINTS_BY_OPERATION, type Failpoint } from '@microcluster/nest/test
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pointsOf } from '../failpoints/points.js';
 import { isUninitialized } from '../membership/records.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
 import { overSocket } from '../../scripts/demo/requests.mjs';
@@ -28,7 +28,7 @@ const IN_JOIN: readonly Failpoint[] = ['join:admitted', 'join:announced', 'join:
 
 describe('a bootstrap that is killed', () => {
   it.concurrent.each(IN_BOOTSTRAP)('at %s can be retried', async (point) => {
-    await using cluster = await TestCluster.prepare(1, { program });
+    await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     await member.start();
     await initializeAndKill(member, { bootstrap: true }, point);
@@ -42,10 +42,10 @@ describe('a bootstrap that is killed', () => {
 });
 
 describe('with a running member', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.prepare(IN_JOIN.length + 1, { program });
+    cluster = await DaemonCluster.prepare(IN_JOIN.length + 1, { program });
     await Promise.all(cluster.members.map((member) => member.start()));
     const first = cluster.member(1);
     await first.control('init', first.name, first.address, '--bootstrap');

@@ -3,7 +3,7 @@
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from '../support/load.js';
@@ -12,9 +12,9 @@ const TIMEOUT_MS = 120_000;
 const items = z.array(z.object({ name: z.string() }));
 
 /** Defines the tests for three online members with a drain timeout. They leave all members online. */
-export function describeRestarts(given: () => TestCluster): void {
+export function describeRestarts(given: () => DaemonCluster): void {
   describe('a cluster of three', () => {
-    let cluster: TestCluster;
+    let cluster: DaemonCluster;
 
     beforeAll(() => {
       cluster = given();

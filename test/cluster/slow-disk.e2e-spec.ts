@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { isUninitialized } from '../membership/records.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { startingDatabaseProcess } from './processes.js';
@@ -19,7 +19,7 @@ const LONG = '100s';
 const STALL_MS = 2_000;
 
 it('a bootstrap survives a stall within both timeouts, and is rolled back when either expires', async () => {
-  await using cluster = await TestCluster.prepare(1);
+  await using cluster = await DaemonCluster.prepare(1);
   const daemon = cluster.member(1);
   const bootstrap = (...limit: string[]) =>
     daemon.tryControl('init', daemon.name, daemon.address, '--bootstrap', ...limit);

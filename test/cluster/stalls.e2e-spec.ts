@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { lostWrites, Writer } from '../support/writer.js';
@@ -31,10 +31,10 @@ async function metricsOf({ socketPath }: Daemon): Promise<string> {
 }
 
 describe('a cluster of three', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(3, { env: { MICROCLUSTER_LIBDQLITE: '' } });
+    cluster = await DaemonCluster.form(3, { env: { MICROCLUSTER_LIBDQLITE: '' } });
     await cluster.settled();
   });
   afterAll(() => cluster.close());
@@ -99,7 +99,7 @@ describe('a cluster of three', () => {
 });
 
 it('makes the third voter the leader when the daemons of two are frozen', async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   await cluster.settled();
   const third = cluster.member(3);
 
@@ -110,7 +110,7 @@ it('makes the third voter the leader when the daemons of two are frozen', async 
 });
 
 it('reports a database process that does not respond, and restarts it', async () => {
-  await using cluster = await TestCluster.form(1, { args: ['--stall-timeout', '30s'] });
+  await using cluster = await DaemonCluster.form(1, { args: ['--stall-timeout', '30s'] });
   const member = cluster.member(1);
   const doctor = async () => (await member.tryControl('doctor', '-f', 'json')).out;
   const stopped = databaseProcess(member.pid);
@@ -132,7 +132,7 @@ it.runIf(isDebian)(
   'warns of a library that can lose data, and says how to get the pinned engine',
   async () => {
     const env = { MICROCLUSTER_LIBDQLITE: await debian12LibraryFile() };
-    await using cluster = await TestCluster.form(1, { env });
+    await using cluster = await DaemonCluster.form(1, { env });
     const member = cluster.member(1);
 
     const { code, out } = await member.tryControl('doctor', '-f', 'json');

@@ -1,14 +1,14 @@
 /** Tests on one shared cluster of three real daemons. `test/tour` covers cluster formation. */
 import { afterAll, beforeAll } from 'vitest';
 import { describeTargets } from '../membership/target.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { describeFaults } from './faults.js';
 import { describeRestarts } from './restarts.js';
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(3, { args: ['--drain-timeout', '30s'] });
+  cluster = await DaemonCluster.form(3, { args: ['--drain-timeout', '30s'] });
   await cluster.settled();
 });
 afterAll(() => cluster.close());

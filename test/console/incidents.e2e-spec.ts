@@ -5,7 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { testProgram } from '../support/programs.js';
 import { failed, form, online, prepare, restartAs, waiting } from '../upgrades/releases.js';
 import { loginLink } from './support/cluster.js';
@@ -46,7 +46,7 @@ it('shows who holds the virtual address', async ({ page }) => {
     .find((it) => !it.internal && it.family === 'IPv4');
   const [address, holders] = own ? [own.address, 'c1 and c2'] : ['192.0.2.100', 'no member'];
   const program = testProgram('test/status/marked-application');
-  await using cluster = await TestCluster.prepare(2, {
+  await using cluster = await DaemonCluster.prepare(2, {
     program,
     env: { MICROCLUSTER_VIRTUAL_ADDRESS: address },
   });
@@ -63,7 +63,7 @@ it('shows who holds the virtual address', async ({ page }) => {
 
 it('shows an online upgrade, and when a rollback is no longer possible', async ({ page }) => {
   const program = testProgram('test/status/marked-application');
-  await using cluster = await TestCluster.prepare(3, { program });
+  await using cluster = await DaemonCluster.prepare(3, { program });
   const upgrade = async (number: number, environment = {}): Promise<void> => {
     await restartAs(cluster.member(number), { RELEASE: '3', ...environment });
     await online(cluster.member(number));
@@ -88,7 +88,7 @@ it('shows an online upgrade, and when a rollback is no longer possible', async (
 });
 
 it('replaces a dead founder without a command', async ({ page }) => {
-  await using cluster = await TestCluster.prepare(3);
+  await using cluster = await DaemonCluster.prepare(3);
   const secret = join(cluster.directory, 'secret');
   await writeFile(secret, randomBytes(32).toString('hex'), { mode: 0o600 });
   for (const member of cluster.members) {

@@ -3,7 +3,7 @@ import { freeAddress } from '@microcluster/dqlite/free-address';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
 import { loginLink } from './support/cluster.js';
@@ -13,11 +13,11 @@ import { expectUsable } from './support/pages.js';
 const MARKUP = '<b>bold</b>';
 const SLOWLY = { timeout: 60_000 };
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let member: Daemon;
 beforeAll(async () => {
   const program = testProgram('test/console/support/queue-application');
-  cluster = await TestCluster.prepare(1, {
+  cluster = await DaemonCluster.prepare(1, {
     program,
     env: { CONSOLE_ADDRESS: await freeAddress() },
   });

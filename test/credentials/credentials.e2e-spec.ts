@@ -10,7 +10,7 @@ import type {
   Session,
 } from '@microcluster/nest/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { ManagedMember, metadataOf } from './managed-member.js';
 
@@ -19,13 +19,13 @@ const TOKENS = '/core/1.0/api-tokens';
 const FILE = 'management-credentials.json';
 const WAIT_MS = 60_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: ManagedMember;
 let c2: ManagedMember;
 let c3: ManagedMember;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   c1 = await ManagedMember.of(cluster.member(1));
   c2 = await ManagedMember.of(cluster.member(2));
   c3 = await ManagedMember.of(cluster.member(3));

@@ -2,7 +2,7 @@
 import { watch } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { lostWrites, Writer } from '../support/writer.js';
@@ -12,7 +12,7 @@ const BALLAST_MIB = 24;
 /** The remaining rows, and the log of the writers since the compaction. */
 const COMPACT_BYTES = 12 * MIB;
 
-async function deleteBallast(cluster: TestCluster, holders: readonly Daemon[]): Promise<void> {
+async function deleteBallast(cluster: DaemonCluster, holders: readonly Daemon[]): Promise<void> {
   await addBallast(cluster.member(1), BALLAST_MIB);
   for (const member of holders) {
     await expect.poll(() => storedBytes(member), WAIT).toBeGreaterThan(COMPACT_BYTES);
@@ -21,7 +21,7 @@ async function deleteBallast(cluster: TestCluster, holders: readonly Daemon[]): 
 }
 
 it('releases the space on voters and stand-bys under writes, and on a member that returns', async () => {
-  await using cluster = await TestCluster.form(5);
+  await using cluster = await DaemonCluster.form(5);
   const [c1, c2, c3, c4, c5] = [1, 2, 3, 4, 5].map((at) => cluster.member(at));
   await deleteBallast(cluster, cluster.members);
   await c5.kill();
@@ -50,7 +50,7 @@ it('releases the space on voters and stand-bys under writes, and on a member tha
 });
 
 it('releases the space on a spare that was a voter, also if it is offline', async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   await cluster.settled();
   const leader = await cluster.leader();
   const [spare, removed] = cluster.members.filter((member) => member !== leader);
@@ -72,7 +72,7 @@ it('releases the space on a spare that was a voter, also if it is offline', asyn
 });
 
 it('keeps all data if every member is killed during a compaction', async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   const c1 = cluster.member(1);
   await addBallast(c1, 2 * BALLAST_MIB);
   await sql(c1, 'DELETE FROM ballast WHERE id % 2 = 0');
@@ -96,7 +96,7 @@ it('keeps all data if every member is killed during a compaction', async () => {
 });
 
 it.runIf(isDebian)("is refused while a member runs the distribution's library", async () => {
-  await using cluster = await TestCluster.prepare(2);
+  await using cluster = await DaemonCluster.prepare(2);
   const [c1, c2] = [cluster.member(1), cluster.member(2)];
   c2.nextEnvironment['MICROCLUSTER_LIBDQLITE'] = await debian12LibraryFile();
   await Promise.all([c1.start(), c2.start()]);

@@ -3,15 +3,15 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { canMount, SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { addBallast, MIB, sql, WAIT } from './ballast.js';
 
 /** A member keeps 30 MiB of it free, and stops following below 15 MiB. */
 const DISK_MIB = 300;
 
-async function formOnSmallDisks(count: number): Promise<[TestCluster, SmallDisk[]]> {
-  const cluster = await TestCluster.prepare(count);
+async function formOnSmallDisks(count: number): Promise<[DaemonCluster, SmallDisk[]]> {
+  const cluster = await DaemonCluster.prepare(count);
   const disks = cluster.members.map(({ stateDir }) => new SmallDisk(stateDir, DISK_MIB));
   onTestFinished(async () => {
     for (const disk of disks) disk[Symbol.dispose]();

@@ -3,7 +3,7 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { blocksBelow } from './document.js';
 import { Sandbox } from './sandbox.js';
 
@@ -27,7 +27,7 @@ it.each([
   ['with the filters', '1', 409],
 ])('responds to a duplicate value %s', async (_, FILTERS, status) => {
   const [HTTP_ADDRESS] = await freeAddresses(1);
-  await using _cluster = await TestCluster.form(1, { program, env: { FILTERS, HTTP_ADDRESS } });
+  await using _cluster = await DaemonCluster.form(1, { program, env: { FILTERS, HTTP_ADDRESS } });
   const post = async (query: string) =>
     (await fetch(`http://${HTTP_ADDRESS}/zones?${query}`, { method: 'POST' })).status;
 

@@ -3,14 +3,14 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { blocksBelow } from './document.js';
 import { Sandbox } from './sandbox.js';
 
 const TIMEOUT_MS = 60_000;
 let sandbox: Sandbox;
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let servers: string[];
 
 beforeAll(async () => {
@@ -24,7 +24,7 @@ beforeAll(async () => {
   await copyFile(new URL('idempotency.fixture.mjs', import.meta.url), program);
   const { code, output } = await sandbox.run('npx tsc');
   if (code !== 0) throw new Error(output);
-  cluster = await TestCluster.prepare(3, { program });
+  cluster = await DaemonCluster.prepare(3, { program });
   servers = await freeAddresses(3);
   for (const [at, member] of cluster.members.entries()) {
     Object.assign(member.nextEnvironment, { NAME: member.name, HTTP_ADDRESS: servers[at] });

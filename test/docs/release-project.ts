@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { REPOSITORY } from '../support/programs.js';
 import { form } from '../upgrades/releases.js';
@@ -50,8 +50,8 @@ export class ReleaseProject {
   }
 
   /** Forms a cluster on release 0. The caller disposes of it. */
-  async formCluster(size: number): Promise<TestCluster> {
-    const cluster = await TestCluster.prepare(size, { program: this.program });
+  async formCluster(size: number): Promise<DaemonCluster> {
+    const cluster = await DaemonCluster.prepare(size, { program: this.program });
     try {
       for (const [at, address] of (await freeAddresses(size)).entries()) {
         Object.assign(cluster.member(at + 1).nextEnvironment, {

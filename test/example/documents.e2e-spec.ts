@@ -4,7 +4,7 @@ import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 const DOCUMENTS = '/1.0/documents';
@@ -12,12 +12,12 @@ const TIMEOUT_MS = 120_000;
 /** The polls that start `microctl` are too expensive for the default interval. */
 const SLOWLY = { interval: 250 };
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: Daemon;
 let c2: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(2, { args: ['--services'] });
+  cluster = await DaemonCluster.form(2, { args: ['--services'] });
   [c1, c2] = [cluster.member(1), cluster.member(2)];
 });
 
@@ -190,7 +190,7 @@ it('a member shuts down gracefully while a client follows the live list', async 
 });
 
 it('without --services, microd has neither the routes nor the tables', async () => {
-  await using plain = await TestCluster.form(1);
+  await using plain = await DaemonCluster.form(1);
   const member = plain.member(1);
 
   expect((await member.request('GET', DOCUMENTS)).status).toBe(404);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { DatagramReceiver } from '../../libs/dqlite/src/native/datagram.fixture.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
@@ -15,11 +15,11 @@ const TIMEOUT_MS = 120_000;
 const SECRET = randomBytes(32).toString('hex');
 const NEXT_SECRET = randomBytes(32).toString('hex');
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let [c1, c2, c3, c4]: Daemon[] = [];
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(4, { program: testProgram('test/failpoints/microd') });
+  cluster = await DaemonCluster.prepare(4, { program: testProgram('test/failpoints/microd') });
   [c1, c2, c3, c4] = cluster.members;
   for (const machine of cluster.members) {
     await writeSecrets(machine, SECRET);

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { daemonOn } from '../addresses/members.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { canCreateHosts, Hosts } from '../support/hosts.js';
 
 it.skipIf(!canCreateHosts)('keeps its name when the host name changes', async () => {
@@ -24,7 +24,7 @@ it.skipIf(!canCreateHosts)('keeps its name when the host name changes', async ()
 
 it('reports ignored settings in the log and the doctor, before and after the bootstrap', async () => {
   const env = { MICROCLUSTER_BACKUP_DIR: '/backups', MICROCLUSTER_SECRET_FILE: '/secret' };
-  await using cluster = await TestCluster.prepare(1, { env });
+  await using cluster = await DaemonCluster.prepare(1, { env });
   const member = cluster.member(1);
   const diagnoses = async (): Promise<string[]> => [
     (await member.tryControl('doctor')).out,

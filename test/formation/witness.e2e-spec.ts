@@ -4,13 +4,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 
 const TIMEOUT_MS = 120_000;
 
 it('the second founder bootstraps, and the witness serves only operators', async () => {
-  await using cluster = await TestCluster.prepare(3);
+  await using cluster = await DaemonCluster.prepare(3);
   const [witness, c2] = [cluster.member(1), cluster.member(2)];
   const secretFile = join(cluster.directory, 'secret');
   await writeFile(secretFile, randomBytes(32).toString('hex'), { mode: 0o600 });

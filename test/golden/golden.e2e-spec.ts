@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { REPOSITORY, runFile } from '../support/programs.js';
 import { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
@@ -170,7 +170,7 @@ describe.each(ENGINES)('a new cluster on %s', (engine) => {
   it.each(backups)(
     'restores $name of version $version',
     async ({ version, name, source }) => {
-      await using cluster = await TestCluster.form(1, { engine, args: argsFor(version) });
+      await using cluster = await DaemonCluster.form(1, { engine, args: argsFor(version) });
       const target = cluster.member(1);
       await target.control('restore', join(import.meta.dirname, version, name), '--yes');
       await expectResults(target, (await recordedBy(version, source)).application);

@@ -6,7 +6,7 @@ import { stat } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from '../support/load.js';
@@ -39,14 +39,14 @@ const LARGE_BODY = 'x'.repeat(5 * 1024 * 1024);
 const heartbeats = z.array(z.object({ name: z.string(), last_heartbeat: z.coerce.date() }));
 
 describe('a leader under a flood of unauthenticated clients', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let leader: Daemon;
   let before: Resources;
   let term: bigint;
   let load: Load;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(3);
+    cluster = await DaemonCluster.form(3);
     await cluster.settled();
     leader = await cluster.leader();
     const other = cluster.members.find((member) => member !== leader);

@@ -9,7 +9,7 @@ import {
   clusterMembersSchema,
   serverSchema,
 } from '../../libs/microcluster/src/protocol/schemas.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runProgram, testProgram } from '../support/programs.js';
@@ -138,7 +138,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
   }
 
   async function prepare(...kinds: Kind[]): Promise<Member[]> {
-    const cluster = await TestCluster.prepare(kinds.length, { program, env });
+    const cluster = await DaemonCluster.prepare(kinds.length, { program, env });
     cleanups.push(() => cluster.close());
     const members = kinds.map((kind, at) => new Member(cluster.member(at + 1), kind));
     cleanups.push(() => Promise.all(members.map((member) => member.destroy())));

@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { Writer, lostWrites } from '../support/writer.js';
 
@@ -18,10 +18,10 @@ const MS_PER_KILL = 60_000;
 const TIMEOUT_MS = 120_000;
 
 describe(`a member killed ${KILLS} times`, () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(3);
+    cluster = await DaemonCluster.form(3);
     await cluster.settled();
   });
   afterAll(() => cluster.close());

@@ -4,7 +4,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
 
@@ -13,7 +13,7 @@ const POLL = { timeout: 30_000, interval: 10 };
 const CLEAN = { code: 0, signal: null };
 
 /** Gives `member` a queue of `count` jobs for its next start. Returns a function that counts the jobs in a state. */
-async function queueFor(cluster: TestCluster, member: Daemon, count: number) {
+async function queueFor(cluster: DaemonCluster, member: Daemon, count: number) {
   const queue = join(cluster.directory, 'queue');
   for (const state of ['waiting', 'active', 'done', 'failed']) {
     await mkdir(join(queue, state), { recursive: true });
@@ -65,7 +65,7 @@ describe('a queue consumer and a timer', () => {
   it.each(['dqlite', 'sqlite'] as const)(
     'lose no work before the bootstrap or during a restart on %s',
     async (engine) => {
-      await using cluster = await TestCluster.prepare(1, { program, engine });
+      await using cluster = await DaemonCluster.prepare(1, { program, engine });
       const member = cluster.member(1);
       const jobs = await queueFor(cluster, member, 200);
       await member.start();
@@ -84,7 +84,7 @@ describe('a queue consumer and a timer', () => {
   );
 
   it('lose no work while the member waits for an upgrade', async () => {
-    await using cluster = await TestCluster.form(2, { program });
+    await using cluster = await DaemonCluster.form(2, { program });
     const [first, second] = [cluster.member(1), cluster.member(2)];
     const jobs = await queueFor(cluster, second, 20);
     for (const member of cluster.members) member.nextEnvironment['TEST_SCENARIO'] = 'next-release';
@@ -105,7 +105,7 @@ describe('a queue consumer and a timer', () => {
   });
 
   it('do not block the shutdown of a daemon without a database, and the job does not fail', async () => {
-    await using cluster = await TestCluster.prepare(1, { program });
+    await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     const jobs = await queueFor(cluster, member, 5);
     await member.start();
@@ -122,7 +122,7 @@ describe('a queue consumer and a timer', () => {
 });
 
 it('lets the shutdown hooks write on every member, down to the last one that completes the quorum', async () => {
-  await using cluster = await TestCluster.form(3, { program });
+  await using cluster = await DaemonCluster.form(3, { program });
   await cluster.settled();
   const leader = await cluster.leader();
   const [second, third] = cluster.members.filter((member) => member !== leader) as [Daemon, Daemon];
@@ -139,7 +139,11 @@ it('lets the shutdown hooks write on every member, down to the last one that com
 
 describe('runDaemon', () => {
   const prepare = (scenario: string, env = {}) =>
-    TestCluster.prepare(1, { program, engine: 'sqlite', env: { TEST_SCENARIO: scenario, ...env } });
+    DaemonCluster.prepare(1, {
+      program,
+      engine: 'sqlite',
+      env: { TEST_SCENARIO: scenario, ...env },
+    });
 
   it('removes the signal handlers of a closed application', async () => {
     await using cluster = await prepare('hot-reload');

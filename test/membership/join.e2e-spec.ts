@@ -1,7 +1,7 @@
 /** Joins under faults: members that are offline or frozen, and joiners and leaders that crash. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { expectRecords, isUninitialized } from './records.js';
@@ -10,7 +10,7 @@ import { VoterSamples } from './voter-samples.js';
 const TIMEOUT_MS = 120_000;
 
 it('promotes three members to voters without waiting for a heartbeat', async () => {
-  await using cluster = await TestCluster.form(3, { heartbeat: '10m' });
+  await using cluster = await DaemonCluster.form(3, { heartbeat: '10m' });
 
   await eventually('three voters', TIMEOUT_MS, async () => {
     await using sampler = new VoterSamples(cluster.member(1));
@@ -20,12 +20,12 @@ it('promotes three members to voters without waiting for a heartbeat', async () 
 });
 
 describe('a join to three members', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let three: readonly Daemon[];
   let joiner: Daemon;
 
   beforeAll(async () => {
-    cluster = await TestCluster.prepare(4);
+    cluster = await DaemonCluster.prepare(4);
     three = cluster.members.slice(0, 3);
     joiner = cluster.member(4);
     await Promise.all(cluster.members.map((member) => member.start()));

@@ -1,6 +1,6 @@
 /** Ten members join at once. That is too many processes to run alongside other tests. */
 import { expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { expectRecords } from './records.js';
 import { lostVotes, VoterSamples } from './voter-samples.js';
@@ -11,7 +11,7 @@ it(
   'ten concurrent joins all succeed, and the number of voters never drops',
   { timeout: 3 * TIMEOUT_MS },
   async () => {
-    await using cluster = await TestCluster.prepare(10, {
+    await using cluster = await DaemonCluster.prepare(10, {
       heartbeat: '5s',
       // Use the default latency: ten members on one machine are too slow for a shorter election timeout.
       env: { MICROCLUSTER_NETWORK_LATENCY: '200ms' },

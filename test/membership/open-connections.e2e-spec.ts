@@ -9,7 +9,7 @@ import {
   exchange,
   requestText,
 } from '../../libs/microcluster/src/http/listeners/raw-client.fixture.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { overTls } from '../../scripts/demo/requests.mjs';
 
@@ -21,13 +21,13 @@ const WEB_SOCKET = {
   'Sec-WebSocket-Key': Buffer.alloc(16).toString('base64'),
 };
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: Daemon;
 let c2: Daemon;
 let c3: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(3, { args: ['--services'] });
+  cluster = await DaemonCluster.form(3, { args: ['--services'] });
   [c1, c2, c3] = cluster.members;
   await cluster.settled();
 });

@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { expectRecords, isUninitialized } from './records.js';
@@ -17,9 +17,9 @@ function remove(via: Daemon, name: string, query = '') {
   return via.request('DELETE', `/core/1.0/cluster/${name}${query}`);
 }
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.form(3);
+  cluster = await DaemonCluster.form(3);
 });
 afterAll(() => cluster.close());
 

@@ -1,11 +1,11 @@
 /** Requests with `?target=` on a real cluster. */
 import { describe, expect, it } from 'vitest';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 
 const hook = (target: string) => `/core/internal/hooks/pre-remove?target=${target}`;
 
 /** Defines the tests for a cluster of three. They leave the third member killed. */
-export function describeTargets(given: () => TestCluster): void {
+export function describeTargets(given: () => DaemonCluster): void {
   describe('a request with a target', () => {
     it.each(['', 'c1', 'c2'])('runs on the targeted member: %j', async (target) => {
       const response = await given().member(1).request('POST', hook(target), { force: false });

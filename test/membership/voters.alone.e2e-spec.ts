@@ -1,15 +1,15 @@
 /** An operator changes the number of voters of five members, one restart at a time. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
 const TIMEOUT_MS = 300_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(5, { env: { MICROCLUSTER_NETWORK_LATENCY: '200ms' } });
+  cluster = await DaemonCluster.form(5, { env: { MICROCLUSTER_NETWORK_LATENCY: '200ms' } });
 }, TIMEOUT_MS);
 afterAll(() => cluster.close());
 

@@ -1,14 +1,14 @@
 /** The status, the member list, the doctor and leadership transfers in a cluster of two machines and a witness. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 
 const TIMEOUT_MS = 180_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   cluster.member(2).nextArguments.push('--witness');
   await Promise.all(cluster.members.map((member) => member.start()));
   await cluster.member(1).bootstrap();
@@ -76,7 +76,7 @@ it(
   'takes the only vote back from the witness when one machine is left',
   { timeout: TIMEOUT_MS },
   async () => {
-    await using pair = await TestCluster.prepare(2, { heartbeat: '2s' });
+    await using pair = await DaemonCluster.prepare(2, { heartbeat: '2s' });
     const [machine, witness] = pair.members;
     witness.nextArguments.push('--witness');
     await Promise.all([machine.start(), witness.start()]);

@@ -1,7 +1,7 @@
 /** Members that a recovery declared lost restart before the operator has removed them. */
 import { rm } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { databaseProcess } from '../cluster/processes.js';
@@ -14,7 +14,7 @@ it(
   'lost members that restart do not affect the recovered cluster',
   { timeout: 400_000 },
   async () => {
-    await using cluster = await TestCluster.form(3);
+    await using cluster = await DaemonCluster.form(3);
     await cluster.settled();
     const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
     await first.kill();

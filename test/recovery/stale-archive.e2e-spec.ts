@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { databaseProcess } from '../cluster/processes.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runProgram } from '../support/programs.js';
@@ -33,7 +33,7 @@ async function cutPower(member: Daemon): Promise<void> {
 }
 
 /** Kills all members, c3 first. Only c1 and c2 have the item "newest". */
-async function stopWithStaleThird(cluster: TestCluster): Promise<[Daemon, Daemon, Daemon]> {
+async function stopWithStaleThird(cluster: DaemonCluster): Promise<[Daemon, Daemon, Daemon]> {
   await cluster.settled();
   const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
   await cutPower(third);
@@ -92,7 +92,7 @@ async function filesOf({ stateDir }: Daemon): Promise<Record<string, string>> {
 }
 
 it('rejects a stale archive, and keeps the write when recovered as advised', TEST, async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   const [first, second, stale] = await stopWithStaleThird(cluster);
   const stalePosition = await positionOf(stale);
   await edit(stale);
@@ -117,7 +117,7 @@ it('rejects a stale archive, and keeps the write when recovered as advised', TES
 });
 
 it('starts with its own data when the rejected archive is deleted', TEST, async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   const [first, second, stale] = await stopWithStaleThird(cluster);
   await edit(stale);
   await copyArchive(stale, first);
@@ -129,7 +129,7 @@ it('starts with its own data when the rejected archive is deleted', TEST, async 
 });
 
 it('loads a stale archive only with --discard-newer-data, and keeps a backup', TEST, async () => {
-  await using cluster = await TestCluster.form(3);
+  await using cluster = await DaemonCluster.form(3);
   const [first, second, stale] = await stopWithStaleThird(cluster);
   await edit(stale);
   await copyArchive(stale, first, second);
@@ -153,7 +153,7 @@ it(
   'rejects archives in both directions after the stale member has accepted writes',
   TEST,
   async () => {
-    await using cluster = await TestCluster.form(3);
+    await using cluster = await DaemonCluster.form(3);
     const [first, second, stale] = await stopWithStaleThird(cluster);
     const [newest] = await newerOf(first, second);
     await stale.control('cluster', 'edit', '--lost', 'c1,c2', '--yes');

@@ -10,7 +10,7 @@ import {
   generateKeyPair,
   type KeyPair,
 } from '../../libs/microcluster/src/state/certificates/generate.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 const TIMEOUT_MS = 240_000;
@@ -21,12 +21,12 @@ const ITEMS = [
 /** The expiry of a ten-year certificate that was issued at the start of 2001. */
 const EXPIRED = '2010-12-29T23:59:00.000Z';
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let first: Daemon;
 let second: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(2);
+  cluster = await DaemonCluster.form(2);
   [first, second] = [cluster.member(1), cluster.member(2)];
   await cluster.until('both members to have a role', (rows) =>
     rows.every(({ role }) => role !== 'PENDING'),
@@ -78,7 +78,7 @@ it('a stopped member is backed up from its files, and restored into a new cluste
   expect(spare.code).toBe(1);
   expect(spare.err).toContain("has no copy of the cluster's data, because this member is a spare");
   await first.control('backup', file);
-  await using other = await TestCluster.form(1, { engine: 'sqlite' });
+  await using other = await DaemonCluster.form(1, { engine: 'sqlite' });
   await other.member(1).control('restore', file, '--yes');
   expect(await itemsAt(other.member(1))).toEqual(ITEMS);
   // Reading the copy did not change the member, which is the only voter.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../libs/engine/support/run.mjs';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { REPOSITORY } from '../support/programs.js';
 import { RELEASES, unpack, type UnpackedRelease } from './releases.js';
 
@@ -37,7 +37,7 @@ describe.each(RELEASES)('release %s', (release) => {
     expect(output.match(/^.*error TS\d+/gm) ?? [], output).toEqual(KNOWN_ERRORS[release] ?? []);
 
     const program = join(unpacked.directory, 'dist/microd/main.js');
-    await using cluster = await TestCluster.prepare(1, { program });
+    await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     const microctl = async (...args: string[]) => {
       const result = await node('dist/microctl/main.js', '--state-dir', member.stateDir, ...args);
@@ -58,7 +58,7 @@ describe.each(RELEASES)('release %s', (release) => {
     expect(compiled).toEqual({ code: 0, output: '' });
 
     const program = join(unpacked.directory, 'examples/notes/dist/main.js');
-    await using cluster = await TestCluster.prepare(1, { program });
+    await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     const [reports = ''] = await freeAddresses(1);
     Object.assign(member.nextEnvironment, { STATE_DIR: member.stateDir, REPORTS_ADDRESS: reports });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 /** These make Node 24 use promise hooks too. */
@@ -24,7 +24,7 @@ async function promiseHooks(member: Daemon, path: string): Promise<string | unde
 
 it('serves a plain request without promise hooks after each feature that needs them', async () => {
   const program = join(import.meta.dirname, 'async-context-application.mjs');
-  await using cluster = await TestCluster.form(1, { program, env });
+  await using cluster = await DaemonCluster.form(1, { program, env });
   const member = cluster.member(1);
 
   for (const feature of [
@@ -46,7 +46,7 @@ it('serves a plain request without promise hooks after each feature that needs t
 });
 
 it('serves the example without promise hooks while a job holds a lock and a live list is open', async () => {
-  await using cluster = await TestCluster.form(2, { args: ['--services'], env });
+  await using cluster = await DaemonCluster.form(2, { args: ['--services'], env });
   const first = cluster.member(1);
   const send = async (method: string, path: string, body?: string): Promise<void> => {
     const headers = { 'content-type': 'text/plain' };

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MicroclusterClient } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from './load.js';
@@ -25,9 +25,9 @@ async function expectTrust(members: readonly Daemon[]): Promise<void> {
   });
 }
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.form(3);
+  cluster = await DaemonCluster.form(3);
   await cluster.settled();
 });
 afterAll(() => cluster.close());

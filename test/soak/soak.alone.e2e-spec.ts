@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ManagedMember, metadataOf } from '../credentials/managed-member.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
 import { countObjects } from './heap-snapshot.js';
 
@@ -75,7 +75,7 @@ it(
   { timeout: 3 * ROUNDS * SLOWEST_ROUND_MS },
   async () => {
     const program = join(import.meta.dirname, 'application.mjs');
-    await using cluster = await TestCluster.prepare(2, { program, heartbeat: '100ms' });
+    await using cluster = await DaemonCluster.prepare(2, { program, heartbeat: '100ms' });
     const members = await Promise.all(cluster.members.map((daemon) => ManagedMember.of(daemon)));
     for (const daemon of cluster.members)
       daemon.nextEnvironment['SOAK_BACKUPS'] = `${daemon.stateDir}.backups`;

@@ -4,18 +4,18 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Microcluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
 import { begin, form, online, restartAs } from '../upgrades/releases.js';
 
 const TIMEOUT_MS = 60_000;
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: Daemon, c2: Daemon, c3: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3, {
+  cluster = await DaemonCluster.prepare(3, {
     program: testProgram('test/status/marked-application'),
   });
   [c1, c2, c3] = cluster.members;
@@ -179,7 +179,7 @@ it('passes rolloutz with what the database records while another member hangs', 
 
 it('describes a new member before its first heartbeat, and a previous release that kept no history', async () => {
   const program = testProgram('test/status/marked-application');
-  await using single = await TestCluster.form(1, { program, heartbeat: '1h' });
+  await using single = await DaemonCluster.form(1, { program, heartbeat: '1h' });
   const [member] = single.members;
   expect(await member.control('status')).toContain('Rollback: No earlier version is on record\n');
   await member.stop();
@@ -190,7 +190,7 @@ it('describes a new member before its first heartbeat, and a previous release th
 });
 
 it('names the rollbacks that a single member can start with, the most recent first', async () => {
-  await using single = await TestCluster.form(1, {
+  await using single = await DaemonCluster.form(1, {
     program: testProgram('test/status/marked-application'),
   });
   const [member] = single.members;

@@ -5,7 +5,7 @@ import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DatagramReceiver } from '../../libs/dqlite/src/native/datagram.fixture.js';
 import { FailpointCluster } from '../failpoints/failpoint-cluster.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 
 const POLL = { timeout: 60_000 };
 /** No keepalived runs here, so no interface gets this address. */
@@ -13,7 +13,7 @@ const VIRTUAL_ADDRESS = '192.0.2.100';
 
 /** Two members that are both down. `other` is not a voter, and reports to `systemd` from its next start. */
 async function afterPowerCut(environment: Record<string, string>) {
-  const cluster = await TestCluster.form(2);
+  const cluster = await DaemonCluster.form(2);
   onTestFinished(() => cluster.close());
   const [voter, other] = [cluster.member(1), cluster.member(2)];
   await Promise.all([voter.kill(), other.kill()]);

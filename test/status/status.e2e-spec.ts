@@ -5,20 +5,20 @@ import type { DoctorReport, Overview } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { History } from '../../libs/console/src/history/history.types.js';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 
 const TIMEOUT_MS = 60_000;
 const HISTORY = '/core/features/console/history?range=15m';
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let c1: Daemon, c2: Daemon, c3: Daemon;
 let urls: string[];
 let viewerToken: string;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   [c1, c2, c3] = [cluster.member(1), cluster.member(2), cluster.member(3)];
   urls = (await freeAddresses(3)).map((address) => `http://${address}`);
   for (const [at, member] of cluster.members.entries()) {

@@ -21,7 +21,7 @@ export type MemberRow = z.infer<typeof memberRows>[number];
  * Use it with `await using`, or call {@link close} in `afterAll`. The errors of {@link Daemon} include its log. Set
  * `KEEP_TEST_FILES=1` to keep the folders.
  */
-export class TestCluster implements AsyncDisposable {
+export class DaemonCluster implements AsyncDisposable {
   private constructor(
     readonly directory: string,
     readonly members: readonly Daemon[],
@@ -29,7 +29,7 @@ export class TestCluster implements AsyncDisposable {
   ) {}
 
   /** Creates daemons without starting them. */
-  static async prepare(count: number, settings: Settings = {}): Promise<TestCluster> {
+  static async prepare(count: number, settings: Settings = {}): Promise<DaemonCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-test-'));
     const addresses = await freeAddresses(count);
     const members = addresses.map((address, at) => {
@@ -42,12 +42,12 @@ export class TestCluster implements AsyncDisposable {
         logFile: join(directory, `${name}.log`),
       });
     });
-    return new TestCluster(directory, members, settings);
+    return new DaemonCluster(directory, members, settings);
   }
 
   /** A formed cluster: the first member bootstraps, the others join one after another. */
-  static async form(count: number, settings: Settings = {}): Promise<TestCluster> {
-    const cluster = await TestCluster.prepare(count, settings);
+  static async form(count: number, settings: Settings = {}): Promise<DaemonCluster> {
+    const cluster = await DaemonCluster.prepare(count, settings);
     try {
       await Promise.all(cluster.members.map((member) => member.start()));
       await cluster.member(1).bootstrap();

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { expectRecords, isUninitialized } from '../membership/records.js';
 import { freeAddresses } from '../support/addresses.js';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { REPOSITORY } from '../support/programs.js';
@@ -20,13 +20,13 @@ import { lostWrites, Writer } from '../support/writer.js';
 const TIMEOUT_MS = 120_000;
 const items = z.array(z.object({ name: z.string() }));
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let first: Daemon;
 let second: Daemon;
 let third: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(3);
+  cluster = await DaemonCluster.prepare(3);
   [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
   await Promise.all(cluster.members.map((member) => member.start()));
 });

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MicroclusterClient, type StreamedEvent } from '@microcluster/nest/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Client, entriesOf } from '../upgrades/client.js';
@@ -20,7 +20,7 @@ import {
 
 const TIMEOUT_MS = 120_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let members: readonly Daemon[];
 let first: Daemon;
 let last: Daemon;

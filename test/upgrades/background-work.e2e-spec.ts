@@ -3,7 +3,7 @@
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
@@ -12,12 +12,12 @@ import { online, restartAs } from './releases.js';
 const TIMEOUT_MS = 120_000;
 const sales = z.array(z.object({ seller: z.string(), amount: z.number(), count: z.number() }));
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let first: Daemon;
 let second: Daemon;
 
 beforeAll(async () => {
-  cluster = await TestCluster.prepare(2, {
+  cluster = await DaemonCluster.prepare(2, {
     program: testProgram('test/upgrades/shop'),
     env: { RELEASE: '1' },
   });

@@ -1,7 +1,7 @@
 /** 'Move a cluster to the pinned engine' in docs/how-to/upgrade.md, on real daemons under write load. */
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
@@ -27,7 +27,7 @@ async function debian12Library(): Promise<Library> {
 }
 
 /** Reads go to the leader, so a member must lead for its own copy to be checked. */
-async function makeLeader(cluster: TestCluster, member: Daemon): Promise<void> {
+async function makeLeader(cluster: DaemonCluster, member: Daemon): Promise<void> {
   await eventually(`${member.name} to lead`, STEP_TIMEOUT_MS, async () => {
     const leader = await cluster.leader();
     if (leader === member) return;
@@ -54,7 +54,7 @@ it.runIf(isDebian)(
   'a cluster moves from 1.11 to the pinned engine, and one member back, without losing an acknowledged write',
   async () => {
     const old = await debian12Library();
-    await using cluster = await TestCluster.form(3, {
+    await using cluster = await DaemonCluster.form(3, {
       env: { MICROCLUSTER_LIBDQLITE: old.setting },
     });
     await cluster.settled();

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { entriesOf } from './client.js';
@@ -30,7 +30,7 @@ const REASON =
 
 const findings = z.array(z.object({ severity: z.string(), repair: z.string() }));
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let members: readonly Daemon[];
 /** All but the first. */
 let others: readonly Daemon[];

@@ -1,7 +1,7 @@
 /** Upgrades with `expand()` and `contract()` under load. Each test continues from the release of the previous one. */
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Client, entriesOf } from './client.js';
@@ -25,7 +25,7 @@ const release = (number, more = {}) => ({
   ...more,
 });
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let n1: Daemon, n2: Daemon, n3: Daemon, joiner: Daemon;
 let client: Client;
 

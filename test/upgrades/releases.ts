@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { expect } from 'vitest';
 import { z } from 'zod';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
@@ -16,8 +16,8 @@ const statuses = z.array(z.object({ name: z.string(), status: z.string() }));
 const batches = z.object({ Results: z.array(z.object({ rows: z.array(z.array(z.unknown())) })) });
 
 /** Creates `count` members of a release without starting them. */
-export function prepare(count: number, release: string): Promise<TestCluster> {
-  return TestCluster.prepare(count, { program: PROGRAM, env: { RELEASE: release } });
+export function prepare(count: number, release: string): Promise<DaemonCluster> {
+  return DaemonCluster.prepare(count, { program: PROGRAM, env: { RELEASE: release } });
 }
 
 /** Starts the members, forms a cluster, and waits until all have a role. */

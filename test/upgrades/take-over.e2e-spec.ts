@@ -5,7 +5,7 @@
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import { runProgram } from '../support/programs.js';
 
 /** The files of a Go member, by directory. */
@@ -16,10 +16,10 @@ const KEPT = {
   truststore: /\.yaml$/,
 };
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.form(3);
+  cluster = await DaemonCluster.form(3);
   await cluster.settled();
 });
 afterAll(() => cluster.close());

@@ -8,7 +8,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { TestCluster } from '../support/cluster.js';
+import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Client, entriesOf } from './client.js';
@@ -32,7 +32,7 @@ const ALL_LINES = 100_000;
 /** Half the interval at which waiting members poll the versions. */
 const AT_ONCE_MS = 15_000;
 
-let cluster: TestCluster;
+let cluster: DaemonCluster;
 let members: readonly Daemon[];
 let others: readonly Daemon[];
 let first: Daemon;

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { TestCluster } from '../support/cluster.js';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 const RUNS = Number(process.env['WRONG_INPUT_RUNS'] ?? 400);
@@ -86,11 +86,11 @@ const VALID_ITEM = /^\{"name":"(?:[^"\\]|\\.)+"\}$/;
 const envelope = z.object({ type: z.string(), error: z.string(), error_code: z.number() });
 
 describe('a member that receives invalid input', () => {
-  let cluster: TestCluster;
+  let cluster: DaemonCluster;
   let member: Daemon;
 
   beforeAll(async () => {
-    cluster = await TestCluster.form(1);
+    cluster = await DaemonCluster.form(1);
     member = cluster.member(1);
     // The first heartbeat gives the only member its role.
     await cluster.until('the first heartbeat', ([first]) => first?.role === 'voter');

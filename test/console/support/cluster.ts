@@ -1,6 +1,6 @@
 /** Real members that serve the console over TLS, and their login links. */
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import { TestCluster } from '../../support/cluster.js';
+import { DaemonCluster } from '../../support/cluster.js';
 import type { Daemon } from '../../support/daemon.js';
 
 export interface LoginOptions {
@@ -25,7 +25,7 @@ export class ConsoleCluster implements AsyncDisposable {
   readonly spare: Daemon;
 
   private constructor(
-    private readonly daemons: TestCluster,
+    private readonly daemons: DaemonCluster,
     private readonly addresses: ReadonlyMap<Daemon, string>,
   ) {
     this.members = daemons.members.slice(0, 3);
@@ -33,7 +33,7 @@ export class ConsoleCluster implements AsyncDisposable {
   }
 
   static async form(): Promise<ConsoleCluster> {
-    const daemons = await TestCluster.prepare(4, { args: ['--services'] });
+    const daemons = await DaemonCluster.prepare(4, { args: ['--services'] });
     const addresses = new Map<Daemon, string>();
     for (const daemon of daemons.members) {
       const address = await freeAddress();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Microcluster } from '@microcluster/nest/client';
 import { DataSource } from 'typeorm';
 import { Sandbox } from '../../docs/sandbox.js';
-import { TestCluster } from '../../support/cluster.js';
+import { DaemonCluster } from '../../support/cluster.js';
 import { REPOSITORY } from '../../support/programs.js';
 
 const TOOL = join(REPOSITORY, 'libs/tools/dist/main.js');
@@ -81,7 +81,7 @@ interface Result {
 }
 
 export class Application implements AsyncDisposable {
-  cluster!: TestCluster;
+  cluster!: DaemonCluster;
 
   private constructor(
     readonly sandbox: Sandbox,
@@ -109,7 +109,7 @@ export class Application implements AsyncDisposable {
       await application.shell(
         `npx tsc --noCheck; node "${TOOL}" migration generate first; npx tsc --noCheck`,
       );
-      application.cluster = await TestCluster.form(members, {
+      application.cluster = await DaemonCluster.form(members, {
         program: application.path('dist/main.js'),
         env,
       });
