@@ -5,8 +5,9 @@ import { z } from 'zod';
 import { errorMessage } from '../errors/causes.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { nameFault } from '../protocol/member-name.js';
-import { parseEnvFlag, quoted, wordFault } from '../protocol/operator-input/typed-word.js';
+import { quoted, wordFault } from '../protocol/operator-input/typed-word.js';
 import { parseAdvertised } from './member-addresses.js';
+import { readSettings, schemasOf } from './read-settings.js';
 
 /** Every machine contacts every founder in each round, and all founders must be up to form the cluster. */
 export const MAX_FOUNDERS = 15;
@@ -30,20 +31,10 @@ export interface ParsedFormation {
   readonly joinOnly: boolean;
 }
 
-const FOUNDERS_TYPE = 'must map names to addresses, or be a text such as n1=10.0.0.1:8443';
-
 /** The types of the option's fields. {@link parseFormation} validates their values. */
-export const formationOptions = z.strictObject(
-  {
-    name: z.string({ error: "must be this member's name" }).optional(),
-    founders: z
-      .union([z.string(), z.record(z.string(), z.string())], { error: FOUNDERS_TYPE })
-      .optional(),
-    secretFile: z.string({ error: 'must be the path of a file' }).optional(),
-    joinOnly: z.boolean({ error: 'must be true or false' }).optional(),
-  },
-  { error: 'must be an object with only name, founders, secretFile and joinOnly' },
-);
+export const formationOptions = z.strictObject(schemasOf('formation.'), {
+  error: 'must be an object with only name, founders, secretFile and joinOnly',
+});
 
 /**
  * Combines the option with the environment, field by field. An empty value counts as not set.
@@ -61,8 +52,9 @@ export function parseFormation(
     readonly recorded?: Founder | undefined;
   },
 ): ParsedFormation | undefined {
-  const founders = parseFounders(options.founders ?? environment['MICROCLUSTER_FOUNDERS'] ?? '');
-  const joinOnly = options.joinOnly ?? joinOnlyIn(environment);
+  const settings = readSettings('formation.', options, environment);
+  const founders = parseFounders(settings.founders ?? '');
+  const { joinOnly } = settings;
   if (founders.length === 0) {
     if (!joinOnly) return undefined;
     throw new InvalidValueError(
@@ -70,15 +62,12 @@ export function parseFormation(
     );
   }
   const { recorded } = daemon;
-  const wanted =
-    recorded?.name ?? parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? '');
+  const wanted = recorded?.name ?? parseOwnName(settings.name ?? '');
   const own =
     founders.find((founder) => founder.name === wanted) ??
     founders.find((founder) => founder.name.toLowerCase() === wanted.toLowerCase());
   const name = (recorded ?? own)?.name ?? wanted;
-  const secretFile = parseSecretPath(
-    options.secretFile ?? environment['MICROCLUSTER_SECRET_FILE'] ?? '',
-  );
+  const secretFile = parseSecretPath(settings.secretFile ?? '');
   const address = daemon.address ?? (own ?? recorded)?.address;
   if (address === undefined) {
     const names = founders.map((founder) => founder.name).join(', ');
@@ -175,10 +164,4 @@ function parseSecretPath(text: string): string {
   const fault = wordFault(file);
   if (fault !== undefined) throw new InvalidValueError(`The path of the secret file ${fault}`);
   return path.resolve(file);
-}
-
-function joinOnlyIn({ MICROCLUSTER_JOIN_ONLY: text = '' }: NodeJS.ProcessEnv): boolean {
-  const value = parseEnvFlag(text);
-  if (value !== undefined) return value;
-  throw new InvalidValueError(`MICROCLUSTER_JOIN_ONLY is ${quoted(text)}; set it to true or false`);
 }

@@ -5,7 +5,7 @@ import type { DynamicSettings } from './daemon-settings.js';
 import type { ParsedFormation } from './formation-settings.js';
 import { KNOWN_VARIABLES, nearestVariable, unknownVariables } from './known-variables.js';
 import type { ParsedManagement } from './management-settings.js';
-import { variableIn, type Environment } from './s3-settings.js';
+import { variableIn, type Environment } from './read-settings.js';
 
 export interface IgnoredSetting {
   readonly severity: 'warning' | 'info';

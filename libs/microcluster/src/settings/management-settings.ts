@@ -7,6 +7,8 @@ import { quoted } from '../protocol/operator-input/typed-word.js';
 import { PRESETS, type ScopeDeclaration } from '../protocol/scopes.js';
 import type { ManagementArgs } from './daemon-settings.js';
 import { allInterfaces } from './member-addresses.js';
+import { readSettings, schemasOf } from './read-settings.js';
+import { MANAGEMENT_ADDRESS_RULE } from './setting-types.js';
 
 /** The options of `MicroclusterModule.forManagement()`. The daemon's own `management` settings take precedence. */
 export interface ManagementOptions {
@@ -49,21 +51,14 @@ export interface ManagementSettings extends ParsedManagement {
   readonly address: ManagementAddress | undefined;
 }
 
-const ADDRESS_RULE = 'use ip:port, :port for all interfaces, http://127.0.0.1:port, or off';
 const HOST_NAME = /^(?=.{1,253}$)[a-z\d_-]{1,63}(?:\.[a-z\d_-]{1,63})*$/;
 
-const fields = {
-  address: z.string({ error: `must be text; ${ADDRESS_RULE}` }).optional(),
-  url: z.string({ error: 'must be a URL' }).optional(),
-  hostNames: z.array(z.string(), { error: 'must be an array of host names' }).optional(),
-};
-
-export const managementOptions = z.strictObject(fields, {
+export const managementOptions = z.strictObject(schemasOf('management.'), {
   error: 'must be an object with address, url and hostNames',
 });
 
 const defaultsSchema = z.strictObject({
-  ...fields,
+  ...managementOptions.shape,
   scopes: z
     .record(
       z.string(),
@@ -77,13 +72,15 @@ export function parseManagement(
   options: ManagementArgs | z.output<typeof managementOptions> = {},
   environment: NodeJS.ProcessEnv = {},
 ): ParsedManagement {
-  const address = (options.address ?? environment['MICROCLUSTER_MANAGEMENT_ADDRESS'])?.trim();
-  const url = (options.url ?? environment['MICROCLUSTER_MANAGEMENT_URL'])?.trim();
-  const names = options.hostNames ?? environment['MICROCLUSTER_MANAGEMENT_HOST_NAMES']?.split(',');
+  const {
+    address = '',
+    url = '',
+    hostNames = [],
+  } = readSettings('management.', options, environment);
   return {
-    address: address ? parseManagementAddress(address) : undefined,
-    url: url ? parseUrl(url) : undefined,
-    hostNames: (names ?? []).filter((name) => name.trim() !== '').map(parseHostName),
+    address: address.trim() ? parseManagementAddress(address.trim()) : undefined,
+    url: url.trim() ? parseUrl(url.trim()) : undefined,
+    hostNames: hostNames.filter((name) => name.trim() !== '').map(parseHostName),
   };
 }
 
@@ -137,7 +134,9 @@ export function parseManagementAddress(text: string): ManagementAddress | 'off' 
   const ip = host === 'localhost' || (host === '' && !tls) ? '127.0.0.1' : host || allInterfaces();
   const address = Address.tryParse(`${ip}:${port}`, { literal: true });
   if (address === undefined) {
-    throw new InvalidValueError(`The management address is ${quoted(text)}; ${ADDRESS_RULE}`);
+    throw new InvalidValueError(
+      `The management address is ${quoted(text)}; ${MANAGEMENT_ADDRESS_RULE}`,
+    );
   }
   if (!tls && !/^(?:127\.|::1$)/.test(address.host)) {
     throw new InvalidValueError(

@@ -4,6 +4,8 @@ import { InvalidValueError, isInvalidValueError } from '../errors/invalid-value-
 import { Address, DEFAULT_PORT } from '../protocol/address.js';
 import { isLoopback, ownIps, parseMemberAddress } from '../protocol/member-address.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
+import { readVariable } from './read-settings.js';
+import { SETTINGS } from './settings-table.js';
 
 export interface MemberAddresses {
   /** The canonical address that this member advertises. */
@@ -21,19 +23,20 @@ export function parseMemberAddresses(
   options: Partial<MemberAddresses>,
   environment: NodeJS.ProcessEnv,
 ): MemberAddresses {
-  const read = (option: keyof MemberAddresses, variable: string, parse: typeof parseAdvertised) => {
-    const text = options[option] ?? (environment[variable]?.trim() || undefined);
+  const read = (option: keyof MemberAddresses, parse: typeof parseAdvertised) => {
+    const text = options[option] ?? readVariable(SETTINGS[option], environment);
     try {
       return text === undefined ? undefined : parse(text);
     } catch (error) {
       if (!isInvalidValueError(error)) throw error;
-      const source = options[option] === undefined ? variable : `The option ${option}`;
+      const source =
+        options[option] === undefined ? SETTINGS[option].variable : `The option ${option}`;
       throw new InvalidValueError(`${source}: ${error.message}`);
     }
   };
   return {
-    address: read('address', 'MICROCLUSTER_ADDRESS', parseOwnAddress),
-    listenAddress: read('listenAddress', 'MICROCLUSTER_LISTEN_ADDRESS', checkListenAddress),
+    address: read('address', parseOwnAddress),
+    listenAddress: read('listenAddress', checkListenAddress),
   };
 }
 

@@ -165,8 +165,8 @@ describe('the options of a daemon', () => {
     expect(messages.map((text) => text.split(' ')[0])).toEqual([
       'version',
       'engine',
-      'timeouts.request',
       'timeouts.ready',
+      'timeouts.request',
     ]);
   });
 

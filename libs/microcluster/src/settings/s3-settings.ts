@@ -7,15 +7,13 @@ import path from 'node:path';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { decodeText } from '../protocol/operator-input/decode-text.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
+import { readSettings, variableIn, type Environment } from './read-settings.js';
 import type { S3Connection, S3Credentials } from './s3-options.js';
 
 const DEFAULT_REGION = 'us-east-1';
-const DEFAULT_REQUEST_TIMEOUT_MS = 120_000;
 const S3_URL = /^s3:\/\/([a-z0-9][\w.-]{1,254})(?:\/(.*))?$/i;
 /** Printable ASCII without spaces and quotes. Anything else would be rejected, and quoted, by the HTTP client. */
 const CREDENTIAL = /^[!#-&(-~]+$/;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A bucket and a key or prefix in it, and how to reach them. */
 export interface S3Location {
@@ -42,11 +40,6 @@ export function s3UrlOf({ bucket, key }: Pick<S3Location, 'bucket' | 'key'>): st
   return key === '' ? `s3://${bucket}` : `s3://${bucket}/${key}`;
 }
 
-/** The value of the first of these variables that is not empty. */
-export function variableIn(environment: Environment, ...names: string[]): string | undefined {
-  return names.map((name) => environment[name]?.trim()).find(Boolean);
-}
-
 /**
  * Each field comes from `options`, else from our own variable, else from the standard AWS variable.
  *
@@ -57,27 +50,17 @@ export function parseS3Location(
   options: S3Connection,
   environment: Environment,
 ): S3Location {
+  const own = readSettings('backups.s3.', options, environment);
   const endpoint =
-    options.endpoint ??
-    variableIn(
-      environment,
-      'MICROCLUSTER_BACKUP_S3_ENDPOINT',
-      'AWS_ENDPOINT_URL_S3',
-      'AWS_ENDPOINT_URL',
-    );
-  const region =
-    options.region ??
-    variableIn(environment, 'MICROCLUSTER_BACKUP_S3_REGION', 'AWS_REGION', 'AWS_DEFAULT_REGION');
+    own.endpoint ?? variableIn(environment, 'AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL');
+  const region = own.region ?? variableIn(environment, 'AWS_REGION', 'AWS_DEFAULT_REGION');
   return {
     ...parseS3Url(url),
     endpoint: endpoint === undefined ? undefined : parseEndpoint(endpoint),
-    addressingStyle: parseAddressingStyle(
-      options.addressingStyle ?? variableIn(environment, 'MICROCLUSTER_BACKUP_S3_ADDRESSING_STYLE'),
-      endpoint,
-    ),
+    addressingStyle: parseAddressingStyle(own.addressingStyle, endpoint),
     region: parseRegion(region ?? DEFAULT_REGION),
-    requestTimeoutMs: options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS,
-    ...credentialSource(options, environment),
+    requestTimeoutMs: own.requestTimeoutMs,
+    ...credentialSource({ ...options, ...own }, environment),
   };
 }
 
@@ -140,9 +123,7 @@ function credentialSource(
     return { credentialsFile, credentials: () => readCredentials(credentialsFile, profile) };
   };
   if (options.credentials !== undefined) return fixed(options.credentials, 'the options');
-  const ownFile =
-    options.credentialsFile ?? variableIn(environment, 'MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE');
-  if (ownFile !== undefined) return inFile(ownFile);
+  if (options.credentialsFile !== undefined) return inFile(options.credentialsFile);
   const inEnvironment = credentialsIn(environment);
   if (Object.keys(inEnvironment).length > 0) return fixed(inEnvironment, 'the environment');
   const sharedFile = variableIn(environment, 'AWS_SHARED_CREDENTIALS_FILE');

@@ -3,7 +3,7 @@ import { BlockList } from 'node:net';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address } from '../protocol/address.js';
 import { quoted, wordFault } from '../protocol/operator-input/typed-word.js';
-import { variableIn, type Environment } from './s3-settings.js';
+import { variableIn, type Environment } from './read-settings.js';
 
 /** Unspecified, loopback, link-local, multicast and broadcast addresses. */
 const UNUSABLE = new BlockList();

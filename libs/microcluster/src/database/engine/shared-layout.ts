@@ -1,7 +1,7 @@
 /** Shares the settings `voters` and `witness` through the database, so that they are also known for offline members. */
 import type { DqliteApp, NodeInfo, SqlCallOptions, SqlExecutor } from '@microcluster/dqlite';
 import { sameAddress } from '../../protocol/address.js';
-import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
+import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { CLUSTER_ROW, LayoutTable, type NodeSettings } from '../tables/layout-table.js';
 

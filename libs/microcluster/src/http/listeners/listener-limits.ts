@@ -1,5 +1,5 @@
 /** Limits on the resources that connections may use on a cluster listener. */
-import { MAX_UNTRUSTED_CONNECTIONS } from '../../settings/parse-daemon-args.js';
+import { MAX_UNTRUSTED_CONNECTIONS } from '../../settings/settings-table.js';
 
 /** All timeouts are in milliseconds. */
 export interface ListenerLimits {

@@ -3,8 +3,11 @@ import path from 'node:path';
 import { Command, CommanderError, Option } from 'commander';
 import { errorMessage } from '../../errors/causes.js';
 import { visible } from '../../protocol/operator-input/typed-word.js';
+import { SETTING_ENTRIES, type Setting } from '../../settings/settings-table.js';
 import type { DaemonFlags, DaemonProgram, FlagSetting } from './daemon-flags.js';
-import { STANDARD_FLAGS, type StandardFlag } from './standard-flags.js';
+
+/** A setting that has a flag. */
+type StandardFlag = Setting & { readonly option: string; readonly flag: string };
 
 /** The parts of a process that the parser uses. */
 export interface Invocation {
@@ -40,10 +43,9 @@ export function parseInvocation(
   try {
     command.parse(invocation.argv.slice(1), { from: 'user' });
     const values = command.opts<DaemonFlags['values']>();
-    const settings = Object.values(STANDARD_FLAGS)
-      .flat()
-      .filter((flag) => !isOverridden(flag, program))
-      .flatMap((flag) => settingOf(flag, command, invocation.environment) ?? []);
+    const settings = standardFlags(program).flatMap(
+      (flag) => settingOf(flag, command, invocation.environment) ?? [],
+    );
     const level = values['debug'] ? 'debug' : values['verbose'] && 'verbose';
     if (level !== undefined) settings.push({ option: 'logs.level', value: level, source: 'flag' });
     for (const word of command.args) {
@@ -83,37 +85,45 @@ export function commandOf(program: DaemonProgram, invocation: Invocation): Comma
     )
     .option('-v, --verbose', 'log what the daemon does')
     .option('-d, --debug', 'log everything');
-  for (const [heading, flags] of Object.entries(STANDARD_FLAGS)) {
-    for (const flag of flags) {
-      if (isOverridden(flag, program)) continue;
-      const { syntax, description, variable } = flag;
-      command.addOption(new Option(syntax, `${description} [env: ${variable}]`).helpGroup(heading));
-    }
+  for (const { flag, help, heading, type, variable, flagVariable } of standardFlags(program)) {
+    const fallback = type.defaultText === undefined ? '' : ` (default: ${type.defaultText})`;
+    const description = `${help}${fallback} [env: ${variable ?? flagVariable}]`;
+    command.addOption(new Option(flag, description).helpGroup(`${heading}:`));
   }
   return command;
 }
 
 /** A program keeps its own flag if a later release adds a standard flag of that name. */
-function isOverridden({ syntax }: StandardFlag, { options = {} }: DaemonProgram): boolean {
-  const name = new Option(syntax).attributeName();
-  return Object.keys(options).some((own) => new Option(own).attributeName() === name);
+function standardFlags({ options = {} }: DaemonProgram): StandardFlag[] {
+  const own = new Set(Object.keys(options).map(nameOf));
+  return SETTING_ENTRIES.flatMap(([option, { flag, ...setting }]) =>
+    flag === undefined || own.has(nameOf(flag)) ? [] : { ...setting, option, flag },
+  );
 }
 
-/** An empty value counts as absent, so that a script can pass an unset variable. */
+function nameOf(flag: string): string {
+  return new Option(flag).attributeName();
+}
+
+/**
+ * An empty value counts as absent, so that a script can pass an unset variable. If the type has no `parse`, the module
+ * reads the variable and validates the value.
+ */
 function settingOf(
-  { syntax, variable, option, parse }: StandardFlag,
+  { flag, flagVariable = '', variable = flagVariable, option, type: { parse } }: StandardFlag,
   command: Command,
   environment: Invocation['environment'],
 ): FlagSetting | undefined {
-  const given = command.opts<DaemonFlags['values']>()[new Option(syntax).attributeName()];
+  const given = command.opts<DaemonFlags['values']>()[nameOf(flag)];
   if (parse === undefined) return given ? { option, value: given, source: 'flag' } : undefined;
   const isFlag = typeof given === 'string';
   const text = isFlag ? given : environment[variable] || undefined;
   if (text === undefined) return undefined;
   try {
-    return { option, value: parse(text), source: isFlag ? 'flag' : 'environment' };
+    const value = parse(text) as FlagSetting['value'];
+    return { option, value, source: isFlag ? 'flag' : 'environment' };
   } catch (error) {
-    const origin = isFlag ? `option '${syntax}'` : `environment variable ${variable}`;
+    const origin = isFlag ? `option '${flag}'` : `environment variable ${variable}`;
     return command.error(`error: ${origin} value '${text}' is invalid. ${errorMessage(error)}`);
   }
 }

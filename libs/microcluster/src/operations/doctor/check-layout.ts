@@ -1,7 +1,7 @@
 /** Checks the settings `voters`, `witness` and `failureDomain` across the members. */
 import { voterCountFor } from '@microcluster/dqlite/internal';
 import { sameAddress } from '../../protocol/address.js';
-import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
+import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 import {
   abbreviatedList,
   byName,

@@ -2,7 +2,7 @@
 import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { sameAddress } from '../../protocol/address.js';
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
-import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
+import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 

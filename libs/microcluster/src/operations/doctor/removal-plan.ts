@@ -1,7 +1,7 @@
 /** Predicts how removing a member would affect the quorum and the roles. Pure. */
 import { voterCountFor } from '@microcluster/dqlite/internal';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
-import { DEFAULT_VOTERS } from '../../settings/layout-settings.js';
+import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 
 /** A member, according to the member table and the Raft configuration. */
 export interface PlannedMember {

@@ -8,7 +8,7 @@ import { Address } from '../../protocol/address.js';
 import { parseEnvFlag, quoted } from '../../protocol/operator-input/typed-word.js';
 import { parseFounders } from '../../settings/formation-settings.js';
 import { parseMemberAddresses } from '../../settings/member-addresses.js';
-import { variableIn, type Environment } from '../../settings/s3-settings.js';
+import { variableIn, type Environment } from '../../settings/read-settings.js';
 import {
   parseVirtualAddress,
   rejectSharedAddress,
