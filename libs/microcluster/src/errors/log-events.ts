@@ -180,7 +180,7 @@ export const WARNING_EVENTS = {
     'The `schemas` table was empty and was refilled. If other tables were emptied too, [restore a backup](../how-to/back-up-and-restore.md).',
   'service-manager-unreachable': 'The daemon cannot write to `NOTIFY_SOCKET`.',
   'setting-ignored':
-    'An [environment variable](environment.md) is unknown, or a group of settings is incomplete.',
+    'An [environment variable](environment.md) is unknown or unread, or a group of settings is incomplete.',
   'shutdown-hook-abandoned':
     'A shutdown hook did not finish while background work awaited a closed database. The queue delivers the job again.',
   'spare-refresh-failed':

@@ -74,8 +74,38 @@ it.each<[Record<string, string>, Partial<UnparsedDaemonArgs>, string]>([
   [{ BACKUP_DIRECTORY: '/b', BACKUP_S3_REGION: 'eu' }, {}, 'Backups to S3 are off'],
   [{}, { backups: { directory: '/b', s3: { region: 'eu' } } }, 'backups.s3.region'],
   [{ MANAGEMENT_URL: 'https://example.com' }, {}, 'management server is off'],
+  [{ METRICS: ':9464' }, { runOptions: {} }, 'MICROCLUSTER_METRICS has no effect'],
+  [{ READY_TIMEOUT: '1m' }, { timeouts: { probe: 100 } }, 'READY_TIMEOUT has no effect'],
+  [{ LOG_LEVEL: 'debug' }, { runOptions: { logs: { format: 'json' } } }, 'LOG_LEVEL has no effect'],
+  [{ TRY_UPDATES: '1' }, {}, 'MICROCLUSTER_TRY_UPDATES has no effect'],
 ])('reports %j with the options %j', (variables, options, text) => {
   expect(ignored(variables, options)).toEqual([expect.stringContaining(text)]);
+});
+
+it.each<[Record<string, string>, Partial<UnparsedDaemonArgs>]>([
+  [{ METRICS: ':9464' }, { metrics: { address: ':9000' } }],
+  [{ DRAIN_TIMEOUT: '1s' }, { drainConnectionsTimeout: 0 }],
+  [{ LOG_FORMAT: 'json' }, { runOptions: { logs: { format: 'json' } } }],
+  [{ LOG_FORMAT: 'json' }, { runOptions: { logger: false } }],
+  [{ TRY_UPDATES: '0' }, { runOptions: {} }],
+  [{ HEARTBEAT: '\r', URL: 'x', LIBDQLITE: 'x', PLAN_DIRECTORY: 'x', KEEP_TEST_FILES: '1' }, {}],
+])('accepts %j with the options %j', (variables, options) => {
+  expect(ignored(variables, options)).toEqual([]);
+});
+
+it('says how to make the daemon read a variable, without its value, except in a test', () => {
+  const parse = (environment: Record<string, string>) =>
+    parseDaemonArgs({ stateDir: '/s', version: '1' }, environment).ignoredSettings;
+  expect(parse({ MICROCLUSTER_METRICS: 'secret' })).toEqual([
+    {
+      severity: 'warning',
+      problem:
+        'The environment variable MICROCLUSTER_METRICS has no effect, because this program does not read it',
+      repair:
+        'Pass flags: true to runDaemon(), set the option metrics.address, or remove the variable',
+    },
+  ]);
+  expect(parse({ MICROCLUSTER_METRICS: 'secret', NODE_ENV: 'test' })).toEqual([]);
 });
 
 it('accepts empty variables, and a management server that is turned off', () => {

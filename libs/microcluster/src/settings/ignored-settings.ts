@@ -6,11 +6,19 @@ import type { ParsedFormation } from './formation-settings.js';
 import { KNOWN_VARIABLES, nearestVariable, unknownVariables } from './known-variables.js';
 import type { ParsedManagement } from './management-settings.js';
 import { variableIn, type Environment } from './read-settings.js';
+import { SETTING_ENTRIES } from './settings-table.js';
+import { isTestProcess } from './test-process.js';
 
 export interface IgnoredSetting {
   readonly severity: 'warning' | 'info';
   readonly problem: string;
   readonly repair: string;
+}
+
+/** The options of the module, after the flags have been applied. */
+export interface GivenOptions extends Pick<DynamicSettings, 'formation' | 'backups'> {
+  /** The options of `runDaemon`, if it runs the application. */
+  readonly runOptions?: { readonly logs?: object; readonly logger?: unknown };
 }
 
 /** What the options and the environment have enabled. */
@@ -21,13 +29,15 @@ interface Enabled {
 }
 
 export function findIgnoredSettings(
-  options: Pick<DynamicSettings, 'formation' | 'backups'>,
+  options: GivenOptions,
   environment: Environment,
   { formation, backups, virtualAddress }: Enabled,
 ): IgnoredSetting[] {
   const variables = (pattern: RegExp): string[] =>
     KNOWN_VARIABLES.filter((name) => pattern.test(name) && variableIn(environment, name));
   const found = unknownVariables(environment).map(unknownVariable);
+  // A test creates the application without the program that would read these variables.
+  if (!isTestProcess(environment)) found.push(...unreadVariables(options, environment));
   const { name, secretFile } = options.formation ?? {};
   if (formation === undefined) {
     const given = [
@@ -95,6 +105,28 @@ export function allIgnoredSettings(
     ...(args.ignoredSettings ?? []),
     ...incomplete(given, 'The management server is off', 'MICROCLUSTER_MANAGEMENT_ADDRESS'),
   ];
+}
+
+/**
+ * The variables that only `runDaemon` reads. If it has read one, the option is set. An option that the application has
+ * set takes precedence anyway, and so does its own logger.
+ */
+function unreadVariables(options: GivenOptions, environment: Environment): IgnoredSetting[] {
+  const { runOptions } = options;
+  const all = { ...options, logs: runOptions?.logs };
+  const unread = (name: string | undefined, repair: string): IgnoredSetting[] => {
+    if (name === undefined || variableIn(environment, name) === undefined) return [];
+    const problem = `The environment variable ${name} has no effect, because this program does not read it`;
+    return [{ severity: 'warning', problem, repair: `${repair}, or remove the variable` }];
+  };
+  const found = SETTING_ENTRIES.flatMap(([option, { flagVariable }]) => {
+    const value = option.split('.').reduce<unknown>((group, key) => Object(group)[key], all);
+    const hasOwnLogger = option.startsWith('logs.') && runOptions?.logger !== undefined;
+    if (value !== undefined || hasOwnLogger) return [];
+    return unread(flagVariable, `Pass flags: true to runDaemon(), set the option ${option}`);
+  });
+  if (runOptions !== undefined) return found;
+  return [...found, ...unread('MICROCLUSTER_TRY_UPDATES', 'Start the program with runDaemon()')];
 }
 
 /** A name that resembles none of ours may be the application's own, and must not make the doctor fail. */

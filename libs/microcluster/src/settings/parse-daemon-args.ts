@@ -14,7 +14,7 @@ import {
   type Founder,
   type ParsedFormation,
 } from './formation-settings.js';
-import { findIgnoredSettings, type IgnoredSetting } from './ignored-settings.js';
+import { findIgnoredSettings, type GivenOptions, type IgnoredSetting } from './ignored-settings.js';
 import {
   managementOptions,
   parseManagement,
@@ -31,7 +31,8 @@ import { parseVirtualAddress, rejectSharedAddress } from './virtual-address-sett
 export const DAEMON_ARGS = Symbol.for('@microcluster/nest:daemon-args');
 
 /** The options before validation, including those that only the module and tests add. */
-export interface UnparsedDaemonArgs extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'> {
+export interface UnparsedDaemonArgs
+  extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'>, GivenOptions {
   /** Hook functions by name. Default: none. */
   readonly hooks?: object;
   /** Only in tests: the `ip:port` to which the management server is moved, if it is enabled. Default: none. */

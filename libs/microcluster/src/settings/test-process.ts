@@ -9,9 +9,9 @@ export function markDaemonProcess(): void {
 }
 
 /** Call it at the moment of use: an object may be created before the process is marked as a daemon. */
-export function isTestProcess(): boolean {
+export function isTestProcess(environment = process.env): boolean {
   if (IS_DAEMON in globalThis) return false;
-  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, NODE_ENV } = process.env;
+  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, NODE_ENV } = environment;
   return (
     VITEST !== undefined ||
     JEST_WORKER_ID !== undefined ||

@@ -21,6 +21,7 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-
 import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { withAdjustment } from '../adjust-daemon-args.js';
+import type { DaemonArgs } from '../daemon-args.js';
 import type { DaemonFlags, DaemonProgram } from '../flags/daemon-flags.js';
 import { applyFlags, versionOf, type AppliedFlags } from './apply-flags.js';
 import { DaemonLogger, type DaemonLoggerOptions } from './daemon-logger.js';
@@ -124,7 +125,12 @@ async function run(
   });
   try {
     const adapter = adapterFrom(options);
-    app = await withAdjustment(adjust, () =>
+    // The module warns about the variables that neither it nor this function has read.
+    const withRunOptions = async (args: DaemonArgs) => ({
+      ...(await adjust(args)),
+      runOptions: options,
+    });
+    app = await withAdjustment(withRunOptions, () =>
       NestFactory.create<NestFastifyApplication>(module, adapter, {
         ...options.nest,
         abortOnError: false,
