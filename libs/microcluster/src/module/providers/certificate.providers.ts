@@ -24,6 +24,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 
 export const CERTIFICATE_PROVIDERS: Provider[] = [
   provide(
@@ -34,7 +35,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
   provide(
     LocalCertificates,
     {
-      args: DAEMON_ARGS,
+      logger: LOGGER,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -47,10 +48,9 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       events: EventLog,
       management: ManagementServer,
     },
-    ({ args, daemon, runtime, events, ...deps }) =>
+    ({ daemon, runtime, events, ...deps }) =>
       new LocalCertificates({
         ...deps,
-        logger: args.logger,
         isMember: () => daemon.isMember,
         refreshTrust: () => runtime.refreshTrust(),
         onReplaced: (certificate, from, to) => {
@@ -70,6 +70,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
     CertificateRotation,
     {
       args: DAEMON_ARGS,
+      logger: LOGGER,
       failpoints: Failpoints,
       peers: Peers,
       local: LocalCertificates,
@@ -79,16 +80,13 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       proofs: KeyProofs,
     },
     ({ daemon, ...deps }) =>
-      new CertificateRotation({
-        ...deps,
-        logger: deps.args.logger,
-        isOpen: () => daemon.databaseStatus().open,
-      }),
+      new CertificateRotation({ ...deps, isOpen: () => daemon.databaseStatus().open }),
   ),
   provide(
     IdentityRotation,
     {
       args: DAEMON_ARGS,
+      logger: LOGGER,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -98,30 +96,25 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
     },
     ({ runtime, ...deps }) =>
-      new IdentityRotation({
-        ...deps,
-        logger: deps.args.logger,
-        refreshTrust: () => runtime.refreshTrust(),
-      }),
+      new IdentityRotation({ ...deps, refreshTrust: () => runtime.refreshTrust() }),
   ),
-  provide(
-    CertificateCatchUp,
-    {
-      args: DAEMON_ARGS,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      peers: Peers,
-      local: LocalCertificates,
-      pendingUpdates: PendingCertificateUpdates,
-      proofs: KeyProofs,
-    },
-    (deps) => new CertificateCatchUp({ ...deps, logger: deps.args.logger }),
-  ),
-  provide(
-    IdentityCatchUp,
-    { args: DAEMON_ARGS, state: StateDirectory, identity: MemberIdentity, peers: Peers },
-    (deps) => new IdentityCatchUp({ ...deps, logger: deps.args.logger }),
-  ),
+  provide(CertificateCatchUp, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    peers: Peers,
+    local: LocalCertificates,
+    pendingUpdates: PendingCertificateUpdates,
+    proofs: KeyProofs,
+  }),
+  provide(IdentityCatchUp, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    peers: Peers,
+  }),
   provide(
     CertificateUpkeep,
     {

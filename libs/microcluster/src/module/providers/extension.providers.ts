@@ -10,10 +10,10 @@ import { ExtensionMethods } from '../../extension-api/extension-methods.js';
 import { NeededProviders } from '../../extension-api/needs-provider.js';
 import { LocalFiles } from '../../extension-api/local-files.js';
 import { LocalWrites } from '../../extension-api/local-writes.js';
-import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 
 export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionMethods,
@@ -22,14 +22,11 @@ export const EXTENSION_PROVIDERS: Provider[] = [
   ExtensionCommands,
   LocalFiles,
   LocalWrites,
-  provide(
-    BusTransport,
-    { args: DAEMON_ARGS, trust: TrustStore, peers: Peers, lifecycle: DaemonState },
-    ({ args, ...deps }) => new BusTransport({ ...deps, logger: args.logger }),
-  ),
-  provide(
-    ClusterBus,
-    { args: DAEMON_ARGS, identity: MemberIdentity, transport: BusTransport },
-    ({ args, ...deps }) => new ClusterBus({ ...deps, logger: args.logger }),
-  ),
+  provide(BusTransport, {
+    logger: LOGGER,
+    trust: TrustStore,
+    peers: Peers,
+    lifecycle: DaemonState,
+  }),
+  provide(ClusterBus, { logger: LOGGER, identity: MemberIdentity, transport: BusTransport }),
 ];

@@ -22,7 +22,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
-import { INTERNAL_DATA_SOURCE } from './tokens.js';
+import { INTERNAL_DATA_SOURCE, LOGGER } from './tokens.js';
 
 export const HEARTBEAT_PROVIDERS: Provider[] = [
   provide(
@@ -87,19 +87,15 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         onNewerSchema: (newest) => updates.notice(newest),
       }),
   ),
-  provide(
-    HeartbeatScheduler,
-    {
-      args: DAEMON_ARGS,
-      identity: MemberIdentity,
-      daemon: Daemon,
-      runtime: MemberRuntime,
-      heartbeats: HeartbeatService,
-      watch: LeadershipTracker,
-      observer: ClusterObserver,
-      reaper: Reaper,
-    },
-    ({ args, ...deps }) => new HeartbeatScheduler({ ...deps, logger: args.logger }),
-  ),
+  provide(HeartbeatScheduler, {
+    logger: LOGGER,
+    identity: MemberIdentity,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    heartbeats: HeartbeatService,
+    watch: LeadershipTracker,
+    observer: ClusterObserver,
+    reaper: Reaper,
+  }),
   provide(WitnessTakeover, { args: DAEMON_ARGS, daemon: Daemon, runtime: MemberRuntime }),
 ];

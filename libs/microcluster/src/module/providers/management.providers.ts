@@ -17,6 +17,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { declaredManagement } from '../management.module.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 
 export const MANAGEMENT_PROVIDERS: Provider[] = [
   provide(
@@ -24,17 +25,13 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     { modules: ModulesContainer },
     ({ modules }) => new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
   ),
-  provide(
-    Authorizer,
-    {
-      args: DAEMON_ARGS,
-      scopes: ScopeCatalog,
-      credentials: Credentials,
-      audit: AuditLog,
-      users: ApplicationUsers,
-    },
-    ({ args, ...deps }) => new Authorizer({ ...deps, logger: args.logger }),
-  ),
+  provide(Authorizer, {
+    logger: LOGGER,
+    scopes: ScopeCatalog,
+    credentials: Credentials,
+    audit: AuditLog,
+    users: ApplicationUsers,
+  }),
   provide(
     ApplicationUsers,
     { args: DAEMON_ARGS, modules: ModulesContainer, methods: ExtensionMethods },

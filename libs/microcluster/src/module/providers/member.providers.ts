@@ -33,27 +33,24 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
-import { INTERNAL_DATA_SOURCE } from './tokens.js';
+import { INTERNAL_DATA_SOURCE, LOGGER } from './tokens.js';
 
 export const MEMBER_PROVIDERS: Provider[] = [
   ActiveProviders,
   HookRunner,
-  provide(
-    MemberRuntime,
-    {
-      args: DAEMON_ARGS,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      trust: TrustStore,
-      listeners: ListenerSet,
-      servers: ServerListeners,
-      slot: EngineSlot,
-      dataSource: INTERNAL_DATA_SOURCE,
-      application: ApplicationDataSource,
-      features: Features,
-    },
-    (deps) => new MemberRuntime({ ...deps, logger: deps.args.logger }),
-  ),
+  provide(MemberRuntime, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    listeners: ListenerSet,
+    servers: ServerListeners,
+    slot: EngineSlot,
+    dataSource: INTERNAL_DATA_SOURCE,
+    application: ApplicationDataSource,
+    features: Features,
+  }),
   ClusterClock,
   provide(
     ClockWatch,
@@ -72,6 +69,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     Daemon,
     {
       args: DAEMON_ARGS,
+      logger: LOGGER,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -88,23 +86,20 @@ export const MEMBER_PROVIDERS: Provider[] = [
       management: ManagementServer,
       clockWatch: ClockWatch,
     },
-    (injected) => {
-      const { logger, timeouts } = injected.args;
-      const deps = { ...injected, logger };
-      return new Daemon({
+    (deps) =>
+      new Daemon({
         ...deps,
         databaseHooks: new DatabaseHooks({
           hooks: deps.hooks,
-          logger,
-          timeoutMs: timeouts.request,
+          logger: deps.logger,
+          timeoutMs: deps.args.timeouts.request,
         }),
         isInitialized: async () => {
           await undoInterrupted(deps);
           return isInitialized(deps.state);
         },
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
-      });
-    },
+      }),
   ),
   provide(ClusterState, {
     args: DAEMON_ARGS,

@@ -29,6 +29,7 @@ import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { forwarderOf } from '../target-forwarding.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 
 /** How many membership changes may queue on the leader. Further callers are asked to retry. */
 const MAX_QUEUED_CHANGES = 64;
@@ -46,6 +47,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     Membership,
     {
       args: DAEMON_ARGS,
+      logger: LOGGER,
       state: StateDirectory,
       identity: MemberIdentity,
       trust: TrustStore,
@@ -64,7 +66,6 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     (deps) =>
       new Membership({
         ...deps,
-        logger: deps.args.logger,
         additionalKeyPairs: () => loadAdditionalKeyPairs(deps.state.certificatesPath),
       }),
   ),
@@ -82,68 +83,55 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     ({ daemon, ...deps }) =>
       new RemovalCalls({ ...deps, isOpen: () => daemon.databaseStatus().open }),
   ),
-  provide(
-    Removal,
-    {
-      args: DAEMON_ARGS,
-      identity: MemberIdentity,
-      trust: TrustStore,
-      failpoints: Failpoints,
-      peers: Peers,
-      daemon: Daemon,
-      runtime: MemberRuntime,
-      schema: UpgradeCoordinator,
-      notices: UpgradeNotices,
-      records: CoreTables,
-      consistency: ConsistencyCheck,
-      effects: RemovalCalls,
-      responses: PendingResponses,
-      queue: MembershipQueue,
-    },
-    (deps) => new Removal({ ...deps, logger: deps.args.logger }),
-  ),
-  provide(
-    MemberReset,
-    {
-      args: DAEMON_ARGS,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      trust: TrustStore,
-      failpoints: Failpoints,
-      daemon: Daemon,
-      runtime: MemberRuntime,
-      responses: PendingResponses,
-    },
-    ({ args, ...deps }) => new MemberReset({ ...deps, logger: args.logger }),
-  ),
-  provide(
-    Reaper,
-    {
-      args: DAEMON_ARGS,
-      identity: MemberIdentity,
-      failpoints: Failpoints,
-      peers: Peers,
-      runtime: MemberRuntime,
-      records: CoreTables,
-      effects: RemovalCalls,
-      queue: MembershipQueue,
-    },
-    (deps) => new Reaper({ ...deps, logger: deps.args.logger }),
-  ),
-  provide(
-    MoveCoordinator,
-    {
-      args: DAEMON_ARGS,
-      identity: MemberIdentity,
-      trust: TrustStore,
-      failpoints: Failpoints,
-      peers: Peers,
-      runtime: MemberRuntime,
-      records: CoreTables,
-      queue: MembershipQueue,
-    },
-    (deps) => new MoveCoordinator({ ...deps, logger: deps.args.logger }),
-  ),
+  provide(Removal, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    failpoints: Failpoints,
+    peers: Peers,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    schema: UpgradeCoordinator,
+    notices: UpgradeNotices,
+    records: CoreTables,
+    consistency: ConsistencyCheck,
+    effects: RemovalCalls,
+    responses: PendingResponses,
+    queue: MembershipQueue,
+  }),
+  provide(MemberReset, {
+    logger: LOGGER,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    failpoints: Failpoints,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    responses: PendingResponses,
+  }),
+  provide(Reaper, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    identity: MemberIdentity,
+    failpoints: Failpoints,
+    peers: Peers,
+    runtime: MemberRuntime,
+    records: CoreTables,
+    effects: RemovalCalls,
+    queue: MembershipQueue,
+  }),
+  provide(MoveCoordinator, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    failpoints: Failpoints,
+    peers: Peers,
+    runtime: MemberRuntime,
+    records: CoreTables,
+    queue: MembershipQueue,
+  }),
   provide(IpWatch, { args: DAEMON_ARGS, identity: MemberIdentity, peers: Peers, daemon: Daemon }),
   provide(
     TargetProxy,

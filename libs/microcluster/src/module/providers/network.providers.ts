@@ -15,6 +15,7 @@ import { TrustStore } from '../../state/trust/trust-store.js';
 import { lazyDispatcher } from '../application-adapter.js';
 import { controllersIn } from '../application-classes.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 
 export const NETWORK_PROVIDERS: Provider[] = [
   provide(InheritedSockets, { args: DAEMON_ARGS }, ({ args }) => inheritSockets(args.logger)),
@@ -35,17 +36,14 @@ export const NETWORK_PROVIDERS: Provider[] = [
     ({ args, discovery }) =>
       declareServers(args.servers, controllersIn(discovery), args.preInitListenAddress),
   ),
-  provide(
-    ServerListeners,
-    {
-      args: DAEMON_ARGS,
-      declared: DeclaredServers,
-      state: StateDirectory,
-      identity: MemberIdentity,
-      listeners: ListenerSet,
-    },
-    (deps) => new ServerListeners({ ...deps, logger: deps.args.logger }),
-  ),
+  provide(ServerListeners, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    declared: DeclaredServers,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    listeners: ListenerSet,
+  }),
   provide(
     Peers,
     { args: DAEMON_ARGS, identity: MemberIdentity, trust: TrustStore },

@@ -7,6 +7,7 @@ import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { loadIdentity, openState } from '../open-state.js';
 import { provide } from './provide.js';
+import { LOGGER } from './tokens.js';
 import { TOOL_ENTRY_PROVIDER, ToolEntry } from './tool-entry.provider.js';
 
 export const STATE_PROVIDERS: Provider[] = [
@@ -15,6 +16,7 @@ export const STATE_PROVIDERS: Provider[] = [
     { action: { token: FAILPOINT_ACTION, optional: true } },
     ({ action }) => new Failpoints(action),
   ),
+  provide(LOGGER, { args: DAEMON_ARGS }, ({ args }) => args.logger),
   TOOL_ENTRY_PROVIDER,
   provide(StateDirectory, { args: DAEMON_ARGS, tool: ToolEntry }, ({ args }) => openState(args)),
   provide(MemberIdentity, { args: DAEMON_ARGS, state: StateDirectory }, ({ args, state }) =>

@@ -3,6 +3,7 @@ import type { DqliteDataSource } from '@microcluster/dqlite';
 import type { FORMATION } from '../../cluster/formation/formation-status.js';
 import type { Formation } from '../../cluster/formation/formation.js';
 import type { FAILPOINT_ACTION, FailpointAction } from '../../cluster/member/failpoints.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type {
   FORWARD_TO_TARGET,
   ForwardToTarget,
@@ -13,6 +14,9 @@ import type { DAEMON_ARGS_ADJUSTMENT, DaemonArgsAdjustment } from '../adjust-dae
 /** Token of the data source that the framework and migrations use. Applications cannot inject it. */
 export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
 
+/** Token of the daemon's event logger, which is `logger` of its options. */
+export const LOGGER = Symbol('daemon logger');
+
 /** What each token injects. `provide` injects a symbol or a string that is missing here as `unknown`. */
 export interface TokenTypes {
   [DAEMON_ARGS]: ParsedDaemonArgs;
@@ -21,4 +25,5 @@ export interface TokenTypes {
   [FORMATION]: Formation | null;
   [FORWARD_TO_TARGET]: ForwardToTarget;
   [INTERNAL_DATA_SOURCE]: DqliteDataSource;
+  [LOGGER]: EventLogger;
 }
