@@ -24,17 +24,19 @@ export interface ListedMembers {
   readonly ageMs: number | undefined;
 }
 
+export interface MemberListDeps {
+  readonly args: ParsedDaemonArgs;
+  readonly lifecycle: { databaseStatus(): DatabaseStatus };
+  readonly identity: MemberIdentity;
+  readonly records: CoreTables;
+  readonly schema: UpgradeCoordinator;
+  readonly peers: Peers;
+  readonly runtime: Pick<MemberRuntime, 'opened'>;
+}
+
 /** Reads the member table and probes each member. */
 export class MemberList {
-  constructor(
-    private readonly args: ParsedDaemonArgs,
-    private readonly status: () => DatabaseStatus,
-    private readonly identity: MemberIdentity,
-    private readonly records: CoreTables,
-    private readonly schema: UpgradeCoordinator,
-    private readonly peers: Peers,
-    private readonly runtime: Pick<MemberRuntime, 'opened'>,
-  ) {}
+  constructor(private readonly deps: MemberListDeps) {}
 
   /**
    * Returns all members, ordered by name. The table read and the probes run concurrently, so the call takes little more
@@ -45,7 +47,7 @@ export class MemberList {
    * no leader and no rows are cached
    */
   async read(): Promise<ListedMembers> {
-    const status = this.status();
+    const status = this.deps.lifecycle.databaseStatus();
     if (!status.transactions) {
       throw new MicroclusterError(
         'UNAVAILABLE',
@@ -64,12 +66,12 @@ export class MemberList {
       if (status.open) return probe(row);
       if (status.hasFailedUpdate !== true) return this.upgradeStatus(row, status);
       // Do not report the other members as needing an upgrade to a release that has failed.
-      return row.name === this.identity.name ? 'UPGRADE FAILED' : probe(row);
+      return row.name === this.deps.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
-    if (status.open) this.records.lastSeenMembers()?.rows.forEach(probe);
+    if (status.open) this.deps.records.lastSeenMembers()?.rows.forEach(probe);
     const [{ rows, ageMs }, layout] = await Promise.all([
       this.rows(),
-      this.runtime.opened.layout(timeLimit(this.args.timeouts.probe)),
+      this.deps.runtime.opened.layout(timeLimit(this.deps.args.timeouts.probe)),
     ]);
     const members = await Promise.all(
       rows.map(async (row) => ({
@@ -82,24 +84,24 @@ export class MemberList {
 
   /** Returns the table's rows, or the cached rows if no leader responds in time. */
   private async rows(): Promise<Pick<ListedMembers, 'ageMs'> & Pick<SeenMembers, 'rows'>> {
-    const callOptions = { deadlineMs: this.args.timeouts.probe };
+    const callOptions = { deadlineMs: this.deps.args.timeouts.probe };
     try {
-      const rows = await this.records.read(({ members }) => members.list(), callOptions);
+      const rows = await this.deps.records.read(({ members }) => members.list(), callOptions);
       return { rows, ageMs: undefined };
     } catch (error) {
-      const seen = statusOf(error) === 503 ? this.records.lastSeenMembers() : undefined;
+      const seen = statusOf(error) === 503 ? this.deps.records.lastSeenMembers() : undefined;
       if (seen === undefined) throw error;
       return { rows: seen.rows, ageMs: performance.now() - seen.at };
     }
   }
 
   private async probe(name: string, address: string): Promise<'ONLINE' | 'UNREACHABLE'> {
-    if (name === this.identity.name) {
+    if (name === this.deps.identity.name) {
       return 'ONLINE';
     }
-    const timeoutMs = this.args.timeouts.probe;
+    const timeoutMs = this.deps.args.timeouts.probe;
     try {
-      await this.peers.with(address, (client) => client.ready({ timeoutMs }));
+      await this.deps.peers.with(address, (client) => client.ready({ timeoutMs }));
       return 'ONLINE';
     } catch {
       return 'UNREACHABLE';
@@ -110,13 +112,13 @@ export class MemberList {
     row: MemberRow,
     { blockedBy = [] }: DatabaseStatus,
   ): 'UPGRADING' | 'NEEDS UPGRADE' {
-    const { internal, external } = this.schema.versions;
+    const { internal, external } = this.deps.schema.versions;
     const behind =
       // The row does not show the versions of features.
       blockedBy.includes(row.name) ||
       row.schemaInternal < internal ||
       row.schemaExternal < external ||
-      !extensionsEqual(this.schema.extensions, row.extensions ?? []);
+      !extensionsEqual(this.deps.schema.extensions, row.extensions ?? []);
     return behind ? 'NEEDS UPGRADE' : 'UPGRADING';
   }
 }

@@ -132,26 +132,13 @@ export const MEMBER_PROVIDERS: Provider[] = [
     notices: UpgradeNotices,
     peers: Peers,
   }),
-  provide(
-    MemberList,
-    {
-      args: DAEMON_ARGS,
-      lifecycle: DaemonState,
-      identity: MemberIdentity,
-      records: CoreTables,
-      schema: UpgradeCoordinator,
-      peers: Peers,
-      runtime: MemberRuntime,
-    },
-    ({ args, lifecycle, identity, records, schema, peers, runtime }) =>
-      new MemberList(
-        args,
-        () => lifecycle.databaseStatus(),
-        identity,
-        records,
-        schema,
-        peers,
-        runtime,
-      ),
-  ),
+  provide(MemberList, {
+    args: DAEMON_ARGS,
+    lifecycle: DaemonState,
+    identity: MemberIdentity,
+    records: CoreTables,
+    schema: UpgradeCoordinator,
+    peers: Peers,
+    runtime: MemberRuntime,
+  }),
 ];
