@@ -50,9 +50,12 @@ export interface SleepOptions {
   readonly ref?: boolean;
 }
 
+/** Resolves after `ms` milliseconds. */
+export function sleep(ms: number, options?: SleepOptions): Promise<void>;
 /** Like `setTimeout` from `node:timers/promises`. */
-export function sleep(ms: number, _value?: undefined, options: SleepOptions = {}): Promise<void> {
-  return wait(ms, options);
+export function sleep(ms: number, _value?: undefined, options?: SleepOptions): Promise<void>;
+export function sleep(ms: number, second?: SleepOptions, third?: SleepOptions): Promise<void> {
+  return wait(ms, third ?? second ?? {});
 }
 
 /** The monotonic clock, in milliseconds. */

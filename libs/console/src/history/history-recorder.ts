@@ -131,7 +131,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     for (let round = 1; ; round += 1) {
       const now = (this.buffer?.timeline ?? new Timeline()).now();
       const delayMs = SLOT_MS - ((now - ROUND_START_MS) % SLOT_MS);
-      await sleep(delayMs, undefined, { signal, ref: false }).catch(() => undefined);
+      await sleep(delayMs, { signal, ref: false }).catch(() => undefined);
       if (signal.aborted) return;
       if (!this.isMember) {
         if (this.buffer !== undefined) this.close();

@@ -1,7 +1,7 @@
 /** Transfers this node's role and leadership to other members before it stops. */
 import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import { declareWeight } from './local-node.js';
 import type { LeaderSession } from './leader-session.js';
 import { callLeader, takeStep, type MemberContext } from './member-context.js';
@@ -102,7 +102,7 @@ async function untilCandidateStops(
   signal: AbortSignal,
 ): Promise<void> {
   for (let areOnline = true; areOnline;) {
-    await pause(PROBE_INTERVAL_MS, undefined, { signal });
+    await sleep(PROBE_INTERVAL_MS, { signal });
     areOnline = (await prober.probe(candidates.slice(0, WATCHED_CANDIDATES), signal)).every(
       ({ online }) => online,
     );

@@ -3,7 +3,7 @@ import { anySignal } from '../any-signal.js';
 import type { DqliteConnection, NodeMetadata, WaitOptions } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
 import { timingFor } from '../client/leader/poll-schedule.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { MemberState } from './roles/index.js';
 
@@ -89,7 +89,7 @@ export class Prober {
       );
     let metadata = await describe(PROBE_TIMEOUT_MS);
     if (metadata === undefined && !this.#offline.has(id)) {
-      await pause(RETRY_DELAY_MS, undefined, { signal }).catch(() => undefined);
+      await sleep(RETRY_DELAY_MS, { signal }).catch(() => undefined);
       // A voter or a stand-by may be busy with the handshakes of all members, and would lose its role.
       metadata = await describe(
         role === 'spare' ? PROBE_TIMEOUT_MS : timingFor(members).attemptTimeoutMs,

@@ -1,6 +1,6 @@
 /** Detects that the cluster has lost its quorum, so that callers can stop waiting for a leader. */
 import { DqliteError } from '../errors/index.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import type { MemberContext } from './member-context.js';
 import { quorumOf } from './roles/index.js';
 
@@ -19,7 +19,7 @@ export async function untilQuorumLost(
   signal: AbortSignal,
 ): Promise<DqliteError> {
   for (let agreed = 0; ;) {
-    await pause(PAUSE_MS, undefined, { signal });
+    await sleep(PAUSE_MS, { signal });
     const members = (await prober.membersKnownTo(address, signal)) ?? store.members;
     const voters = members.filter(({ role }) => role === 'voter');
     const online = (await prober.probe(voters, signal)).filter((voter) => voter.online).length;

@@ -1,6 +1,6 @@
 /** Removes a member from the cluster, one safe step at a time (dqlite-protocol.md, "Membership"). */
 import { DqliteError, isDqliteError } from '../errors/index.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
 import { callLeader, takeStep, targetsFor, type MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
@@ -31,7 +31,7 @@ export async function removeMember(
     } catch (error) {
       attempts += 1;
       if (!isDqliteError(error, 'REMOVAL_REFUSED') || attempts === MAX_ATTEMPTS) throw error;
-      await pause(PAUSE_MS, undefined, { signal }).catch(() => {
+      await sleep(PAUSE_MS, { signal }).catch(() => {
         throw error;
       });
     }

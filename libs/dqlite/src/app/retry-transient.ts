@@ -1,6 +1,6 @@
 /** Retries membership operations that fail with transient errors. */
 import { isDqliteError } from '../errors/index.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 
 const PAUSE_MS = 250;
 
@@ -15,7 +15,7 @@ export async function retryTransient<T>(signal: AbortSignal, work: () => Promise
       return await work();
     } catch (error) {
       if (signal.aborted || !isTransient(error)) throw error;
-      await pause(PAUSE_MS, undefined, { signal }).catch(() => {
+      await sleep(PAUSE_MS, { signal }).catch(() => {
         throw error;
       });
     }

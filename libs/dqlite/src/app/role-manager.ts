@@ -17,7 +17,7 @@ import {
   type RoleTargets,
 } from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import { untilAbort } from '../until-abort.js';
 
 /** The delay before the next round while the leader does not list both itself and this node. */
@@ -158,7 +158,7 @@ export class RoleManager {
         }
       }
       // The leader's adjustment may be making the same change.
-      await pause(CONFLICT_RETRY_MS, undefined, { signal });
+      await sleep(CONFLICT_RETRY_MS, { signal });
     }
   }
 

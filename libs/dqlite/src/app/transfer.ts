@@ -2,7 +2,7 @@
 import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import type { NodeInfo } from '../values.js';
 import type { LeaderSession } from './leader-session.js';
 import { callLeader, type MemberContext } from './member-context.js';
@@ -80,6 +80,6 @@ export async function untilPromotionIsKnown(
 ): Promise<void> {
   const timeout = anySignal(signal, timeLimit(PROMOTION_WAIT_MS));
   while (!timeout.aborted && !(await prober.knowsItIsVoter(successor, timeout))) {
-    await pause(PROMOTION_POLL_MS, undefined, { signal: timeout }).catch(() => undefined);
+    await sleep(PROMOTION_POLL_MS, { signal: timeout }).catch(() => undefined);
   }
 }

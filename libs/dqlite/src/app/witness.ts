@@ -2,7 +2,7 @@
 import { PositionPoll } from '../client/local/position-poll.js';
 import { anySignal } from '../any-signal.js';
 import { timeLimit } from '../time-limit.js';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import type { Dial } from '../values.js';
 import { considersItselfLeader } from './local-node.js';
 import { callLeader, type MemberContext } from './member-context.js';
@@ -77,7 +77,7 @@ async function untilCaughtUp(
   for (let polls = 0; polls < POLLS; polls += 1) {
     const report = await poll.ask(voter.address);
     if (report !== undefined && (report.position?.index ?? required) >= required) return;
-    await pause(POLL_INTERVAL_MS, undefined, { signal });
+    await sleep(POLL_INTERVAL_MS, { signal });
   }
   throw new Error('Has not caught up');
 }

@@ -13,7 +13,7 @@ import type {
 } from '../node-host.js';
 import { inRootContext } from '../root-context.js';
 import { timeLimit } from '../time-limit.js';
-import { performance, sleep as delay } from '../timers.js';
+import { performance, sleep } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import { untilAbort } from '../until-abort.js';
 import type { NodeInfo } from '../values.js';
@@ -348,7 +348,7 @@ export class DqliteProcess implements NodeHost {
         return;
       } catch (error) {
         if (!isDqliteError(error, 'DIRECTORY_LOCKED') || performance.now() >= deadline) throw error;
-        await delay(LOCK_POLL_MS, undefined, { signal });
+        await sleep(LOCK_POLL_MS, { signal });
       }
     }
   }
@@ -371,7 +371,7 @@ export class DqliteProcess implements NodeHost {
       try {
         // A suspension is not a crash, so it needs no back-off.
         if (!this.#suspension.isActive) {
-          await delay(run.backoff.next(ranMs), undefined, { signal });
+          await sleep(run.backoff.next(ranMs), { signal });
         }
         await this.#suspension.waitForEnd(signal);
         await this.#launchOnce(run);

@@ -3,7 +3,7 @@
  * stuck in a statement), or it is a leader that has stopped applying committed entries.
  */
 import type { Duplex } from 'node:stream';
-import { sleep as pause } from '../timers.js';
+import { sleep } from '../timers.js';
 import { NodeRequests } from './node-requests.js';
 
 /** The longest interval between two probes, in milliseconds. */
@@ -58,7 +58,7 @@ export class StallWatch {
     const { timeoutMs, onStalled } = this.#options;
     const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
     while (this.#unresponsiveMs < timeoutMs && this.#notApplyingMs < timeoutMs) {
-      await pause(intervalMs, undefined, { signal: this.#closing.signal, ref: false });
+      await sleep(intervalMs, { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) {
         this.#unresponsiveMs += intervalMs;
         // Node drops the response to a dial if this process has no free file descriptor, so the next probe retries.

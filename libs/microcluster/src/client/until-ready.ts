@@ -56,7 +56,7 @@ export async function untilReady(
       }
       options.onAnswer?.(lastError);
     }
-    await sleep(pause, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+    await sleep(pause, signal === undefined ? {} : { signal }).catch(() => undefined);
     stopIfAborted(signal);
   }
 }

@@ -1,5 +1,5 @@
 /** Polls for a condition, with a timeout that reports the last failure. */
-import { performance, sleep as delay } from '@microcluster/dqlite/internal/timers';
+import { performance, sleep } from '@microcluster/dqlite/internal/timers';
 
 /** The interval between attempts, in milliseconds. */
 const POLL_INTERVAL_MS = 25;
@@ -32,7 +32,7 @@ export async function eventually<T>(
       failure = error;
     }
     if (performance.now() + POLL_INTERVAL_MS >= deadline) break;
-    await delay(POLL_INTERVAL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   const reason = failure instanceof Error ? `: ${failure.message}` : '';
   throw new WaitTimeoutError(`Timed out after ${timeoutMs} ms waiting for ${what}${reason}`, {
@@ -46,7 +46,7 @@ async function within<T>(timeoutMs: number, attempt: Promise<T>): Promise<T> {
   try {
     return await Promise.race([
       attempt,
-      delay(Math.max(timeoutMs, 0), undefined, { signal: finished.signal }).then(() => {
+      sleep(Math.max(timeoutMs, 0), { signal: finished.signal }).then(() => {
         throw new Error('the last attempt did not finish');
       }),
     ]);

@@ -1,6 +1,6 @@
 /** The current condition of the link between two members. */
 import { EventEmitter, once } from 'node:events';
-import { performance, sleep as wait } from '@microcluster/dqlite/internal/timers';
+import { performance, sleep } from '@microcluster/dqlite/internal/timers';
 
 /** The latency of a link. */
 export interface Slowness {
@@ -51,7 +51,7 @@ export class LinkState {
    */
   async waitUntilDue(due: number, signal: AbortSignal): Promise<void> {
     const left = due - performance.now();
-    if (left > 0) await wait(left, undefined, { signal });
+    if (left > 0) await sleep(left, { signal });
     while (this.holders.size > 0) await once(this.events, 'release', { signal });
     signal.throwIfAborted();
   }

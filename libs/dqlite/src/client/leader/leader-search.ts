@@ -215,12 +215,12 @@ export class LeaderSearch {
   /** Waits for `pauseMs`, or only for `shortMs` if a waiter has not had a complete round yet. Rejects on abort. */
   async #pause(pauseMs: number, shortMs: number, signal: AbortSignal): Promise<void> {
     const firstMs = Math.min(pauseMs, Math.max(shortMs, FIRST_BACKOFF_MS));
-    await sleep(firstMs, undefined, { signal });
+    await sleep(firstMs, { signal });
     const hasNewWaiter = [...this.#waiters].some(({ joinedAt }) => joinedAt > this.#failedRoundAt);
     if (hasNewWaiter || firstMs === pauseMs) return;
     this.#longPause = new AbortController();
     const either = anySignal(signal, this.#longPause.signal);
-    await sleep(pauseMs - firstMs, undefined, { signal: either }).catch(() => undefined);
+    await sleep(pauseMs - firstMs, { signal: either }).catch(() => undefined);
     signal.throwIfAborted();
   }
 

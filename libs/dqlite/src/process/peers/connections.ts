@@ -3,7 +3,7 @@
  * stops.
  */
 import type { Duplex } from 'node:stream';
-import { performance, sleep as pause } from '../../timers.js';
+import { performance, sleep } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
 import { encodeStopNotice } from '../../wire/stop-notice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
@@ -76,7 +76,7 @@ export class Connections<Owner> {
     const clients = [...this.#connections].filter(({ kind }) => kind === 'client');
     clients.forEach(sendStopNotice);
     while (clients.some((client) => this.#connections.has(client)) && performance.now() < end) {
-      await pause(POLL_MS);
+      await sleep(POLL_MS);
     }
     this.#isDraining = false;
   }

@@ -8,7 +8,7 @@
  */
 import { anySignal } from '../../any-signal.js';
 import { timeLimit } from '../../time-limit.js';
-import { sleep as pause } from '../../timers.js';
+import { sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
 import type { PeerDial } from './peer-connection.js';
 import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js';
@@ -52,7 +52,7 @@ async function greetOne(
     for (const ms of PAUSES_MS) {
       if (stream.destroyed) return;
       stream.write(stalePreVoteRequest(self));
-      await pause(ms, undefined, { signal });
+      await sleep(ms, { signal });
     }
   } finally {
     stream.destroy();

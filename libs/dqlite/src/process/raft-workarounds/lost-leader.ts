@@ -12,7 +12,7 @@ import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
 import { isSmallCluster } from '../../cluster-size.js';
 import { timeLimit } from '../../time-limit.js';
-import { performance, sleep as pause } from '../../timers.js';
+import { performance, sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
 import { injectMessage, readView, type NodeView, type LocalNode } from './local-node.js';
 import type { PeerFailureDetector } from './peer-failure-detector.js';
@@ -135,7 +135,7 @@ export class LeaderMonitor {
         else pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
       }
       before = now;
-      await pause(pauseMs, undefined, { signal: this.#closing.signal });
+      await sleep(pauseMs, { signal: this.#closing.signal });
       // Another voter was elected, or this node is a candidate.
       if ((await this.#readNodeView()).leader.id !== leader.id) return;
       // The leader may have recovered. An unreachable leader needs no probe, because its messages resume.

@@ -12,7 +12,7 @@
 import { anySignal } from '../../any-signal.js';
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
-import { sleep as pause } from '../../timers.js';
+import { sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
 import { injectMessage, readView, type NodeView, type LocalNode } from './local-node.js';
 import { ELECTION_TIMEOUT } from './peer-failure-detector.js';
@@ -50,7 +50,7 @@ export class PromotionDeadlockResolver {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       // If the engine does not respond, the next check retries.
-      await pause(POLL_MS, undefined, { signal, ref: false })
+      await sleep(POLL_MS, { signal, ref: false })
         .then(() => this.#check())
         .catch(() => undefined);
     }
@@ -84,12 +84,12 @@ export class PromotionDeadlockResolver {
       if (vote.candidate === self.id) {
         // The node has voted for no other candidate in this term, so there can be no second leader.
         injectMessage(other, this.#node, grantedVote(vote.term, false));
-        await pause(ELECTION_POLL_MS, undefined, { signal: timeout });
+        await sleep(ELECTION_POLL_MS, { signal: timeout });
         if ((await this.#readNodeView()).leader.id !== 0n) return;
       }
       const { term } = await readVote(this.#node.directory);
       if (term === vote.term) injectMessage(other, this.#node, grantedVote(term + 1n, true));
-      await pause(ELECTION_POLL_MS, undefined, { signal: timeout });
+      await sleep(ELECTION_POLL_MS, { signal: timeout });
     }
   }
 

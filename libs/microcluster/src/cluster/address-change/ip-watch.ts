@@ -1,5 +1,5 @@
 /** Ends the daemon when its machine has a new IP, so that the service manager restarts it and the member moves. */
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { resolveOwnAddress } from '../../settings/own-address.js';
@@ -31,7 +31,7 @@ export class IpWatch {
   private async watch(configured: string): Promise<void> {
     const { args, daemon, identity, peers } = this.deps;
     for (;;) {
-      await pause(args.heartbeatIntervalMs, undefined, { signal: daemon.signal, ref: false });
+      await sleep(args.heartbeatIntervalMs, { signal: daemon.signal, ref: false });
       if (!daemon.databaseStatus().transactions) continue;
       const recorded = identity.address;
       const others = peers.others().map(({ address }) => address);

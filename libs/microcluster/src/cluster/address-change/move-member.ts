@@ -1,7 +1,7 @@
 /** Moves this member to its configured address before its database starts (protocol.md, "Moves"). */
 import type { NodeInfo } from '@microcluster/dqlite';
 import { generateNodeId } from '@microcluster/dqlite/internal';
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { StoppedNode } from '../../database/engine/stopped-node.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -116,7 +116,7 @@ export class MemberMove {
         const { kind, reason } = outcome;
         if (kind === 'reject') throw new MicroclusterError('MOVE_REJECTED', { ...check, reason });
         this.report(`cannot move this member from ${from} to ${to} yet: ${reason}`);
-        await pause(RETRY_MS * (0.5 + Math.random()), undefined, { signal });
+        await sleep(RETRY_MS * (0.5 + Math.random()), { signal });
       } while (sameAddress(await this.target(from), to));
       return undefined;
     } finally {

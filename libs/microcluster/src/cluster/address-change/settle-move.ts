@@ -1,5 +1,5 @@
 /** Completes this member's move once its database is open. */
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { memberExists } from '../../database/sql/database-errors.js';
 import { MOVE_ANNOUNCEMENT_PATH } from '../../protocol/member-move.js';
 import { isLost } from '../../state/trust/lost-member.js';
@@ -51,7 +51,7 @@ async function keepAnnouncing(
   signal: AbortSignal,
 ): Promise<void> {
   do {
-    await pause(deps.args.heartbeatIntervalMs, undefined, { signal });
+    await sleep(deps.args.heartbeatIntervalMs, { signal });
   } while (!(await announce(deps, informed, signal)));
 }
 

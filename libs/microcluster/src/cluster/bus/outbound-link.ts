@@ -157,7 +157,7 @@ export class OutboundLink {
       this.dropQueue();
       const delayMs = this.state === 'unsupported' ? UNSUPPORTED_RETRY_MS : retryMs;
       const { signal } = this.pause;
-      await sleep(delayMs, undefined, { signal, ref: false }).catch(() => undefined);
+      await sleep(delayMs, { signal, ref: false }).catch(() => undefined);
     }
     this.dropQueue();
   }

@@ -37,7 +37,7 @@ export async function answerSealedHello(
     const answer = await answerHello(deps, parseValue(helloSchema, message, 'hello'));
     return new Seal(secret, binding, 'answer').close(answer);
   }
-  await sleep(REJECTION_DELAY_MS, undefined, { signal }).catch(() => undefined);
+  await sleep(REJECTION_DELAY_MS, { signal }).catch(() => undefined);
   throw new MicroclusterError('NOT_AUTHORIZED', {});
 }
 

@@ -170,7 +170,7 @@ export class Formation {
       }
       // The jitter keeps machines that start together from contacting a founder at the same moment.
       const jittered = pauseMs * (0.75 + Math.random() / 2);
-      await sleep(jittered, undefined, { signal }).catch(() => undefined);
+      await sleep(jittered, { signal }).catch(() => undefined);
     }
   }
 

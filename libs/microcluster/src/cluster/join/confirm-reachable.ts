@@ -38,7 +38,7 @@ export async function confirmReachable(
       .with(peer.address, (client) => client.clusterMembers({ signal }))
       .catch(() => []);
     if (members.find(({ name }) => name === self.name)?.status !== 'UNREACHABLE') return;
-    await sleep(RETRY_MS, undefined, { signal });
+    await sleep(RETRY_MS, { signal });
   }
   throw new MicroclusterError('BAD_REQUEST', {
     reason:

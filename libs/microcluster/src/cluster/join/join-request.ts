@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
 import { toError } from '../../errors/causes.js';
@@ -147,7 +147,7 @@ export async function requestAdmission(
         isElsewhere ? `; ${explain(PROBLEMS.TOKEN_ONLY_LOOPBACK)}` : '',
       );
     }
-    await pause(RETRY_PAUSE, undefined, { signal });
+    await sleep(RETRY_PAUSE, { signal });
   }
 }
 

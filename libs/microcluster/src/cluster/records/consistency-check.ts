@@ -1,6 +1,6 @@
 /** Rejects membership changes while the three membership records disagree (protocol.md, "Membership consistency"). */
 import { performance } from 'node:perf_hooks';
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -36,7 +36,7 @@ export class ConsistencyCheck {
       const text = await this.difference(signal, leaving);
       if (text === undefined) return;
       if (performance.now() > deadline) throw new MicroclusterError('FAILED', { reason: text });
-      await pause(PAUSE, undefined, { signal });
+      await sleep(PAUSE, { signal });
     }
   }
 

@@ -1,7 +1,7 @@
 /** Finds the next leader, and retries a request that the former leader could not complete. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
@@ -38,7 +38,7 @@ export async function leaderAfter(
     for (;;) {
       const leader = await findLeader(either);
       if (leader !== undefined && !isSameMember(leader, former)) return leader;
-      await pause(LEADER_POLL, undefined, { signal: either });
+      await sleep(LEADER_POLL, { signal: either });
     }
   } catch (error) {
     signal.throwIfAborted();

@@ -1,5 +1,5 @@
 /** Delays a reset until the requests that removed this member have been responded to (protocol.md, "Reset"). */
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 
 /** The longest delay, in milliseconds. */
 const WAIT_TIMEOUT_MS = 30_000;
@@ -25,7 +25,7 @@ export class PendingResponses {
   async wait(timeoutMs: number = WAIT_TIMEOUT_MS): Promise<void> {
     if (this.held === 0) return;
     const timer = new AbortController();
-    const timeout = pause(timeoutMs, undefined, { signal: timer.signal }).catch(() => undefined);
+    const timeout = sleep(timeoutMs, { signal: timer.signal }).catch(() => undefined);
     await Promise.race([new Promise<void>((resolve) => this.released.push(resolve)), timeout]);
     timer.abort();
   }

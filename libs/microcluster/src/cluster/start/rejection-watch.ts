@@ -1,7 +1,7 @@
 /** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
 import { randomInt } from 'node:crypto';
 import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
-import { sleep as pause } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
@@ -32,7 +32,7 @@ export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSigna
   let turn = randomInt(peers.others().length + 1);
   for (let agreed = 0; agreed < REQUIRED_CHECKS;) {
     const pauseMs = agreed === 0 ? scaledMs(PAUSE, 300, peers.others().length) : PAUSE;
-    await pause(pauseMs, undefined, { signal });
+    await sleep(pauseMs, { signal });
     const asked = peers.others().filter((_, at, all) => at === turn % all.length);
     const [verdict] = await verdictsOf(deps, asked, signal);
     if (verdict === 'unclear') turn += 1;

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { sleep as delay } from '@microcluster/dqlite/internal/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { AutoUpdateLock } from './auto-update-lock.js';
@@ -82,7 +82,7 @@ export class SchemaAutoUpdate {
   private async update(program: string, newest: SchemaVersions): Promise<void> {
     const { logger, delayMs, lock } = this.options;
     const { signal } = this.closing;
-    if (!(await lock.acquire(() => delay(delayMs(), undefined, { signal }), signal))) return;
+    if (!(await lock.acquire(() => sleep(delayMs(), { signal }), signal))) return;
     signal.throwIfAborted();
     logger.log({ event: 'schema-update-started', program, newest });
     try {

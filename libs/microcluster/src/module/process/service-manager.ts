@@ -1,6 +1,6 @@
 /** Notifies the service manager of the state of this process, using the sd_notify(3) protocol. */
 import { sendUnixDatagram } from '@microcluster/dqlite/internal';
-import { setInterval, sleep as wait } from '@microcluster/dqlite/internal/timers';
+import { setInterval, sleep } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { eventLogger } from '../../logging/event-logger.js';
 
@@ -87,7 +87,7 @@ export class ServiceManager {
     try {
       for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
         if (sendUnixDatagram(this.socket, text)) return;
-        await wait(RETRY_DELAY_MS);
+        await sleep(RETRY_DELAY_MS);
       }
       throw new Error('The service manager is not reading its socket');
     } catch (error) {

@@ -134,7 +134,7 @@ async function hasReleased(
     const storage = await storageOf(deps, address, signal);
     if (typeof storage === 'string') break;
     if ((storage.oldest_index ?? Infinity) > index) return true;
-    await sleep(POLL_INTERVAL_MS, undefined, { signal });
+    await sleep(POLL_INTERVAL_MS, { signal });
   }
   return false;
 }

@@ -162,7 +162,7 @@ async function pollProgress(
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
-    const running = await sleep(POLL_INTERVAL_MS, undefined, { signal })
+    const running = await sleep(POLL_INTERVAL_MS, { signal })
       .then(() => client.request('GET', IMPORTS_PATH, { signal }))
       .then((response) => runningImportsSchema.parse(response))
       .catch(() => []);

@@ -86,7 +86,7 @@ export class S3Client {
         return await this.attempt(request, signal);
       } catch (error) {
         if (!(error instanceof S3Error && error.isTransient)) throw error;
-        await sleep(delayMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+        await sleep(delayMs, { signal }).catch(() => signal.throwIfAborted());
       }
     }
     return this.attempt(request, signal);
