@@ -17,6 +17,10 @@ const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
 /** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
 const FAKEABLE_CLOCK = [
   { find: '@microcluster/dqlite/internal/timers', replacement: dqliteSource('timers.ts') },
+  {
+    find: '@microcluster/dqlite/internal/background-loop',
+    replacement: dqliteSource('background-loop.ts'),
+  },
   { find: './system-clock.js', replacement: dqliteSource('system-clock.fixture.ts') },
 ];
 

@@ -3,26 +3,21 @@
  * it before the framework, which captures Node's timers when it is loaded.
  */
 import timers from 'node:timers';
-import { scheduler } from 'node:timers/promises';
 
 /** The longest pause between two rounds, in milliseconds. */
 export const pace = { pauseMs: 1_000 };
 /** An interval cannot be changed, so it ticks this often and skips its callback. */
 const TICK_MS = 10;
-/** The files whose timers separate the rounds of a loop. Every `setInterval()` counts too. */
-const LOOP =
-  /\/dist\/(?:.*\/)?(round-loop|background-loop|history-recorder|backup-schedule|space-guard|memory-guard|ip-watch)\.js/;
 /** The first frame of a stack that is in our packages, and is not a helper for timers. */
 const CALLER = /^.*\/libs\/\w+\/dist\/(?!timers|root-context|common\/signals).*$/m;
 
-/** How often the timers of each file have fired. @type {Record<string, number>} */
+/** How often the loops and intervals of each file have been woken by their timers. @type {Record<string, number>} */
 export const rounds = {};
 
-/** @type {(isInterval?: boolean) => string | undefined} */
-function callingLoop(isInterval = false) {
+/** @type {() => string | undefined} */
+function callingFile() {
   const [caller = ''] = CALLER.exec(new Error().stack) ?? [];
-  if (caller.includes('withTimeout')) return undefined;
-  return (isInterval ? /([\w-]+)\.js/ : LOOP).exec(caller)?.[1];
+  return /([\w-]+)\.js/.exec(caller)?.[1];
 }
 
 /** @type {(loop: string) => void} */
@@ -30,14 +25,19 @@ function count(loop) {
   rounds[loop] = (rounds[loop] ?? 0) + 1;
 }
 
+let isFiring = false;
 const { setTimeout, setInterval } = timers;
 timers.setTimeout = (callback, ms, ...rest) => {
-  const loop = callingLoop();
-  if (loop === undefined) return setTimeout(callback, ms, ...rest);
-  return setTimeout(() => (count(loop), callback()), Math.min(ms, pace.pauseMs));
+  if (callingFile() !== 'background-loop') return setTimeout(callback, ms, ...rest);
+  const fire = () => {
+    isFiring = true;
+    callback();
+    isFiring = false;
+  };
+  return setTimeout(fire, Math.min(ms, pace.pauseMs));
 };
 timers.setInterval = (callback, ms, ...rest) => {
-  const loop = callingLoop(true);
+  const loop = callingFile();
   if (loop === undefined) return setInterval(callback, ms, ...rest);
   let calledAt = performance.now();
   return setInterval(
@@ -51,10 +51,14 @@ timers.setInterval = (callback, ms, ...rest) => {
   );
 };
 
-const wait = scheduler.wait.bind(scheduler);
-scheduler.wait = (ms, options) => {
-  const loop = callingLoop();
-  return loop === undefined
-    ? wait(ms, options)
-    : wait(Math.min(ms, pace.pauseMs), options).then(() => count(loop));
-};
+/** A loop belongs to the file that starts it. @type {WeakMap<object, string | undefined>} */
+const owners = new WeakMap();
+const { BackgroundLoop } = await import('@microcluster/nest/timers');
+for (const name of ['run', 'schedule', 'wake']) {
+  const method = BackgroundLoop.prototype[name];
+  BackgroundLoop.prototype[name] = function (...args) {
+    if (!owners.has(this)) owners.set(this, callingFile());
+    if (isFiring && name === 'wake') count(owners.get(this));
+    return method.apply(this, args);
+  };
+}

@@ -30,8 +30,8 @@ const CONSOLE_PATHS = [
 ];
 /** The rounds that each loop must run, as a share of all rounds. The last two loops send requests in each round. */
 const LOOPS = {
-  'round-loop': 1,
-  'background-loop': 1,
+  app: 1,
+  'background-loops': 1,
   'space-guard': 1,
   'backup-schedule': 1 / ROUNDS_PER_USE,
   'history-recorder': 1 / ROUNDS_PER_USE,

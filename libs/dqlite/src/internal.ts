@@ -96,7 +96,6 @@ export { statementHead } from './client/sql/statement-head.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
 export { SMALLEST_REPLICATED_CLUSTER, voterCountFor } from './app/roles/index.js';
-export { RoundLoop } from './app/round-loop.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';

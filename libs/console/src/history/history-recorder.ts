@@ -9,7 +9,7 @@ import {
   OnDatabaseOpen,
   OnPreInit,
 } from '@microcluster/nest';
-import { anySignal, inRootContext, scaledMs, sleep } from '@microcluster/nest/timers';
+import { anySignal, BackgroundLoop, scaledMs } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import { Collectors } from './collectors.js';
 import { HistoryBuffer, type Batch } from './history-buffer.js';
@@ -47,6 +47,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   private readonly merged = new Map<HistoryRange, History>();
   /** The rounds since the history was last requested. */
   private unwatchedRounds = Infinity;
+  private rounds = 0;
   private isSaveFailing = false;
 
   constructor(
@@ -60,7 +61,9 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   async onModuleInit(): Promise<void> {
     if (!this.management.isEnabled) return;
     this.saved = await this.files.load();
-    this.running = inRootContext(() => this.run());
+    const round = () => this.record().then(() => this.untilNextRoundMs());
+    const loop = new BackgroundLoop({ round, ref: false });
+    this.running = loop.run(this.stopped.signal, this.untilNextRoundMs());
   }
 
   async onApplicationShutdown(): Promise<void> {
@@ -126,24 +129,23 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     return (this.buffer = buffer);
   }
 
-  private async run(): Promise<void> {
-    const { signal } = this.stopped;
-    for (let round = 1; ; round += 1) {
-      const now = (this.buffer?.timeline ?? new Timeline()).now();
-      const delayMs = SLOT_MS - ((now - ROUND_START_MS) % SLOT_MS);
-      await sleep(delayMs, { signal, ref: false }).catch(() => undefined);
-      if (signal.aborted) return;
-      if (!this.isMember) {
-        if (this.buffer !== undefined) this.close();
-        continue;
-      }
-      const buffer = this.open();
-      const lastSlot = await this.exchange(buffer, round);
-      if (buffer !== this.buffer) continue;
-      this.lastSlot = lastSlot;
-      this.merged.clear();
-      if (round % SLOTS_PER_MINUTE === 0) await this.save(buffer);
+  private untilNextRoundMs(): number {
+    const now = (this.buffer?.timeline ?? new Timeline()).now();
+    return SLOT_MS - ((now - ROUND_START_MS) % SLOT_MS);
+  }
+
+  private async record(): Promise<void> {
+    this.rounds += 1;
+    if (!this.isMember) {
+      if (this.buffer !== undefined) this.close();
+      return;
     }
+    const buffer = this.open();
+    const lastSlot = await this.exchange(buffer, this.rounds);
+    if (buffer !== this.buffer) return;
+    this.lastSlot = lastSlot;
+    this.merged.clear();
+    if (this.rounds % SLOTS_PER_MINUTE === 0) await this.save(buffer);
   }
 
   /** Runs one round. @returns the newest slot of which it has copied all samples */

@@ -24,7 +24,7 @@ import { resumeAdoption } from './recovery/index.js';
 import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';
-import { RoundLoop } from './round-loop.js';
+import { BackgroundLoop } from '../background-loop.js';
 import { RoleManager } from './role-manager.js';
 import { startNode } from './start-node.js';
 import { findSuccessor, untilPromotionIsKnown } from './transfer.js';
@@ -51,10 +51,10 @@ export class DqliteApp {
   readonly #context: MemberContext;
   readonly #dial: Dial;
   readonly #readiness = new Readiness();
-  readonly #loop: RoundLoop;
-  readonly #witnessLoop: RoundLoop;
+  readonly #loop: BackgroundLoop;
+  readonly #witnessLoop: BackgroundLoop;
   readonly #replica: Replica;
-  readonly #replicaLoop: RoundLoop;
+  readonly #replicaLoop: BackgroundLoop;
   readonly #clients: Set<DqliteClient>;
   readonly #transactions = new OpenTransactions((isOpen) =>
     this.#context.options.host.reportTransaction?.(isOpen),
@@ -77,7 +77,7 @@ export class DqliteApp {
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
     const retryDelayMs = 1000;
     this.#replica = new Replica({ address: context.address, dial, servers });
-    this.#replicaLoop = new RoundLoop({
+    this.#replicaLoop = new BackgroundLoop({
       round: () => this.#replica.refresh().then(() => REFRESH_INTERVAL_MS),
       retryDelayMs,
       onError,
@@ -93,12 +93,12 @@ export class DqliteApp {
       },
       onRemoved: () => this.#stopAfterRemoval(),
     });
-    this.#loop = new RoundLoop({
+    this.#loop = new BackgroundLoop({
       round: (signal) => roleManager.run(signal),
       retryDelayMs,
       onError,
     });
-    this.#witnessLoop = new RoundLoop({
+    this.#witnessLoop = new BackgroundLoop({
       round: async (signal) =>
         context.options.witness ? resignAsWitness(context, dial, this.#loop, signal) : undefined,
       retryDelayMs,

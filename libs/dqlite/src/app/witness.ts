@@ -6,7 +6,7 @@ import { sleep } from '../timers.js';
 import type { Dial } from '../values.js';
 import { considersItselfLeader } from './local-node.js';
 import { callLeader, type MemberContext } from './member-context.js';
-import type { RoundLoop } from './round-loop.js';
+import type { BackgroundLoop } from '../background-loop.js';
 import { decideTransfer, WITNESS_WEIGHT, type MemberState } from './roles/index.js';
 import { transferLeadership } from './transfer.js';
 
@@ -28,7 +28,7 @@ const POLL_INTERVAL_MS = 100;
 export async function resignAsWitness(
   context: MemberContext,
   dial: Dial,
-  roles: Pick<RoundLoop, 'pause'>,
+  roles: Pick<BackgroundLoop, 'pause'>,
   stop: AbortSignal,
 ): Promise<number> {
   const { id, address } = context;

@@ -5,6 +5,10 @@
  */
 export { anySignal } from '@microcluster/dqlite/internal/any-signal';
 export {
+  BackgroundLoop,
+  type BackgroundLoopOptions,
+} from '@microcluster/dqlite/internal/background-loop';
+export {
   excessContenders,
   isCollector,
   scaledMs,

@@ -4,7 +4,7 @@ import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import type { EntityTarget, ObjectLiteral } from 'typeorm';
 import { z } from 'zod';
-import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { ServiceDatabase, shuttingDown } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceRuntime } from '../common/service-runtime.js';

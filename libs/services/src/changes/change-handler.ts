@@ -1,6 +1,6 @@
 /** One `@OnChange()` method on this member: when it runs, and how far it has applied the log. */
 import { clearTimeout, inRootContext, performance, setTimeout } from '@microcluster/nest/timers';
-import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { describeFailure, ServiceError } from '../common/service-error.js';
 import { retryDelayMs } from '../queue/job-handler.js';
 import { isAfter, type LogPage, type Position } from './change-log.js';

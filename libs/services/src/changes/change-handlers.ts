@@ -4,7 +4,7 @@ import { ClusterState, OnDatabaseOpen, type HookContext } from '@microcluster/ne
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import type { Counter } from 'prom-client';
-import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { BackgroundLoops, type ServiceLoop } from '../common/background-loops.js';
 import type { DecoratedMethod } from '../common/decorated-methods.js';
 import { RunningTasks } from '../common/running-tasks.js';
 import { describeFailure, stackOf } from '../common/service-error.js';
@@ -27,7 +27,7 @@ export interface RegisteredHandler {
   readonly uses: readonly Use[];
   readonly sources: readonly string[];
   readonly handler: ChangeHandler;
-  readonly loop: BackgroundLoop;
+  readonly loop: ServiceLoop;
 }
 
 export interface HandlerError {

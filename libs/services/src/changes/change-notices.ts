@@ -2,7 +2,7 @@
 import { ClusterBus, ClusterState, LocalWrites } from '@microcluster/nest';
 import { performance, scaledMs } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { BackgroundLoops } from '../common/background-loop.js';
+import { BackgroundLoops } from '../common/background-loops.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { pause } from '../common/signals.js';
 import { ChangeLog, isAfter, type Position, type Progress } from './change-log.js';

@@ -3,7 +3,7 @@ import { DqliteDataSource, isDqliteError } from '@microcluster/dqlite';
 import { ClusterState, OnPreInit, type SchemaUpdate } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { RESTART_LISTINGS } from './reconciler-jobs.js';

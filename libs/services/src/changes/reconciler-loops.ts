@@ -5,9 +5,9 @@ import { Injectable } from '@nestjs/common';
 import {
   BackgroundLoops,
   POLL_INTERVAL_MS,
-  type BackgroundLoop,
+  type ServiceLoop,
   type Step,
-} from '../common/background-loop.js';
+} from '../common/background-loops.js';
 import { contentionDelayMs } from '../common/contention.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { ChangeNotices, type Notice } from './change-notices.js';
@@ -18,7 +18,7 @@ const BYSTANDER_DELAY_MS = 250;
 interface Running {
   readonly source: string;
   readonly name: string;
-  readonly loop: BackgroundLoop;
+  readonly loop: ServiceLoop;
   /** Wakes the loop for its next check. */
   timer?: ReturnType<typeof setTimeout>;
 }

@@ -2,7 +2,7 @@
 import { RunsOnWitness } from '@microcluster/nest';
 import { Module } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
-import { BackgroundLoops } from './background-loop.js';
+import { BackgroundLoops } from './background-loops.js';
 import { BusFindings } from './bus-findings.js';
 import { ServiceDatabase } from './service-database.js';
 import { ServiceMetrics } from './service-metrics.js';

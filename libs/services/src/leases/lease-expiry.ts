@@ -2,7 +2,7 @@
 import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { JitteredDelay } from '../common/contention.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';

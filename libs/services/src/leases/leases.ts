@@ -4,7 +4,7 @@ import { ClusterState } from '@microcluster/nest';
 import { excessContenders, inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { BackgroundLoops, type ServiceLoop } from '../common/background-loops.js';
 import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
@@ -26,7 +26,7 @@ export class Leases implements OnApplicationShutdown {
   private readonly held = new Set<Lease>();
   private readonly anonymous = new WeakSet<Lease>();
   private readonly releases = new Set<Promise<void>>();
-  private readonly renewals: BackgroundLoop;
+  private readonly renewals: ServiceLoop;
   private hasRemovedEarlier = false;
 
   constructor(

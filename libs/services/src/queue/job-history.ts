@@ -2,7 +2,7 @@
 import { ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
-import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { BackgroundLoops, type ServiceLoop } from '../common/background-loops.js';
 import { contentionDelayMs } from '../common/contention.js';
 import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
@@ -33,7 +33,7 @@ interface Pass {
 @Injectable()
 export class JobHistory {
   private readonly passes = new Map<string, Pass>();
-  private readonly loop: BackgroundLoop;
+  private readonly loop: ServiceLoop;
 
   constructor(
     @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,

@@ -2,7 +2,7 @@
 import { ClusterEvents } from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
-import { allOrFirstError } from '../common/background-loop.js';
+import { allOrFirstError } from '../common/background-loops.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { hasCrashedRepeatedly } from './decide-claims.js';

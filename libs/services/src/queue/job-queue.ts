@@ -1,7 +1,7 @@
 /** Adds, inspects and manages jobs. */
 import { Inject, Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { nameSchema, parse } from '../common/validation.js';

@@ -1,7 +1,7 @@
 /** Moves jobs between the states in which they wait. */
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { POLL_INTERVAL_MS } from '../common/background-loop.js';
+import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { checkedNow, CLOCK_TOLERANCE_MS, ServiceDatabase } from '../common/service-database.js';
 import { IS_KEY_BUSY } from './concurrency-limits.js';
 import {

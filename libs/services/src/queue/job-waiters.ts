@@ -5,8 +5,8 @@ import {
   allOrFirstError,
   BackgroundLoops,
   POLL_INTERVAL_MS,
-  type BackgroundLoop,
-} from '../common/background-loop.js';
+  type ServiceLoop,
+} from '../common/background-loops.js';
 import { shuttingDown } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { forwardAbort, pause } from '../common/signals.js';
@@ -26,7 +26,7 @@ export class JobWaiters {
   private readonly retained = new Set<string>();
   /** The jobs that may have ended since they were last read. */
   private readonly unread = new Set<string>();
-  private readonly loop: BackgroundLoop;
+  private readonly loop: ServiceLoop;
   private readAllAt = 0;
   private retainAllAt = 0;
 

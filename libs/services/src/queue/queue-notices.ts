@@ -2,7 +2,7 @@
 import { ClusterBus } from '@microcluster/nest';
 import { inRootContext, nextTurn } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { BackgroundLoops, type BackgroundLoop } from '../common/background-loop.js';
+import { BackgroundLoops, type ServiceLoop } from '../common/background-loops.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { JobTable } from './job-table.js';
@@ -31,7 +31,7 @@ export class QueueNotices {
   private isScheduled = false;
   private readonly localListeners: (() => void)[] = [];
   private readonly uncommitted: (() => void)[] = [];
-  private readonly afterCommit: BackgroundLoop;
+  private readonly afterCommit: ServiceLoop;
 
   constructor(
     private readonly bus: ClusterBus,

@@ -6,8 +6,8 @@ import {
   allOrFirstError,
   BackgroundLoops,
   POLL_INTERVAL_MS,
-  type BackgroundLoop,
-} from '../common/background-loop.js';
+  type ServiceLoop,
+} from '../common/background-loops.js';
 import { contentionDelayMs } from '../common/contention.js';
 import { CLEANUP_TIMEOUT_MS } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
@@ -36,7 +36,7 @@ const MIN_CLAIM_MS = 10;
 
 @Injectable()
 export class QueueWorker {
-  private readonly loop: BackgroundLoop;
+  private readonly loop: ServiceLoop;
   /** Covers all jobs that this member has claimed. */
   private lease: Lease | undefined;
   private lastBusyAt = 0;

@@ -1,7 +1,7 @@
 /** The attempts on this member. */
 import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
-import { allOrFirstError } from '../common/background-loop.js';
+import { allOrFirstError } from '../common/background-loops.js';
 import { RunningTasks } from '../common/running-tasks.js';
 import { Leases } from '../leases/leases.js';
 import type { Attempt } from './attempt.js';

@@ -10,7 +10,7 @@ import { appModule, captureLog, deferred, of, untilAborted } from '../services.f
 import { ClusterQueueModule, JobHandler, JobQueue } from './index.js';
 
 // Without polls, a job that wakes no suitable worker never starts.
-vi.mock('../common/background-loop.js', async (original) => ({
+vi.mock('../common/background-loops.js', async (original) => ({
   ...(await original()),
   POLL_INTERVAL_MS: 3_600_000,
 }));

@@ -3,7 +3,7 @@ import { ClusterEvents, ClusterState } from '@microcluster/nest';
 import { inRootContext } from '@microcluster/nest/timers';
 import { Inject, Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
-import { BackgroundLoops } from '../common/background-loop.js';
+import { BackgroundLoops } from '../common/background-loops.js';
 import { CLEANUP_TIMEOUT_MS, RunningTasks } from '../common/running-tasks.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { describeFailure, ServiceError, stackOf } from '../common/service-error.js';

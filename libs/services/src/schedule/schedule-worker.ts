@@ -2,11 +2,7 @@
 import { ClusterBus, ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable, Logger } from '@nestjs/common';
-import {
-  BackgroundLoops,
-  POLL_INTERVAL_MS,
-  type BackgroundLoop,
-} from '../common/background-loop.js';
+import { BackgroundLoops, POLL_INTERVAL_MS, type ServiceLoop } from '../common/background-loops.js';
 import { JitteredDelay } from '../common/contention.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
@@ -27,7 +23,7 @@ const YIELD_MS = 2_000;
 @Injectable()
 export class ScheduleWorker {
   private readonly logger = new Logger('ClusterSchedule');
-  private readonly loop: BackgroundLoop;
+  private readonly loop: ServiceLoop;
   private readonly registered = new Set<string>();
   /** For each job, the mark that this member is waiting for another member to advance. */
   private readonly watched = new Map<

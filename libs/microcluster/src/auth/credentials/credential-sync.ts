@@ -1,6 +1,6 @@
 /** Keeps the store and the database in step: API tokens flow from the database, and revocations in both directions. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { RoundLoop } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
@@ -28,7 +28,7 @@ export interface CredentialSyncDeps {
 export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private readonly reads = new SerialQueue();
-  private readonly loop = new RoundLoop({ round: () => this.reconcile() });
+  private readonly loop = new BackgroundLoop({ round: () => this.reconcile() });
   private queuedRead: Promise<boolean> | undefined;
   /** The revocations that the last successful read found in the database. */
   private replicated: ReadonlyMap<string, Revocation> = new Map();

@@ -1,5 +1,5 @@
 /** Ends the daemon when its machine has a new IP, so that the service manager restarts it and the member moves. */
-import { sleep } from '@microcluster/dqlite/internal/timers';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { resolveOwnAddress } from '../../settings/own-address.js';
@@ -21,29 +21,30 @@ export interface IpWatchDeps {
 /** Checks once per heartbeat interval, and only if the configured address has no host. */
 export class IpWatch {
   constructor(private readonly deps: IpWatchDeps) {
-    const { address } = deps.args;
-    // It rejects only when the daemon stops.
-    if (address !== undefined && Address.parse(address).isWildcard) {
-      this.watch(address).catch(() => undefined);
-    }
+    const { address, heartbeatIntervalMs } = deps.args;
+    if (address === undefined || !Address.parse(address).isWildcard) return;
+    const loop = new BackgroundLoop({
+      round: () => this.check(address),
+      onError: () => undefined,
+      ref: false,
+    });
+    void loop.run(deps.daemon.signal, heartbeatIntervalMs);
   }
 
-  private async watch(configured: string): Promise<void> {
+  /** @returns the milliseconds until the next check, unless the daemon must exit */
+  private async check(configured: string): Promise<number | void> {
     const { args, daemon, identity, peers } = this.deps;
-    for (;;) {
-      await sleep(args.heartbeatIntervalMs, { signal: daemon.signal, ref: false });
-      if (!daemon.databaseStatus().transactions) continue;
-      const recorded = identity.address;
-      const others = peers.others().map(({ address }) => address);
-      // A machine without any route may get its old IP back.
-      const current = await resolveOwnAddress(configured, { recorded, others }, args).catch(
-        () => recorded,
-      );
-      if (current === recorded) continue;
-      const reason = `This machine's address has changed from ${recorded} to ${current}. The daemon must restart to move the member; start it if no service manager does`;
-      const error = new MicroclusterError('FAILED', { reason });
-      args.logger.error({ event: 'ip-changed', error });
-      return daemon.requestExit(error);
-    }
+    if (!daemon.databaseStatus().transactions) return args.heartbeatIntervalMs;
+    const recorded = identity.address;
+    const others = peers.others().map(({ address }) => address);
+    // A machine without any route may get its old IP back.
+    const current = await resolveOwnAddress(configured, { recorded, others }, args).catch(
+      () => recorded,
+    );
+    if (current === recorded) return args.heartbeatIntervalMs;
+    const reason = `This machine's address has changed from ${recorded} to ${current}. The daemon must restart to move the member; start it if no service manager does`;
+    const error = new MicroclusterError('FAILED', { reason });
+    args.logger.error({ event: 'ip-changed', error });
+    daemon.requestExit(error);
   }
 }

@@ -2,7 +2,7 @@
  * Periodic certificate tasks: loading renewed files, warning before expiry, and updating members that missed a
  * rotation.
  */
-import { RoundLoop } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { BeforeApplicationShutdown, OnApplicationBootstrap } from '@nestjs/common';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -34,15 +34,17 @@ export interface CertificateUpkeepDeps {
 
 /** Runs from application bootstrap until shutdown. */
 export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicationShutdown {
-  private readonly expiry = new RoundLoop({
+  private readonly expiry = new BackgroundLoop({
     round: async () => {
       const { state, identity, logger } = this.deps;
       logExpiry(await presentedCertificates(identity, state), currentDate(), logger);
     },
     onError: (error) => this.deps.logger.warn({ event: 'certificate-dates-unknown', error }),
   });
-  private readonly renewals = new RoundLoop({ round: () => this.deps.servers.followRenewals() });
-  private readonly catchUp = new RoundLoop({
+  private readonly renewals = new BackgroundLoop({
+    round: () => this.deps.servers.followRenewals(),
+  });
+  private readonly catchUp = new BackgroundLoop({
     round: async (signal) => {
       await this.deps.catchUp.round(signal);
       await this.deps.identityCatchUp.round(signal);

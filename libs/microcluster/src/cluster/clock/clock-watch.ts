@@ -1,5 +1,5 @@
 /** Compares this member's clock with the voters', and gives up leadership if it is wrong. See DESIGN.md. */
-import { RoundLoop } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -44,7 +44,7 @@ export interface ClockWatchDeps {
 
 /** All times in this class are offsets from the monotonic clock, so that a reading stays valid. */
 export class ClockWatch {
-  private readonly loop = new RoundLoop({
+  private readonly loop = new BackgroundLoop({
     round: (signal) => this.round(signal),
     onError: (error) => this.deps.logger.warn({ event: 'clock-transfer-failed', error }),
   });

@@ -1,8 +1,7 @@
 /** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { sleep } from '@microcluster/dqlite/internal/timers';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
@@ -65,8 +64,6 @@ export interface FormationDeps {
 export class Formation {
   private readonly admissions: Admissions;
   private loops: Promise<unknown> = Promise.resolve();
-  /** Aborts at the next lifecycle transition, which ends the pauses. */
-  private transition = new AbortController();
   private proposes = false;
   private failures = 0;
   private secretHolders: readonly string[] = [];
@@ -107,18 +104,11 @@ export class Formation {
 
   /** Starts the rounds, which end when the daemon stops. Call this once the daemon has started. */
   start(): void {
-    const { lifecycle } = this.deps;
-    lifecycle.onTransition(() => {
-      this.transition.abort();
-      this.transition = new AbortController();
-    });
     // Two loops, because a bootstrap returns only after the application's hooks, which may wait for other members.
-    this.loops = inRootContext(() =>
-      Promise.all([
-        this.repeat('not-initialised', () => this.applicantRound()),
-        this.repeat('ready', () => this.memberRound()),
-      ]),
-    );
+    this.loops = Promise.all([
+      this.repeat('not-initialised', () => this.applicantRound()),
+      this.repeat('ready', () => this.memberRound()),
+    ]);
   }
 
   /** Waits for the rounds to end after the daemon has begun to stop. The next start rolls back an unfinished join. */
@@ -154,24 +144,27 @@ export class Formation {
   }
 
   /** Runs `round` again and again while the daemon is in `state`. A round returns the pause that follows it. */
-  private async repeat(state: DaemonState['name'], round: () => Promise<number>): Promise<void> {
+  private repeat(state: DaemonState['name'], round: () => Promise<number>): Promise<void> {
     const { daemon, lifecycle, args } = this.deps;
-    while (!daemon.signal.aborted) {
-      let pauseMs = LONGEST_PAUSE_MS;
-      let { signal } = this.transition;
-      if (lifecycle.name === state) {
-        pauseMs = await round().catch((error: unknown) => {
+    let isInRound = false;
+    const loop = new BackgroundLoop({
+      coalesce: true,
+      round: async () => {
+        if (lifecycle.name !== state) return LONGEST_PAUSE_MS;
+        isInRound = true;
+        const pauseMs = await round().catch((error: unknown) => {
           if (lifecycle.name === state)
             args.logger.warn({ event: 'formation-round-failed', error });
           return LONGEST_PAUSE_MS;
         });
-        // A failed bootstrap or join returns to the same state, and must not cut its own pause short.
-        if (lifecycle.name === state) ({ signal } = this.transition);
-      }
-      // The jitter keeps machines that start together from contacting a founder at the same moment.
-      const jittered = pauseMs * (0.75 + Math.random() / 2);
-      await sleep(jittered, { signal }).catch(() => undefined);
-    }
+        isInRound = false;
+        // The jitter keeps machines that start together from contacting a founder at the same moment.
+        return pauseMs * (0.75 + Math.random() / 2);
+      },
+    });
+    // A failed bootstrap or join returns to the same state, and must not cut its own pause short.
+    lifecycle.onTransition(() => isInRound || loop.wake());
+    return loop.run(daemon.signal);
   }
 
   private async applicantRound(): Promise<number> {

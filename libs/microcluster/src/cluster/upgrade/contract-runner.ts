@@ -1,5 +1,5 @@
 /** Applies pending `contract` migrations on the leader, once every member serves with a release that has them. */
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import type { OwnerVersions, SchemaState } from '../../database/migrations/apply/schema-state.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Peers } from '../peers/peers.js';
@@ -27,34 +27,24 @@ export interface ContractRunnerDeps {
 }
 
 export class ContractRunner {
-  private serving: AbortController | undefined;
+  private loop: BackgroundLoop | undefined;
   private retryDelayMs = RECHECK_MS;
 
   constructor(private readonly deps: ContractRunnerDeps) {
     if (![...deps.schema.kinds.values()].some((kinds) => kinds.at(-1) === 'contract')) return;
+    deps.notices.onNotice(() => this.loop?.wake());
     deps.daemon.onTransition(({ name }) => {
-      this.serving?.abort();
+      void this.loop?.stop();
       if (name !== 'ready') return;
-      this.serving = new AbortController();
-      const { signal } = this.serving;
-      // It rejects only when the member stops serving.
-      inRootContext(() => this.run(signal)).catch(() => undefined);
-    });
-  }
-
-  private async run(signal: AbortSignal): Promise<void> {
-    const { notices } = this.deps;
-    for (;;) {
-      const { count } = notices;
-      const delayMs = await this.round(signal).catch((error: unknown) => {
-        signal.throwIfAborted();
+      const loop: BackgroundLoop = new BackgroundLoop({
+        round: async (signal) => (await this.round(signal)) ?? void loop.stop(),
+        retryDelayMs: BLOCKED_MS,
         // An unavailable database is reported elsewhere.
-        this.deps.args.logger.debug?.({ event: 'schema-contract-postponed', error });
-        return BLOCKED_MS;
+        onError: (error) => deps.args.logger.debug?.({ event: 'schema-contract-postponed', error }),
       });
-      if (delayMs === undefined) return;
-      await notices.wait(count, delayMs, signal);
-    }
+      this.loop = loop;
+      loop.wake();
+    });
   }
 
   /** @returns the milliseconds until the next round, or `undefined` if no migration is pending */

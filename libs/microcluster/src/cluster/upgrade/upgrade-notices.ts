@@ -21,6 +21,11 @@ export class UpgradeNotices {
     return this.notices;
   }
 
+  /** Calls `listener` for every further notice. */
+  onNotice(listener: () => void): void {
+    this.waiting.add(listener);
+  }
+
   /** Wakes all current waiters, and those that read {@link count} earlier and are about to wait. */
   notify(): void {
     this.notices += 1;

@@ -1,6 +1,6 @@
 /** Rejects new rows before the database outgrows this member's memory, which would get the database process killed. */
 import type { SqlExecutor } from '@microcluster/dqlite';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDatabaseSize } from './database-size.js';
@@ -32,12 +32,10 @@ export class MemoryGuard {
   private use: MemoryUse | undefined;
   /** The memory beyond the limit at the last poll, in bytes. */
   private spareBytes = 0;
-  private timer: NodeJS.Timeout | undefined;
-  private readonly closing = new AbortController();
-  private running: Promise<void>;
+  private readonly loop = new BackgroundLoop({ round: (signal) => this.poll(signal), ref: false });
 
   constructor(private readonly deps: MemoryGuardDeps) {
-    this.running = this.poll();
+    this.loop.wake();
   }
 
   /** Whether new rows are currently rejected. */
@@ -62,31 +60,25 @@ export class MemoryGuard {
   }
 
   /** Stops polling. Idempotent. */
-  async close(): Promise<void> {
-    this.closing.abort();
-    clearTimeout(this.timer);
-    await this.running;
+  close(): Promise<void> {
+    return this.loop.stop();
   }
 
-  private async poll(): Promise<void> {
+  private async poll(signal: AbortSignal): Promise<number> {
     try {
-      const use = await this.measure();
+      const use = await this.measure(signal);
       const isMemoryLow = use !== undefined && lacksMemory(this.isMemoryLow, use);
       if (isMemoryLow !== this.isMemoryLow) this.logChange(isMemoryLow, use);
       this.use = isMemoryLow ? use : undefined;
     } catch {
       // The process has just exited, or there is no leader. Keep the current state until the next poll.
     }
-    if (this.closing.signal.aborted) return;
     const intervals = Math.max(1, this.spareBytes / SPARE_BYTES_PER_INTERVAL);
-    const intervalMs = Math.min(intervals * POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
-    this.timer = setTimeout(() => {
-      this.running = this.poll();
-    }, this.deps.intervalMs ?? intervalMs).unref();
+    return this.deps.intervalMs ?? Math.min(intervals * POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
   }
 
   /** Returns `undefined` if no process is running, or if there is clearly enough memory. */
-  private async measure(): Promise<MemoryUse | undefined> {
+  private async measure(signal: AbortSignal): Promise<MemoryUse | undefined> {
     const { processId, sql, read = processMemory } = this.deps;
     const pid = processId();
     if (pid === undefined) return undefined;
@@ -95,7 +87,6 @@ export class MemoryGuard {
     // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
     this.spareBytes = reachable - used * MEMORY_FACTOR;
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
-    const { signal } = this.closing;
     const size = await readDatabaseSize(sql, { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
     return { reachable, database: size.total, reusable: size.free };
   }

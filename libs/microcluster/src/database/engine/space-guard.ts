@@ -1,6 +1,6 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { statfs } from 'node:fs/promises';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';
@@ -23,15 +23,13 @@ export interface SpaceGuardDeps {
 export class SpaceGuard {
   private state: SpaceState = 'enough';
   private space: DiskSpace = { free: Infinity, size: Infinity };
-  private timer: NodeJS.Timeout | undefined;
-  private closed = false;
-  private running: Promise<void>;
+  private readonly loop = new BackgroundLoop({ round: () => this.poll(), ref: false });
   private readonly lowListeners = new Set<() => void>();
   private readonly exhaustedListeners = new Set<() => void>();
   private readonly regainedListeners = new Set<() => void>();
 
   constructor(private readonly deps: SpaceGuardDeps) {
-    this.running = deps.minimumFreeBytes > 0 ? this.poll() : Promise.resolve();
+    if (deps.minimumFreeBytes > 0) this.loop.wake();
   }
 
   /** Whether the member accepts writes. */
@@ -67,13 +65,11 @@ export class SpaceGuard {
   }
 
   /** Stops polling. Idempotent. */
-  async close(): Promise<void> {
-    this.closed = true;
-    clearTimeout(this.timer);
-    await this.running;
+  close(): Promise<void> {
+    return this.loop.stop();
   }
 
-  private async poll(): Promise<void> {
+  private async poll(): Promise<number> {
     const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
       this.space = await read(directory);
@@ -84,10 +80,7 @@ export class SpaceGuard {
       // An unreadable directory causes its own errors elsewhere, so this is no reason to reject writes.
       logger.error({ event: 'free-space-unknown', directory, error });
     }
-    if (this.closed) return;
-    this.timer = setTimeout(() => {
-      this.running = this.poll();
-    }, this.deps.intervalMs ?? POLL_INTERVAL_MS).unref();
+    return this.deps.intervalMs ?? POLL_INTERVAL_MS;
   }
 
   private enter(next: SpaceState): void {

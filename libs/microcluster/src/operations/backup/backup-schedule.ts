@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
@@ -77,20 +78,18 @@ export class BackupSchedule {
   }
 
   /** Resolves after `signal` has aborted and a backup in progress has been cleaned up. Never rejects. */
-  async run(signal: AbortSignal): Promise<void> {
-    let delayMs = 0;
-    while (await elapses(Math.min(delayMs, MAX_TIMER_MS), signal)) {
-      try {
-        delayMs = this.deps.isOpen()
-          ? await withTimeout('The backup', ATTEMPT_TIMEOUT_MS, signal, (limited) =>
-              this.takeIfDue(limited),
-            )
-          : Math.min(OPEN_POLL_MS, this.retryMs);
-      } catch (error) {
-        if (!signal.aborted) this.failed(error);
-        delayMs = this.retryMs;
-      }
-    }
+  run(signal: AbortSignal): Promise<void> {
+    return new BackgroundLoop({
+      round: async () => {
+        if (!this.deps.isOpen()) return Math.min(OPEN_POLL_MS, this.retryMs);
+        const attempt = (limited: AbortSignal) => this.takeIfDue(limited);
+        const delayMs = await withTimeout('The backup', ATTEMPT_TIMEOUT_MS, signal, attempt);
+        return Math.min(delayMs, MAX_TIMER_MS);
+      },
+      retryDelayMs: this.retryMs,
+      onError: (error) => this.failed(error),
+      ref: false,
+    }).run(signal, 0);
   }
 
   /** @returns milliseconds until the next check */
@@ -207,15 +206,4 @@ async function withTimeout<T>(
   } finally {
     clearTimeout(timer);
   }
-}
-
-/** Resolves with `false` if `signal` aborts first. */
-async function elapses(delayMs: number, signal: AbortSignal): Promise<boolean> {
-  let timer: NodeJS.Timeout | undefined;
-  const delay = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, delayMs).unref();
-  });
-  await untilAbort(delay, signal);
-  clearTimeout(timer);
-  return !signal.aborted;
 }

@@ -1,7 +1,7 @@
 /** Polls the cluster's state from this member, and reports what has changed since the previous poll. */
 import { performance } from 'node:perf_hooks';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { RoundLoop } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
 import { decideEvents, type ClusterView, type ObservedRow } from './decide-events.js';
@@ -37,7 +37,7 @@ export interface ObserverDeps {
  * so an older result cannot follow a newer one.
  */
 export class ClusterObserver {
-  private readonly loop = new RoundLoop({
+  private readonly loop = new BackgroundLoop({
     round: (signal) => this.pollOnce(signal),
     // A failed poll is not an event. The next poll catches up.
     onError: (error) => this.deps.logger.debug?.({ event: 'cluster-not-observed', error }),

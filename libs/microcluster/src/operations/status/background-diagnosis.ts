@@ -1,5 +1,5 @@
 /** Diagnoses the cluster while no client asks, so that a problem's start time does not depend on an open console. */
-import { RoundLoop } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import {
   Inject,
@@ -25,7 +25,7 @@ const REST_FACTOR = 10;
 /** Does nothing without a management server. */
 @Injectable()
 export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutdown {
-  private readonly loop = new RoundLoop({ round: () => this.run() });
+  private readonly loop = new BackgroundLoop({ round: () => this.run() });
   private isDueSoon = false;
   /** From `performance.now()`. */
   private restsUntil = 0;

@@ -1,20 +1,20 @@
 /** The loop never runs two rounds at a time, and none after a stop. */
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { timeLimit } from '../time-limit.js';
-import { eventually } from './app.fixture.js';
-import { RoundLoop, type Round } from './round-loop.js';
+import { timeLimit } from './time-limit.js';
+import { eventually } from './app/app.fixture.js';
+import { BackgroundLoop, type BackgroundLoopOptions } from './background-loop.js';
 
 const aborted = (signal: AbortSignal): Promise<number> =>
   new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(new Error('interrupted')), { once: true });
   });
 
-describe('a round loop', () => {
+describe('a background loop', () => {
   it('repeats rounds, and reports a failed round and continues', async () => {
     let rounds = 0;
     const errors: unknown[] = [];
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: async () => {
         rounds += 1;
         if (rounds === 2) throw new Error('round 2');
@@ -33,7 +33,7 @@ describe('a round loop', () => {
 
   it('schedules no further round if a round returns Infinity', async () => {
     let rounds = 0;
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: async () => {
         rounds += 1;
         return Infinity;
@@ -51,7 +51,7 @@ describe('a round loop', () => {
   it('runs one more round if it is woken during a round', async () => {
     let rounds = 0;
     let finish = (): void => undefined;
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: async () => {
         rounds += 1;
         if (rounds === 1) await new Promise<void>((resolve) => (finish = resolve));
@@ -71,7 +71,7 @@ describe('a round loop', () => {
   it('interrupts the current round on a pause, and resumes when all pauses have ended', async () => {
     let rounds = 0;
     const errors: unknown[] = [];
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: (signal) => {
         rounds += 1;
         return rounds === 1 ? aborted(signal) : Promise.resolve(60_000);
@@ -95,7 +95,7 @@ describe('a round loop', () => {
   it('waits for the current round on stop, and starts no other', async () => {
     let rounds = 0;
     let isDone = false;
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: async (signal) => {
         rounds += 1;
         await aborted(signal).catch(() => undefined);
@@ -116,11 +116,11 @@ describe('a round loop', () => {
 
 describe('a scheduled round loop', () => {
   /** A loop on a fake clock that records when each round starts. */
-  function scheduled(round: Round = () => undefined) {
+  function scheduled(round: BackgroundLoopOptions['round'] = () => undefined) {
     vi.useFakeTimers({ now: 0 });
     onTestFinished(() => void vi.useRealTimers());
     const starts: number[] = [];
-    const loop = new RoundLoop({
+    const loop = new BackgroundLoop({
       round: (signal) => {
         starts.push(Date.now());
         return round(signal);
@@ -169,5 +169,64 @@ describe('a scheduled round loop', () => {
     await loop.stop(reason);
     loop.schedule({ intervalMs: 10 });
     expect([seen, vi.getTimerCount()]).toEqual([reason, 0]);
+  });
+});
+
+describe('a loop that runs until a signal aborts', () => {
+  function running(options: BackgroundLoopOptions, firstDelayMs?: number) {
+    vi.useFakeTimers({ now: 0 });
+    onTestFinished(() => void vi.useRealTimers());
+    const starts: number[] = [];
+    const stop = new AbortController();
+    const loop = new BackgroundLoop({
+      ...options,
+      round: (signal) => {
+        starts.push(Date.now());
+        return options.round(signal);
+      },
+    });
+    return { loop, starts, stop, ended: loop.run(stop.signal, firstDelayMs) };
+  }
+
+  it('waits for the first delay, and leaves no timer or listener', async () => {
+    const { starts, stop, ended } = running({ round: async () => 10 }, 5);
+    await vi.advanceTimersByTimeAsync(30);
+    stop.abort();
+    await ended;
+    expect(starts).toEqual([5, 15, 25]);
+    expect([vi.getTimerCount(), getEventListeners(stop.signal, 'abort')]).toEqual([0, []]);
+  });
+
+  it('backs off in spite of wakes, and starts over after a success', async () => {
+    const { loop, starts } = running({
+      round: async () => (Date.now() === 60 ? 100 : Promise.reject(new Error('failed'))),
+      backoff: { firstMs: 10, maxMs: 30 },
+      onError: () => undefined,
+    });
+    await vi.advanceTimersByTimeAsync(5);
+    loop.wake();
+    await vi.advanceTimersByTimeAsync(170);
+    expect(starts).toEqual([0, 10, 30, 60, 160, 170]);
+  });
+
+  it('coalesces the wakes of one turn', async () => {
+    const { loop, starts } = running({ round: () => undefined, coalesce: true });
+    await loop.settled();
+    loop.wake();
+    loop.wake();
+    expect(starts).toHaveLength(1);
+    await vi.advanceTimersByTimeAsync(10);
+    expect(starts).toHaveLength(2);
+  });
+
+  it('keeps the first delayed wake, and drops it if a round begins earlier', async () => {
+    const { loop, starts } = running({ round: () => undefined });
+    loop.wakeAfter(10);
+    loop.wakeAfter(5);
+    await vi.advanceTimersByTimeAsync(20);
+    loop.wakeAfter(10);
+    loop.wake();
+    await vi.advanceTimersByTimeAsync(20);
+    expect(starts).toEqual([0, 10, 20]);
   });
 });
