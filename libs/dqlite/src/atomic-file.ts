@@ -16,7 +16,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import path from 'node:path';
-import { isSystemError } from './errors/system-error.js';
+import { isSystemError } from './errors/thrown.js';
 import { currentDate } from './timers.js';
 
 /**

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { isSystemError } from './errors/system-error.js';
+import { isSystemError } from './errors/thrown.js';
 
 /** Below the ephemeral port range, so that an outgoing connection cannot take a port before the test uses it. */
 const FIRST_PORT = 10_000;

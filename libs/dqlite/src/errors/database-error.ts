@@ -1,5 +1,5 @@
 import { DqliteError, isDqliteError } from './dqlite-error.js';
-import { toError } from './to-error.js';
+import { toError } from './thrown.js';
 
 /** Finds the database error in a chain of causes. TypeORM and applications wrap it in their own errors. */
 export function databaseErrorOf(error: unknown): DqliteError | undefined {

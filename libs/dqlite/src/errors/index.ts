@@ -7,5 +7,5 @@ export {
   type RetryAdvice,
 } from './catalog.js';
 export { DqliteError, isDqliteError, type DqliteErrorDetails } from './dqlite-error.js';
-export { toError } from './to-error.js';
+export { errorMessage, ifExists, toError } from './thrown.js';
 export { databaseErrorOf, errorAfterCommit, errorAfterRollback } from './database-error.js';

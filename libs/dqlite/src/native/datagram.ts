@@ -1,6 +1,6 @@
 /** Sends to unix datagram sockets, which service managers listen on and Node's dgram module does not support. */
 import { closeSync, writeSync } from 'node:fs';
-import { isSystemError } from '../errors/system-error.js';
+import { isSystemError } from '../errors/thrown.js';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, pathSocketAddress } from './socket-address.js';
 

@@ -1,7 +1,7 @@
 /** An exclusive lock on a node's directory, released by the kernel when its holder dies. */
 import { closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorMessage } from '../errors/index.js';
 import { LINUX, libc } from './libc.js';
 
 /** Not `dqlite-lock`: libdqlite 1.16.5 and later lock that one themselves (dqlite-protocol.md, "Server versions"). */
@@ -29,7 +29,7 @@ export class DirectoryLock {
     try {
       fd = openSync(file, constants.O_RDWR | constants.O_CREAT, 0o600);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorMessage(cause);
       throw new DqliteError('STATE_FILES', { file, reason }, { cause });
     }
     if (c.flock(fd, LINUX.LOCK_EX_NB) !== 0) {

@@ -8,7 +8,7 @@
  */
 import { closeSync, fsyncSync, openSync, readdirSync, readSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorMessage } from '../errors/index.js';
 import { segmentsOf } from './raft-files.js';
 
 /** The size of the format field, which is zero until a preallocated segment is written to. */
@@ -42,7 +42,7 @@ export function undoInterruptedTruncation(directory: string): void {
   try {
     undo(directory);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = errorMessage(cause);
     throw new DqliteError('STATE_FILES', { file: directory, reason }, { cause });
   }
 }

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import type { LibraryHandle } from 'koffi';
 import { DqliteError } from '../errors/index.js';
-import { toError } from '../errors/to-error.js';
+import { toError } from '../errors/thrown.js';
 
 type Koffi = typeof import('koffi');
 

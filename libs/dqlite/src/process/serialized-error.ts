@@ -1,5 +1,10 @@
 /** Serializes errors for the IPC channel without losing their code. */
-import { DQLITE_ERRORS, isDqliteError, type DqliteErrorCode } from '../errors/index.js';
+import {
+  DQLITE_ERRORS,
+  type DqliteErrorCode,
+  errorMessage,
+  isDqliteError,
+} from '../errors/index.js';
 
 const BRAND = Symbol.for('@microcluster/dqlite/error');
 
@@ -10,7 +15,7 @@ export interface SerializedError {
 
 /** Converts an error to plain values. An error from outside this package gets the code `NODE_START_FAILED`. */
 export function serializeError(error: unknown): SerializedError {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   return { code: isDqliteError(error) ? error.code : 'NODE_START_FAILED', message };
 }
 

@@ -9,7 +9,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { connectToHost, recipientProtocols } from '../dialing/index.js';
-import { DqliteError, isDqliteError, toError } from '../errors/index.js';
+import { DqliteError, errorMessage, isDqliteError, toError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
 import { clearTimeout, setTimeout } from '../timers.js';
@@ -323,7 +323,7 @@ function certificateFrom(pem: string | undefined, address: string): X509Certific
 
 function lost(address: string, cause: unknown): DqliteError {
   if (cause instanceof DqliteError) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = errorMessage(cause);
   return new DqliteError('CONNECTION_LOST', { address, reason }, { cause });
 }
 

@@ -1,5 +1,5 @@
 /** Describes a failed connection attempt: what was unreachable, why, and what to do. */
-import { errorMessage } from '../errors/causes.js';
+import { errorMessage, stringProperty } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { explain, findSystemProblem } from '../errors/hints.js';
 import { PROBLEMS } from '../errors/problems.js';
@@ -24,7 +24,7 @@ export function describeConnectFailure(
   kind: keyof typeof ADVICE = 'member',
 ): MicroclusterClientError {
   const { operations, untrusted } = ADVICE[kind];
-  const isUntrusted = CERTIFICATE_ERROR.test(codeOf(cause));
+  const isUntrusted = CERTIFICATE_ERROR.test(stringProperty(cause, 'code') ?? '');
   const problem =
     operations.map((operation) => findSystemProblem(operation, cause)).find(Boolean) ??
     (isUntrusted ? untrusted : undefined);
@@ -33,9 +33,4 @@ export function describeConnectFailure(
     problem === undefined ? `${firstLine}; ${PROBLEMS.CONNECT_FAILED.hint}` : explain(problem);
   const code = isUntrusted ? 'UNTRUSTED' : 'UNREACHABLE';
   return MicroclusterClientError.local(code, `Cannot connect to ${label}: ${details}`, cause);
-}
-
-function codeOf(cause: unknown): string {
-  if (typeof cause !== 'object' || cause === null || !('code' in cause)) return '';
-  return typeof cause.code === 'string' ? cause.code : '';
 }

@@ -1,15 +1,7 @@
 /** Helpers for the message and the causes of an error. */
 import { inspect } from 'node:util';
 
-/** The message of any thrown value. */
-export function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
-/** Returns `thrown` if it is an `Error`, and otherwise wraps it in one. */
-export function toError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
-}
+export { errorMessage, toError } from '@microcluster/dqlite/internal/thrown';
 
 /** `error` and its causes, outermost first. */
 export function* causesOf(error: unknown): Generator<unknown, void> {
@@ -27,6 +19,13 @@ export function stackOf(error: unknown): string {
   return [...causesOf(error)]
     .map((cause) => (cause instanceof Error ? (cause.stack ?? cause.message) : inspect(cause)))
     .join('\ncaused by ');
+}
+
+/** A property of any thrown value, if it is a string. */
+export function stringProperty(error: unknown, name: string): string | undefined {
+  const value: unknown =
+    typeof error === 'object' && error !== null ? Reflect.get(error, name) : undefined;
+  return typeof value === 'string' ? value : undefined;
 }
 
 /** TypeORM's QueryFailedError keeps the driver's error in `driverError`. */

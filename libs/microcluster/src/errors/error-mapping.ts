@@ -2,7 +2,7 @@
 import { STATUS_CODES } from 'node:http';
 import { HttpException } from '@nestjs/common';
 import { MICROCLUSTER_ERRORS } from './catalog.js';
-import { causesOf, errorMessage } from './causes.js';
+import { causesOf, errorMessage, stringProperty } from './causes.js';
 import { isClientError } from './client-error.js';
 import { findReason } from './hints.js';
 import { isMicroclusterError } from './microcluster-error.js';
@@ -236,11 +236,6 @@ function textOf(error: unknown): string {
       : undefined;
   if (own instanceof Error) return own.message;
   return errorMessage(error);
-}
-
-function stringProperty(error: object, name: string): string | undefined {
-  const value: unknown = Reflect.get(error, name);
-  return typeof value === 'string' ? value : undefined;
 }
 
 function numberProperty(error: object, name: string): number | undefined {

@@ -1,5 +1,5 @@
 /** Looks up advice in the catalog of problems. The CLI loads this file, so keep its imports light. */
-import { causesOf, errorMessage, toError } from './causes.js';
+import { causesOf, errorMessage, stringProperty, toError } from './causes.js';
 import {
   PROBLEMS,
   REASONS,
@@ -90,10 +90,4 @@ export function withFileHint(error: unknown): Error {
     return new Error(`${failure.message}; ${explain(problem)}`, { cause: failure });
   }
   return failure;
-}
-
-function stringProperty(error: unknown, name: string): string | undefined {
-  const value: unknown =
-    typeof error === 'object' && error !== null ? Reflect.get(error, name) : undefined;
-  return typeof value === 'string' ? value : undefined;
 }

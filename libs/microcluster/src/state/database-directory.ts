@@ -4,7 +4,7 @@
  */
 import { lstat, mkdir, readdir, realpath, rename, symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { isSystemError } from '../errors/system-error.js';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { STATE_LAYOUT } from './layout.js';
 
 /** Entries that belong to the file system, or that {@link moveDatabaseInto} created. */

@@ -1,6 +1,6 @@
 /** Helpers that distinguish a missing file from a file that cannot be accessed. */
 import { access, lstat, readFile } from 'node:fs/promises';
-import { isSystemError } from '../errors/system-error.js';
+import { ifExists } from '@microcluster/dqlite/internal/thrown';
 import { decodeText, decodeWithoutLoss } from '../protocol/operator-input/decode-text.js';
 
 /**
@@ -9,23 +9,12 @@ import { decodeText, decodeWithoutLoss } from '../protocol/operator-input/decode
  * @throws a system error if that cannot be determined, for example without permission to search the directory
  */
 export async function isPresent(file: string): Promise<boolean> {
-  try {
-    await access(file);
-    return true;
-  } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return false;
-    throw error;
-  }
+  return (await ifExists(access(file).then(() => true))) ?? false;
 }
 
 /** Whether `file` is a symbolic link, even a dangling one. @throws the same errors as {@link isPresent} */
 export async function isLink(file: string): Promise<boolean> {
-  try {
-    return (await lstat(file)).isSymbolicLink();
-  } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return false;
-    throw error;
-  }
+  return (await ifExists(lstat(file)))?.isSymbolicLink() ?? false;
 }
 
 /**
@@ -34,7 +23,7 @@ export async function isLink(file: string): Promise<boolean> {
  * @throws a system error if it exists but cannot be read
  */
 export async function readIfPresent(file: string): Promise<string | undefined> {
-  const bytes = await readBytesIfPresent(file);
+  const bytes = await ifExists(readFile(file));
   return bytes && decodeText(bytes);
 }
 
@@ -48,15 +37,6 @@ export async function readWithoutLossIfPresent(
   file: string,
   subject: string = file,
 ): Promise<string | undefined> {
-  const bytes = await readBytesIfPresent(file);
+  const bytes = await ifExists(readFile(file));
   return bytes && decodeWithoutLoss(bytes, subject);
-}
-
-async function readBytesIfPresent(file: string): Promise<Buffer | undefined> {
-  try {
-    return await readFile(file);
-  } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return undefined;
-    throw error;
-  }
 }

@@ -1,7 +1,7 @@
 /** Repairs ownership after root has written to the state directory of a daemon that runs under another account. */
 import { lchown, readdir, stat, lstat } from 'node:fs/promises';
 import path from 'node:path';
-import { isSystemError } from '../errors/system-error.js';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { scopeOf, SHARED_SUBDIRECTORIES, type StateSubdirectory } from './layout.js';
 import { isDatabaseFile } from './database-directory.js';
 

@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { z } from 'zod';
-import { isSystemError } from '../errors/system-error.js';
 import { isPresent } from './file-presence.js';
 import { Journal } from './journal.js';
 import {

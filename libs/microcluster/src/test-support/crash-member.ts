@@ -1,9 +1,9 @@
 /** Simulates a power failure, as far as that is possible for a member that shares its process with others. */
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import type { INestApplicationContext } from '@nestjs/common';
 import { BusTransport } from '../cluster/bus/bus-transport.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { isSystemError } from '../errors/system-error.js';
 import { ListenerSet } from '../http/listeners/listener-set.js';
 
 /** The ID of the member's database process, or `undefined` if none is running. */

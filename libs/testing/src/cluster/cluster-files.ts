@@ -1,4 +1,5 @@
 /** The logs and state of a cluster's members. They are removed at the end, unless something has failed. */
+import { errorMessage } from '@microcluster/dqlite/internal/thrown';
 import { keepTemporaryDirectory, removeTemporaryDirectory } from '../temporary-directory.js';
 import type { ClusterMember } from './cluster-member.js';
 
@@ -28,7 +29,7 @@ export class ClusterFiles {
     const logs = this.members.map(
       (member) => `--- ${member.name} (${member.state})\n${member.logs(SHOWN_LINES)}`,
     );
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     return new TestClusterError(
       `${message}\n\nLogs and state of the members are in ${this.directory}\n${logs.join('\n')}`,
       { cause: error },

@@ -1,14 +1,13 @@
 /** The files that store a node's identity and its known members, in the directory that it shares with Raft. */
-import { rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
-import { DqliteError } from '../../errors/index.js';
+import { DqliteError, errorMessage, ifExists } from '../../errors/index.js';
 import { generateNodeId } from '../../native/index.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import type { NodeInfo } from '../../values.js';
 import { formatNode, formatNodes, parseNode, parseNodes } from './node-records.js';
 import { checkRaftFiles } from './raft-damage.js';
-import { readIfExists } from './read-if-exists.js';
 import { decideStart, type StartPlan } from './start-plan.js';
 
 /** Only the owner may read and write a node's files. */
@@ -46,7 +45,7 @@ export class NodeDirectory {
    */
   async prepareStart(address: string, servers: readonly string[]): Promise<StartPlan> {
     return this.#guard(async () => {
-      const interrupted = await readIfExists(this.#firstStart);
+      const interrupted = await ifExists(readFile(this.#firstStart, 'utf8'));
       if (interrupted !== undefined) {
         await this.#writeFirstFiles(parseNodes(interrupted, this.#firstStart));
       }
@@ -104,7 +103,9 @@ export class NodeDirectory {
 
   /** Whether a membership rewrite was started but not completed. */
   async isRecovering(): Promise<boolean> {
-    return this.#guard(async () => (await readIfExists(this.#recovering)) !== undefined);
+    return this.#guard(
+      async () => (await ifExists(readFile(this.#recovering, 'utf8'))) !== undefined,
+    );
   }
 
   /** Records that the membership rewrite has completed, or has changed nothing. */
@@ -133,7 +134,7 @@ export class NodeDirectory {
   /** The node's identity, or `undefined` before its first start. */
   async readInfo(): Promise<NodeInfo | undefined> {
     return this.#guard(async () => {
-      const text = await readIfExists(this.#info);
+      const text = await ifExists(readFile(this.#info, 'utf8'));
       return text === undefined ? undefined : parseNode(text, this.#info);
     });
   }
@@ -141,7 +142,7 @@ export class NodeDirectory {
   /** The last known member list, or `undefined` before the first start. */
   async readServers(): Promise<readonly NodeInfo[] | undefined> {
     return this.#guard(async () => {
-      const text = await readIfExists(this.#cluster);
+      const text = await ifExists(readFile(this.#cluster, 'utf8'));
       return text === undefined ? undefined : parseNodes(text, this.#cluster);
     });
   }
@@ -150,9 +151,9 @@ export class NodeDirectory {
     return {
       info: await this.readInfo(),
       servers: await this.readServers(),
-      joining: (await readIfExists(this.#join)) !== undefined,
+      joining: (await ifExists(readFile(this.#join, 'utf8'))) !== undefined,
       recovering: await this.isRecovering(),
-      removed: (await readIfExists(this.#removed)) !== undefined,
+      removed: (await ifExists(readFile(this.#removed, 'utf8'))) !== undefined,
       hasRaftFiles: (await listRaftFiles(this.path)).length > 0,
     };
   }
@@ -182,7 +183,7 @@ export class NodeDirectory {
       return await work();
     } catch (cause) {
       if (cause instanceof DqliteError) throw cause;
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorMessage(cause);
       throw new DqliteError('STATE_FILES', { file: this.path, reason }, { cause });
     }
   }

@@ -3,12 +3,12 @@
  * libdqlite starts a new log over the old one, and it sets aside a segment with a broken header. In both cases the node
  * would forget entries that it has acknowledged.
  */
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DqliteError } from '../../errors/index.js';
+import { DqliteError, ifExists } from '../../errors/index.js';
 import { CORRUPTION_ADVICE } from '../../native/index.js';
 import { unfinishedTruncation } from '../../native/interrupted-truncation.js';
 import { listRaftFiles, segmentsOf, snapshotsOf } from '../../native/raft-files.js';
-import { readBytesIfExists } from './read-if-exists.js';
 import { readSegment, SEGMENT_FORMAT } from '../../native/segment.js';
 
 const METADATA_FILES = ['metadata1', 'metadata2'] as const;
@@ -37,7 +37,7 @@ export async function checkRaftFiles(directory: string): Promise<void> {
   for (const segment of segmentsOf(names)) {
     if (segment.kind !== 'closed' || segment.name === unfinished) continue;
     const file = join(directory, segment.name);
-    const content = await readBytesIfExists(file);
+    const content = await ifExists(readFile(file));
     // An exiting process from an earlier start may have deleted the file in the meantime.
     if (content === undefined || hasNewerFormat(content)) continue;
     const expected = segment.last - segment.first + 1n;
@@ -57,7 +57,7 @@ async function checkMetadata(directory: string): Promise<boolean> {
   let isComplete = false;
   for (const name of METADATA_FILES) {
     const file = join(directory, name);
-    const content = await readBytesIfExists(file);
+    const content = await ifExists(readFile(file));
     if (content === undefined || content.length < METADATA_BYTES) continue;
     const [format, version] = [content.readBigUInt64LE(0), content.readBigUInt64LE(8)];
     if (format === 0n || format > MAX_FORMAT || version === 0n) {
@@ -73,7 +73,7 @@ async function hasEntries(directory: string, names: readonly string[]): Promise<
   if (snapshotsOf(names).length > 0) return true;
   for (const segment of segmentsOf(names)) {
     if (segment.kind === 'closed') return true;
-    const content = await readBytesIfExists(join(directory, segment.name));
+    const content = await ifExists(readFile(join(directory, segment.name)));
     if (content !== undefined && readSegment(content).entries > 0) return true;
   }
   return false;

@@ -2,16 +2,15 @@
  * Copies the data of the recovered node, whose membership was rewritten, to another surviving node. Every step is
  * crash-safe.
  */
-import { cp, mkdir, open, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
-import { DqliteError } from '../../errors/index.js';
+import { DqliteError, ifExists } from '../../errors/index.js';
 import { DirectoryLock } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import { formatNodes, NODE_FILE_MODE, NodeDirectory, parseNodes } from '../files/index.js';
-import { readIfExists } from '../files/read-if-exists.js';
 import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
 import { findSelf } from './membership-rewrite.js';
 
@@ -77,7 +76,7 @@ export async function resumeAdoption(directory: string): Promise<void> {
 async function finishAdoption(directory: string): Promise<void> {
   const staging = join(directory, STAGING);
   const plan = join(staging, COMPLETE);
-  const text = await readIfExists(plan);
+  const text = await ifExists(readFile(plan, 'utf8'));
   if (text !== undefined) {
     const members = parseNodes(text, plan);
     if (!existsSync(join(staging, CLEARED))) {

@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { DqliteError, errorMessage, isDqliteError } from '../../errors/index.js';
 import {
   encodeHandshake,
   FrameDecoder,
@@ -194,7 +194,7 @@ export class Channel {
 
   #toFatalError(error: unknown): Error {
     if (error instanceof DqliteError) return error;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     if (error instanceof MalformedMessage) {
       return new DqliteError('PROTOCOL', { address: this.address, reason }, { cause: error });
     }

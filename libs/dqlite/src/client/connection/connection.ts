@@ -1,6 +1,6 @@
 /** A connection to one node. It serves cluster requests, and SQL once a database is open. */
 import { performance } from 'node:perf_hooks';
-import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { DqliteError, errorMessage, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
 import {
@@ -77,7 +77,7 @@ export class DqliteConnection {
     } catch (error) {
       if (deadline.isOver || timeout.signal.aborted) throw deadline.error(what);
       if (isDqliteError(error)) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       throw new DqliteError('CONNECTION_LOST', { address, reason }, { cause: error });
     } finally {
       timeout.dispose();

@@ -1,10 +1,10 @@
 /** Reads the cluster's shared secret. No error contains any of the file's content. */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { errorMessage } from '../../errors/causes.js';
 import { withFileHint } from '../../errors/hints.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { MAX_SECRETS } from '../../protocol/formation.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';

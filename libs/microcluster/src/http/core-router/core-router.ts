@@ -1,11 +1,11 @@
 /** Finds the endpoint of a Core API request, checks access, and runs the handler. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { Logger } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { DEFECT_TEXT, describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { respondWithReport, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';

@@ -1,9 +1,9 @@
 /** Parses a listen address, and checks that it is free before a listener opens on it. */
 import { connect, createServer, type ListenOptions, type NetConnectOpts } from 'node:net';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { errorMessage } from '../../errors/causes.js';
 import { explain, findSystemProblem } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { Address, DEFAULT_PORT } from '../../protocol/address.js';
 
 /** The connection timeout of a probe, in milliseconds. A local address responds immediately. */

@@ -1,10 +1,10 @@
 /** Ensures that no daemon is using a state directory, and that none can start during an offline operation. */
 import { connect } from 'node:net';
 import path from 'node:path';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { restoreOwnership } from '../../state/restore-ownership.js';
 import { acquireStateLock, type StateLock } from '../../state/state-lock.js';
 

@@ -8,7 +8,7 @@ import {
   writeFileAtomic,
 } from '@microcluster/dqlite/internal/atomic-file';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
-import { isSystemError } from '../../errors/system-error.js';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { packDatabase } from './archives.js';
 import { formatMembers, nodeOf } from './member-records.js';

@@ -6,10 +6,10 @@ import { createPrivateKey } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { z } from 'zod';
 import { hintFor } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import {
   certificateBlocks,

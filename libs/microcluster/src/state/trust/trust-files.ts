@@ -2,10 +2,10 @@
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { z } from 'zod';
 import { toError } from '../../errors/causes.js';
-import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { Journal } from '../journal.js';
 import { fileNameOf, STATE_LAYOUT } from '../layout.js';

@@ -2,6 +2,7 @@
  * The entry point of a member's process. It runs the application that the first message names, until the test or the
  * watchdog ends it.
  */
+import { errorMessage } from '@microcluster/dqlite/internal/thrown';
 import type { INestApplication } from '@nestjs/common';
 import { ClusterState } from '@microcluster/nest';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -41,7 +42,7 @@ async function start({ plan, application: named, daemon, routes }: Start): Promi
     send({ type: 'started' });
   } catch (error) {
     logger.error('the application could not be started', error);
-    send({ type: 'failed', reason: error instanceof Error ? error.message : String(error) });
+    send({ type: 'failed', reason: errorMessage(error) });
   }
 }
 

@@ -1,4 +1,5 @@
 /** A member in a separate process, which can really be killed and paused. */
+import { errorMessage } from '@microcluster/dqlite/internal/thrown';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '@microcluster/nest/client';
 import type { ClusterMember, MemberState } from '../cluster-member.js';
@@ -59,7 +60,7 @@ export class ProcessMember implements ClusterMember {
       await started.started;
     } catch (cause) {
       await this.kill();
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorMessage(cause);
       throw new Error(`Member ${this.name} could not be started: ${reason}`, { cause });
     }
   }

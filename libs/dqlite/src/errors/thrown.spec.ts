@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { isSystemError } from './system-error.js';
+import { isSystemError } from './thrown.js';
 
 it('identifies an error by its code', async () => {
   const error = await readFile('/nonexistent/file').catch((reason: unknown) => reason);
