@@ -1,5 +1,6 @@
 /** `microctl doctor`: compares the state of all members, and prints each problem with the command that repairs it. */
 import type { Diagnosis, Finding } from '@microcluster/nest/client';
+import { pluralize } from '../output/pluralize.js';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
@@ -127,8 +128,4 @@ async function print(
 /** The printed form of a finding. `fixable` says whether `--fix` repairs it. */
 function withoutFix({ fix, ...finding }: Finding<unknown>): unknown {
   return { ...finding, fixable: fix !== undefined };
-}
-
-function pluralize(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -7,6 +7,7 @@ import {
 import { visible } from '@microcluster/nest/operator-input';
 import { appOf } from '../connection.js';
 import { InterruptedError } from '../errors.js';
+import { pluralize } from '../output/pluralize.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -31,7 +32,7 @@ export async function importDatabase(
     app.importDatabase(file, { ...options, replace, exclude }),
   );
   for (const note of notes) settings.terminal.err(`${visible(note)}\n`);
-  settings.terminal.out(`Imported ${count(rows, 'row')} into ${count(tables, 'table')}\n`);
+  settings.terminal.out(`Imported ${pluralize(rows, 'row')} into ${pluralize(tables, 'table')}\n`);
 }
 
 /** Streams a script to the daemon, and prints a summary instead of each result. */
@@ -46,10 +47,10 @@ export async function importScript(
   const { out, err } = settings.terminal;
   if (discarded > 0) {
     err(
-      `Warning: the rows returned by ${count(discarded, 'statement')} are not shown for a script of this size\n`,
+      `Warning: the rows returned by ${pluralize(discarded, 'statement')} are not shown for a script of this size\n`,
     );
   }
-  out(`Ran ${count(statements, 'statement')}, ${count(rows, 'row')} affected\n`);
+  out(`Ran ${pluralize(statements, 'statement')}, ${pluralize(rows, 'row')} affected\n`);
 }
 
 /** An import has no default timeout. An explicit `--timeout` aborts the signal. */
@@ -74,8 +75,4 @@ async function runImport<T>(
     if (signal.aborted) throw new InterruptedError(error);
     throw isClientError(error) && error.status === 404 ? new ImportUnsupportedError(error) : error;
   }
-}
-
-function count(amount: number, noun: string): string {
-  return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }

@@ -1,7 +1,7 @@
 /** API tokens and download tickets (protocol.md, "Credentials"). */
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { ApiTokens } from '../auth/credentials/api-tokens.js';
 import { auditable, bearerToken } from '../auth/credentials/formats.js';
@@ -67,7 +67,7 @@ export class ApiTokensEndpoints {
     if (auditable(name) !== name) {
       const reason =
         "Pass the token's name, not the token; find it with `microctl api-tokens list`";
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     return this.tokens.revoke(name);
   }
@@ -83,7 +83,7 @@ export class ApiTokensEndpoints {
     const token = bearerToken(headers.authorization);
     if (token === undefined && actor.kind !== 'application') {
       const reason = 'Tickets are for clients of the management server; request the path directly';
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     return { ticket: this.tickets.issue(actor, token, path) };
   }

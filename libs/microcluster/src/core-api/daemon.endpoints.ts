@@ -1,7 +1,7 @@
 /** The configuration of this member: `/core/1.0/daemon/servers` and `/core/1.0/daemon/config` (protocol.md, "Configuration"). */
 import { Injectable } from '@nestjs/common';
 import { DaemonConfiguration } from '../cluster/member/daemon-configuration.js';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest } from '../errors/microcluster-error.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
@@ -111,7 +111,5 @@ function booleanParameter(query: URLSearchParams, name: string): boolean {
   const given = query.get(name) ?? 'false';
   if (given === 'true' || given === '1') return true;
   if (given === 'false' || given === '0') return false;
-  throw new MicroclusterError('BAD_REQUEST', {
-    reason: `The parameter ${name} must be true or false, not ${quoted(given)}`,
-  });
+  throw badRequest(`The parameter ${name} must be true or false, not ${quoted(given)}`);
 }

@@ -2,7 +2,7 @@
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
-import { isMicroclusterError, MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest, isMicroclusterError } from '../errors/microcluster-error.js';
 import type { Actor } from '../http/authorization/actor.js';
 import { Authorizer } from '../http/authorization/authorizer.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
@@ -101,10 +101,9 @@ export class SessionsEndpoints {
   async logOut(request: CoreRequest): Promise<SessionRevocation> {
     const session = this.sessionOf(request);
     if (session === undefined) {
-      throw new MicroclusterError('BAD_REQUEST', {
-        reason:
-          'Only a session from a login link can log out; revoke an API token with `microctl api-tokens revoke`',
-      });
+      throw badRequest(
+        'Only a session from a login link can log out; revoke an API token with `microctl api-tokens revoke`',
+      );
     }
     const { id, expires_at } = session;
     request.audit({ target: id });

@@ -5,7 +5,7 @@ import type { Peers } from '../cluster/peers/peers.js';
 import type { CoreTables } from '../cluster/records/core-tables.js';
 import { errorMessage } from '../errors/causes.js';
 import { isClientError } from '../errors/client-error.js';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { EndpointMethod } from '../http/core-router/core-route.js';
 import { Address } from '../protocol/address.js';
 import type { MemberIdentity } from '../state/member-identity.js';
@@ -104,12 +104,10 @@ export class TargetProxy {
       row = await records.read(({ members }) => members.byName(target));
     } catch (cause) {
       const reason = errorMessage(cause);
-      throw new MicroclusterError('BAD_REQUEST', { reason: `${lookup}: ${reason}` }, { cause });
+      throw badRequest(`${lookup}: ${reason}`, { cause });
     }
     if (row === undefined) {
-      throw new MicroclusterError('BAD_REQUEST', {
-        reason: `${lookup}: CoreClusterMember not found`,
-      });
+      throw badRequest(`${lookup}: CoreClusterMember not found`);
     }
     return row.address;
   }

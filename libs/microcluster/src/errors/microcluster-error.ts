@@ -70,3 +70,8 @@ export function isMicroclusterError<C extends MicroclusterErrorCode>(
   }
   return codes.length === 0 || codes.some((code) => code === error.code);
 }
+
+/** The error for invalid input, which a client receives with status 400. */
+export function badRequest(reason: string, options?: ErrorOptions): MicroclusterError {
+  return new MicroclusterError('BAD_REQUEST', { reason }, options);
+}

@@ -1,7 +1,7 @@
 /** The `microctl` commands of libraries. They run in the daemon, so the stock `microctl` needs no plugins. */
 import { Injectable } from '@nestjs/common';
 import { ConfigurationError } from '../errors/expected-failure.js';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { RequestAuthorization } from '../http/core-router/core-route.js';
 import {
   commandGroupsSchema,
@@ -86,7 +86,7 @@ export class ExtensionCommands {
     const required = parameters.filter((parameter) => parameter.startsWith('<'));
     if (call.args.length < required.length || call.args.length > parameters.length) {
       const reason = `Wrong number of arguments; use: ${group} ${command.usage}`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     const result = await command.call(call);
     if (typeof result === 'string') return { message: result };

@@ -1,7 +1,7 @@
 /** Detects files that an operator supplied for the next start under a name that the daemon would ignore. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest } from '../errors/microcluster-error.js';
 import { originalName } from '../protocol/operator-input/original-name.js';
 import { STATE_LAYOUT } from './layout.js';
 
@@ -30,6 +30,6 @@ export async function rejectMisnamedFiles(stateDir: string): Promise<void> {
     const reason =
       `The daemon would ignore ${path.join(stateDir, file)} because of its name; rename it to ${intended[0]}, or ` +
       'remove it';
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
 }

@@ -2,7 +2,7 @@
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
 import { restoreOwnership } from './restore-ownership.js';
@@ -39,7 +39,7 @@ export class StateDirectory {
     if (socketBytes > MAX_SOCKET_PATH_BYTES) {
       const excess = socketBytes - MAX_SOCKET_PATH_BYTES;
       const reason = `The path of the state directory ${root} is ${excess} bytes too long for a Unix socket; choose a shorter path`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     await createDirectory(root, STATE_DIRECTORY_MODE);
     await rejectInsecurePaths(root, controlGroup);

@@ -1,7 +1,7 @@
 /** Keeps the bus's connections in step with the trust store. It opens none until this member first sends a message. */
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { EventLogger } from '../../errors/log-events.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreUpgrade } from '../../http/core-router/core-upgrades.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
@@ -141,5 +141,5 @@ export class BusTransport implements OnApplicationShutdown {
 /** The error for any request to the bus's path other than a member's WebSocket. */
 export function notABusConnection(): MicroclusterError {
   const reason = 'This endpoint accepts only WebSocket connections from other members';
-  return new MicroclusterError('BAD_REQUEST', { reason });
+  return badRequest(reason);
 }

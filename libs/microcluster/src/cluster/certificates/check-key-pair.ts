@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
@@ -30,9 +30,9 @@ export function checkKeyPair(
   wire: WireKeyPair,
   requirements: KeyPairRequirements,
 ): KeyPair {
-  if (isNoPem(wire.cert)) badRequest('Certificate must be base64 encoded PEM certificate');
-  if (isNoPem(wire.key)) badRequest('Private key must be base64 encoded PEM key');
-  if (wire.ca !== '' && isNoPem(wire.ca)) badRequest('CA must be base64 encoded PEM key');
+  if (isNoPem(wire.cert)) throw badRequest('Certificate must be base64 encoded PEM certificate');
+  if (isNoPem(wire.key)) throw badRequest('Private key must be base64 encoded PEM key');
+  if (wire.ca !== '' && isNoPem(wire.ca)) throw badRequest('CA must be base64 encoded PEM key');
   const pair: KeyPair = {
     certificate: wire.cert,
     privateKey: wire.key,
@@ -40,10 +40,10 @@ export function checkKeyPair(
   };
   const fault =
     keyPairProblem(pair) ?? caFault(pair) ?? useFault(pair) ?? nameFault(pair, requirements);
-  if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
+  if (fault !== undefined) throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   if (!isWithinValidity(pair.certificate, requirements.now)) {
     const { validFrom, validTo } = new X509Certificate(pair.certificate);
-    badRequest(
+    throw badRequest(
       `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the local ` +
         `time is ${requirements.now.toISOString()}`,
     );
@@ -64,7 +64,7 @@ export async function checkNewKeyPair(
 ): Promise<KeyPair> {
   const pair = checkKeyPair(name, wire, requirements);
   const fault = await checkHandshake(pair, role);
-  if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
+  if (fault !== undefined) throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   return pair;
 }
 
@@ -107,8 +107,4 @@ function nameFault({ certificate }: KeyPair, { names }: KeyPairRequirements): st
   return alternativeNamesOf(new X509Certificate(certificate)) === ''
     ? 'the certificate has no alternative name; add a DNS name or an IP address'
     : undefined;
-}
-
-function badRequest(reason: string): never {
-  throw new MicroclusterError('BAD_REQUEST', { reason });
 }

@@ -2,7 +2,7 @@
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
@@ -103,9 +103,9 @@ export class IdentityRotation {
     const requirements = { names: 'dns', now: currentDate() } as const;
     const pair = await checkNewKeyPair('server', wire, requirements, 'client');
     if (!dnsNamesOf(pair.certificate).includes(name)) {
-      throw new MicroclusterError('BAD_REQUEST', {
-        reason: `The certificate has no DNS name "${name}", the name of this member; add it to the alternative names`,
-      });
+      throw badRequest(
+        `The certificate has no DNS name "${name}", the name of this member; add it to the alternative names`,
+      );
     }
     const fault = sharedKeyFault(pair.certificate, [
       ...sharedKeysOf(
@@ -116,7 +116,7 @@ export class IdentityRotation {
     ]);
     if (fault !== undefined) {
       const reason = `The certificate cannot be used for "${name}": ${fault}`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     return pair;
   }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { channelBindingOf } from '../../protocol/formation.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { SignedFormat } from '../../state/certificates/signed-claims.js';
@@ -112,7 +112,5 @@ export class KeyProofs {
 function bindingOf(socket: Duplex): string {
   if (socket instanceof TLSSocket && !socket.destroyed)
     return channelBindingOf(socket).toString('hex');
-  throw new MicroclusterError('BAD_REQUEST', {
-    reason: 'A key proof needs an open TLS connection',
-  });
+  throw badRequest('A key proof needs an open TLS connection');
 }

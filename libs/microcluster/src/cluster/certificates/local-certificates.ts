@@ -2,7 +2,7 @@
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { EventLogger } from '../../errors/log-events.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
@@ -64,7 +64,7 @@ export class LocalCertificates implements OnApplicationShutdown {
    * @throws MicroclusterError with the messages of protocol.md, "Certificates"
    */
   async check(name: string, wire: WireKeyPair): Promise<KeyPair> {
-    if (/[/\\]|\.\./.test(name)) badRequest('Certificate name cannot be a path');
+    if (/[/\\]|\.\./.test(name)) throw badRequest('Certificate name cannot be a path');
     const isOurs = name === 'cluster' || name === 'server';
     if (name === 'server' && this.deps.isMember()) {
       throw new MicroclusterError('FAILED', {
@@ -76,7 +76,7 @@ export class LocalCertificates implements OnApplicationShutdown {
       name !== MANAGEMENT_CERTIFICATE &&
       this.deps.declared.additionalNamed(name) === undefined
     ) {
-      badRequest(`No matching additional server found for "${name}"`);
+      throw badRequest(`No matching additional server found for "${name}"`);
     }
     const requirements = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
     return checkNewKeyPair(name, wire, requirements, name === 'server' ? 'client' : 'server');
@@ -93,7 +93,7 @@ export class LocalCertificates implements OnApplicationShutdown {
     const { identity, trust } = this.deps;
     const self = { name: identity.name, certificate: identity.server.certificate };
     const fault = sharedKeyFault(pair.certificate, memberKeysOf([self, ...trust.list()]));
-    if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
+    if (fault !== undefined) throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   }
 
   /**
@@ -102,7 +102,8 @@ export class LocalCertificates implements OnApplicationShutdown {
    * @throws MicroclusterError `BAD_REQUEST` unless `name` is `cluster`, and the errors of {@link successorOf}
    */
   async successor(name: string): Promise<WireKeyPair> {
-    if (name !== 'cluster') badRequest(`The new certificate of "${name}" and its key are missing`);
+    if (name !== 'cluster')
+      throw badRequest(`The new certificate of "${name}" and its key are missing`);
     return wireOf(await successorOf(this.deps.identity.cluster.certificate));
   }
 
@@ -308,8 +309,4 @@ function splitAt(
   const place = certificates.findIndex((certificate) => isSameCertificate(certificate, one));
   if (place === -1) return { earlier: certificates, later: [] };
   return { earlier: certificates.slice(0, place), later: certificates.slice(place + 1) };
-}
-
-function badRequest(reason: string): never {
-  throw new MicroclusterError('BAD_REQUEST', { reason });
 }

@@ -1,6 +1,6 @@
 /** Generates the next cluster certificate for operators who have no CA. */
 import { X509Certificate } from 'node:crypto';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 
@@ -16,7 +16,7 @@ export async function successorOf(certificate: string): Promise<KeyPair> {
   if (present.issuer !== present.subject || !present.verify(present.publicKey)) {
     const reason =
       'The cluster certificate was signed by a CA; have the CA sign a new certificate with a new key, and pass both';
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
   const [commonName, ...alternatives] = dnsNamesOf(certificate);
   return generateKeyPair({ ...(commonName !== undefined && { commonName }), alternatives });

@@ -1,7 +1,7 @@
 /** Decides whether to accept a heartbeat, and the trust store's new content (protocol.md, "Heartbeats"). */
 import { trustedOf, type MemberRow } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
@@ -108,7 +108,5 @@ export function heartbeatError(reason: RejectionReason): MicroclusterError {
 }
 
 function badList(reason: string): MicroclusterError {
-  return new MicroclusterError('BAD_REQUEST', {
-    reason: `The heartbeat's list of members cannot replace the trust store: ${reason}`,
-  });
+  return badRequest(`The heartbeat's list of members cannot replace the trust store: ${reason}`);
 }

@@ -1,6 +1,6 @@
 /** Lets a joining member confirm that its advertised address leads to it. */
 import { performance, sleep } from '@microcluster/dqlite/internal/timers';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { coreListenAddress } from '../../settings/member-addresses.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Daemon } from '../member/daemon.js';
@@ -40,9 +40,8 @@ export async function confirmReachable(
     if (members.find(({ name }) => name === self.name)?.status !== 'UNREACHABLE') return;
     await sleep(RETRY_MS, { signal });
   }
-  throw new MicroclusterError('BAD_REQUEST', {
-    reason:
-      `"${peer.name}" cannot reach this member at ${self.address}, although it listens on ${listenAddress}; check ` +
+  throw badRequest(
+    `"${peer.name}" cannot reach this member at ${self.address}, although it listens on ${listenAddress}; check ` +
       'the address, its DNS record or port forwarding, and the firewall',
-  });
+  );
 }

@@ -5,7 +5,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { hintFor } from '../../errors/hints.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Address, hasHostName } from '../../protocol/address.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -87,7 +87,7 @@ export async function requireResolvable(
   } catch (cause) {
     signal.throwIfAborted();
     const reason = `The host name "${host}" cannot be resolved on ${memberName} (${errorMessage(cause)}); ${hintFor('HOST_NAME_UNKNOWN')}`;
-    throw new MicroclusterError('BAD_REQUEST', { reason }, { cause });
+    throw badRequest(reason, { cause });
   }
 }
 

@@ -1,6 +1,6 @@
 /** The entry point for bootstrap, join and admission on this member. */
 import { requireReplication } from '../../database/engine/open-runtime.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
@@ -49,9 +49,7 @@ export class Membership {
       });
     }
     if (!control.bootstrap && control.join_token === '') {
-      throw new MicroclusterError('BAD_REQUEST', {
-        reason: 'Invalid options - expected either a join token or the bootstrap flag',
-      });
+      throw badRequest('Invalid options - expected either a join token or the bootstrap flag');
     }
     const request = {
       name: parseMemberName(control.name),
@@ -87,9 +85,9 @@ export class Membership {
     const configured = await resolveOwnAddress(setting, { recorded: address, others: [] }, args);
     // The member would move to the configured address at its next start.
     if (configured !== address) {
-      throw new MicroclusterError('BAD_REQUEST', {
-        reason: `The daemon is configured with the address ${configured}, not ${address}; use that address, or change the daemon's setting`,
-      });
+      throw badRequest(
+        `The daemon is configured with the address ${configured}, not ${address}; use that address, or change the daemon's setting`,
+      );
     }
     // Behind NAT, the name may resolve only on the other machines.
     if (listenAddress === undefined) await requireResolvable(address, name, signal);

@@ -1,6 +1,6 @@
 /** Reads, validates, atomically changes and announces this member's configuration (protocol.md, "Configuration"). */
 import { errorMessage } from '../../errors/causes.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { checkServerConfigs } from '../../http/servers/check-server-configs.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { storedConfigs, visibleConfigs } from '../../http/servers/listener-plan.js';
@@ -125,9 +125,9 @@ export class DaemonConfiguration {
     ] as const) {
       const wanted = change[key];
       if (wanted !== undefined && wanted !== '' && wanted !== identity[key]) {
-        throw new MicroclusterError('BAD_REQUEST', {
-          reason: `${label} is immutable: it is "${identity[key]}", not "${wanted}"; to change it, ${remedy}`,
-        });
+        throw badRequest(
+          `${label} is immutable: it is "${identity[key]}", not "${wanted}"; to change it, ${remedy}`,
+        );
       }
     }
   }

@@ -1,5 +1,5 @@
 /** Builds a database from its records, in the caller's transaction. */
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import type { CallOptions, AnyConnection } from '../sql/any-connection.js';
 import { foldName, quoteName } from '../sql/sql-literals.js';
 import { splitStatements } from '../sql/sql-splitter.js';
@@ -159,7 +159,7 @@ async function create(
   // `isWanted` saw only the names in the record, so verify that the statement created exactly that object.
   if (!isOne || !(await isPresent(connection, object, options))) {
     const reason = `The statement for the ${type} "${name}" does not create that object`;
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Runs the statements of `POST /core/internal/sql` (protocol.md, "SQL"). */
 import { classify } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import type { SqlBatch, SqlResult } from '../../protocol/schemas.js';
 import { formatTime } from '../../protocol/time.js';
 import {
@@ -199,13 +199,7 @@ function failed(statement: SqlStatement, cause: unknown, which: string): Error {
     cause instanceof Error &&
     'code' in cause &&
     (cause.code === 'SQL' || cause.code === 'BAD_REQUEST');
-  return isMistake
-    ? new MicroclusterError('BAD_REQUEST', { reason }, { cause })
-    : new Error(reason, { cause });
-}
-
-function badRequest(reason: string): MicroclusterError {
-  return new MicroclusterError('BAD_REQUEST', { reason });
+  return isMistake ? badRequest(reason, { cause }) : new Error(reason, { cause });
 }
 
 /**

@@ -2,7 +2,7 @@
 import { isDqliteError } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import type { SqlPreview, StatementPreview, ValuePreview } from '../../protocol/sql-preview.js';
 import type { AnyConnection, CallOptions, ConnectionSource } from './any-connection.js';
 import { withBatch, type SqlBatchOptions } from './sql-batch.js';
@@ -76,7 +76,7 @@ export async function previewSqlBatch(
 /** Keeps only SQLite's own message of an error in a statement. */
 function rethrowPlainly(cause: unknown): never {
   if (!isDqliteError(cause, 'SQL') || cause.serverMessage === undefined) throw cause;
-  throw new MicroclusterError('BAD_REQUEST', { reason: cause.serverMessage }, { cause });
+  throw badRequest(cause.serverMessage, { cause });
 }
 
 function rowLimit(columns: readonly string[]): number {

@@ -1,7 +1,7 @@
 /** Passes the actor of a request with `?target=` to the target, which checks its scopes and records its name. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { ACTOR_KINDS, type Actor } from './actor.js';
 
 /** Only a member is believed. Its value is percent-encoded JSON. */
@@ -49,6 +49,6 @@ export function forwardedCaller(headers: IncomingHttpHeaders): Caller | undefine
     return { actor, source };
   } catch (cause) {
     const reason = `The header ${ACTOR_HEADER} is malformed`;
-    throw new MicroclusterError('BAD_REQUEST', { reason }, { cause });
+    throw badRequest(reason, { cause });
   }
 }

@@ -1,5 +1,5 @@
 /** Parses the query parameters of Core API requests. */
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 
 /** @throws MicroclusterError 400 if the parameter is present, but not an integer from 1 to `max` */
 export function integerParameter(
@@ -10,7 +10,5 @@ export function integerParameter(
   const text = query.get(name);
   if (text === null) return undefined;
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
-  throw new MicroclusterError('BAD_REQUEST', {
-    reason: `The parameter ${name} must be an integer from 1 to ${max}`,
-  });
+  throw badRequest(`The parameter ${name} must be an integer from 1 to ${max}`);
 }

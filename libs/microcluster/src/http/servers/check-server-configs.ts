@@ -1,5 +1,5 @@
 /** Validates requested listen addresses before anything is changed (protocol.md, "Configuration"). */
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
 import type { DeclaredServers } from './declared-servers.js';
 
@@ -15,13 +15,9 @@ export function checkServerConfigs(
   const taken = new Set([coreAddress]);
   for (const [name, { address }] of Object.entries(requested)) {
     if (declared.additionalNamed(name) === undefined) {
-      reject(`No matching additional listener found for "${name}"`);
+      throw badRequest(`No matching additional listener found for "${name}"`);
     }
-    if (taken.has(address)) reject(`Address "${address}" is already in use`);
+    if (taken.has(address)) throw badRequest(`Address "${address}" is already in use`);
     taken.add(address);
   }
-}
-
-function reject(reason: string): never {
-  throw new MicroclusterError('BAD_REQUEST', { reason });
 }

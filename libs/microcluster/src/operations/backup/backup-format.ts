@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { storedFeatureSchema } from '../../database/tables/features-table.js';
 import { errorMessage } from '../../errors/causes.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 
 /** A backup's metadata. */
 export const headerSchema = z.object({
@@ -39,5 +39,5 @@ export function invalidBackupError(source: string, cause: unknown): Microcluster
   if (cause instanceof MicroclusterError) return cause;
   const detail = errorMessage(cause);
   const reason = `${source} is not a valid backup: ${detail}; use another one`;
-  return new MicroclusterError('BAD_REQUEST', { reason }, { cause });
+  return badRequest(reason, { cause });
 }

@@ -13,7 +13,7 @@ import { isMoveCommitted, moveToDqlite } from '../../database/engine/move-to-dql
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { openStandaloneNode } from '../../database/engine/standalone-node.js';
 import { EMBEDDED_FILE, requireEmbeddedFile } from '../../database/engine/sqlite-runtime.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
 import { isDatabaseFile } from '../../state/database-directory.js';
 import { withScratchDirectory } from '../../state/wipe.js';
@@ -45,7 +45,7 @@ export async function takeOfflineBackup(
   const config = await readDaemonConfigFile(path.join(stateDir, 'daemon.yaml'));
   if (config === undefined) {
     const reason = `No member's database in "${stateDir}": check the path, or run microctl init first`;
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
   return withOfflineLock(stateDir, async () => {
     await completeInterrupted(stateDir);

@@ -1,7 +1,7 @@
 /** The first step of the daemon's startup: completes an interrupted recovery, and loads a pending recovery archive. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
 import {
   APPLIED_RECOVERY_ARCHIVE,
@@ -51,7 +51,7 @@ export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promis
     const reason =
       `The state directory ${stateDir} contains ${RECOVERY_ARCHIVE} but no member database to replace; remove ` +
       'the archive';
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
   const { plan } = await prepareLoad(stateDir, currentDate());
   await runSteps(loadSteps(stateDir, plan));

@@ -1,5 +1,5 @@
 /** Validates an edited member list for a recovery (protocol.md, "Recovery"). */
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { parseMemberAddress } from '../../protocol/member-address.js';
 import type { DqliteMember, RecoveredMember } from './member-records.js';
@@ -16,10 +16,10 @@ export function checkEdit(
   current: readonly DqliteMember[],
   edited: readonly DqliteMember[],
 ): RecoveredMember[] {
-  if (edited.length !== current.length) throw invalidEdit('members cannot be added or removed');
+  if (edited.length !== current.length) throw badRequest('members cannot be added or removed');
   const identified = edited.map((member) => ({ ...member, id: knownId(current, member) }));
   if (new Set(identified.map(({ id }) => id)).size < edited.length) {
-    throw invalidEdit('members cannot be added or removed');
+    throw badRequest('members cannot be added or removed');
   }
   const seen = new Set<string>();
   const members = identified.map((member): RecoveredMember => {
@@ -27,12 +27,12 @@ export function checkEdit(
     // An unchanged address is exempt from the stricter rules for new ones, so that it cannot block the recovery.
     const parse = isKept ? Address.parse : parseMemberAddress;
     const address = parse(member.address).toString();
-    if (seen.has(address)) throw invalidEdit(`Duplicate address "${member.address}"`);
+    if (seen.has(address)) throw badRequest(`Duplicate address "${member.address}"`);
     seen.add(address);
     return { ...member, address, role: checkedRole(member.role) };
   });
   if (!members.some(({ role }) => role === 'voter')) {
-    throw invalidEdit('At least one voter is required');
+    throw badRequest('At least one voter is required');
   }
   return members;
 }
@@ -44,7 +44,7 @@ export function checkEdit(
 function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): bigint {
   const ids = current.filter((member) => member.name === name).map((member) => member.id);
   const known = ids.includes(id) ? id : ids.find((candidate) => Number(candidate) === Number(id));
-  if (known === undefined) throw invalidEdit(`ID or name changed for member ${name}`);
+  if (known === undefined) throw badRequest(`ID or name changed for member ${name}`);
   return known;
 }
 
@@ -52,9 +52,5 @@ function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): 
 export function checkedRole(given: string): RecoveredMember['role'] {
   const role = given.toLowerCase();
   if (role === 'voter' || role === 'stand-by' || role === 'spare') return role;
-  throw invalidEdit(`invalid dqlite role "${given}"`);
-}
-
-function invalidEdit(reason: string): MicroclusterError {
-  return new MicroclusterError('BAD_REQUEST', { reason });
+  throw badRequest(`invalid dqlite role "${given}"`);
 }

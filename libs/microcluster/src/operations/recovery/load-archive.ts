@@ -1,7 +1,7 @@
 /** Loads a stopped member's recovery archive on demand, instead of at the daemon's next start. */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { rejectMisnamedFiles } from '../../state/misnamed-files.js';
 import { completeInterrupted } from './at-start.js';
 import { loadSteps, prepareLoad, type LoadOptions } from './load.js';
@@ -48,7 +48,7 @@ export async function loadRecoveryArchive(
     if (waiting === 'none') {
       if (completed !== undefined) return { status: 'resumed' };
       const reason = `${path.join(stateDir, RECOVERY_ARCHIVE)} does not exist. Copy it from the member on which you ran microctl cluster edit.`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     const { plan, backup, discarded } = await prepareLoad(stateDir, currentDate(), options);
     await runSteps(loadSteps(stateDir, plan));

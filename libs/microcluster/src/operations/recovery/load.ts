@@ -5,7 +5,7 @@ import path from 'node:path';
 import { removeFileDurably, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { DirectoryLock, NodeDirectory } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { moveDatabaseInto } from '../../state/database-directory.js';
@@ -75,14 +75,14 @@ async function unpackForLoad(
       const reason =
         'Missing local cluster member in incoming recovery.yaml; remove ' +
         `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     const known = await new NodeDirectory(path.join(stateDir, 'database')).readServers();
     if (known !== undefined && !isSameCluster(known, members, local.id)) {
       const reason =
         `${RECOVERY_ARCHIVE} is from another cluster, because it lists none of this member's peers; remove ` +
         `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
-      throw new MicroclusterError('BAD_REQUEST', { reason });
+      throw badRequest(reason);
     }
     const newer = await findNewerData(stateDir, staging);
     if (newer !== undefined && !discardNewerData) throw newerDataError(stateDir, local.name, newer);

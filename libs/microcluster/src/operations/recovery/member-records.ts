@@ -3,7 +3,7 @@ import type { NodeInfo } from '@microcluster/dqlite';
 import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest } from '../../errors/microcluster-error.js';
 import { yamlFault } from '../../protocol/operator-input/yaml-fault.js';
 
 /** A member of the Raft configuration, with its name from the trust store. */
@@ -69,7 +69,7 @@ export function parseMembers(text: string, source: string): DqliteMember[] {
   try {
     content = parseYaml(text, { intAsBigInt: true });
   } catch (cause) {
-    throw badRequest(`${source} is not YAML: ${shortened(yamlFault(cause, text))}`, cause);
+    throw badRequest(`${source} is not YAML: ${shortened(yamlFault(cause, text))}`, { cause });
   }
   const result = memberList.safeParse(content);
   if (result.success) {
@@ -80,7 +80,7 @@ export function parseMembers(text: string, source: string): DqliteMember[] {
     issue === undefined || issue.path.length === 0 ? '' : ` (member ${issuePath(issue)})`;
   throw badRequest(
     `${source} is not a valid member list: ${shortened(issue?.message ?? '')}${where}`,
-    result.error,
+    { cause: result.error },
   );
 }
 
@@ -103,8 +103,4 @@ function issuePath({ path }: { readonly path: readonly PropertyKey[] }): string 
 
 function shortened(detail: string): string {
   return detail.length <= MAX_DETAIL_LENGTH ? detail : `${detail.slice(0, MAX_DETAIL_LENGTH)}...`;
-}
-
-function badRequest(reason: string, cause: unknown): MicroclusterError {
-  return new MicroclusterError('BAD_REQUEST', { reason }, { cause });
 }

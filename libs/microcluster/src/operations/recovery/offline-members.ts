@@ -4,7 +4,7 @@ import path from 'node:path';
 import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { readIfPresent } from '../../state/file-presence.js';
@@ -45,7 +45,7 @@ async function readRaftConfiguration(stateDir: string, file: string): Promise<st
   });
   if (text !== undefined) return text;
   const reason = `No member's database in "${stateDir}": check the path, or run microctl init first`;
-  throw new MicroclusterError('BAD_REQUEST', { reason });
+  throw badRequest(reason);
 }
 
 async function readNames(directory: string): Promise<z.output<typeof trusted>[]> {

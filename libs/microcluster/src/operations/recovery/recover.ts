@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';
 import { backUpDatabase } from './archives.js';
 import { completeInterrupted, stepsOf } from './at-start.js';
@@ -102,7 +102,7 @@ async function resolveLostMembers(
       member === undefined
         ? `There is no member "${name}"; the members are ${members.map((candidate) => candidate.name).join(', ')}`
         : `"${name}" is the local member, whose data the cluster will keep; list only the members that are lost`;
-    throw new MicroclusterError('BAD_REQUEST', { reason });
+    throw badRequest(reason);
   }
   return Promise.all(
     names.map(async (name) => ({ name, certificate: await generateLostMemberCertificate(name) })),

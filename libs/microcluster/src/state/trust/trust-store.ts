@@ -1,7 +1,7 @@
 /** The trusted members: an in-memory index over one file per member (protocol.md, "Trust store"). */
 import path from 'node:path';
 import type { EventLogger, WarningEvent } from '../../errors/log-events.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { fingerprintOf } from '../certificates/inspect.js';
 import { SerialQueue } from '../../async/serial-queue.js';
@@ -337,8 +337,4 @@ function sameFiles(
 
 function conflict(reason: string): MicroclusterError {
   return new MicroclusterError('CONFLICT', { reason });
-}
-
-function badRequest(reason: string): MicroclusterError {
-  return new MicroclusterError('BAD_REQUEST', { reason });
 }

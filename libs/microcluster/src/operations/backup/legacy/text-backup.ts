@@ -7,7 +7,7 @@ import { pipeline, Readable, type Transform } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
 import { SEQUENCES, type ContentsRecord } from '../../../database/copy/contents.js';
-import { MicroclusterError } from '../../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../../errors/microcluster-error.js';
 import {
   endSchema,
   headerSchema,
@@ -158,7 +158,7 @@ async function* decompressed(
 /** The error for a SQL dump or a compressed backup. Such a file is not corrupt, so it needs different advice. */
 function notABackupError(source: string): MicroclusterError {
   const reason = `${source} is not a backup, or is a compressed one; decompress it, or use another file`;
-  return new MicroclusterError('BAD_REQUEST', { reason });
+  return badRequest(reason);
 }
 
 /** Yields each line including its newline. */
