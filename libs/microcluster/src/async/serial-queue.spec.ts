@@ -11,11 +11,11 @@ it('runs tasks in order, even after one fails', async () => {
     throw new Error('the disk is full');
   });
   const second = queue.run(async () => ended.push('second'));
-  expect(queue.isIdle).toBe(false);
+  expect(queue.size).toBeGreaterThan(0);
 
   await expect(first).rejects.toThrow('the disk is full');
   await second;
 
   expect(ended).toEqual(['first', 'second']);
-  expect(queue.isIdle).toBe(true);
+  expect(queue.size).toBe(0);
 });

@@ -1,21 +1,31 @@
 /** Runs asynchronous tasks one at a time, in the order of submission. */
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 
 export class SerialQueue {
-  private last: Promise<unknown> = Promise.resolve();
+  private last: Promise<void> = Promise.resolve();
   private unfinished = 0;
 
-  /** Whether no task is running or queued. */
-  get isIdle(): boolean {
-    return this.unfinished === 0;
+  /** The number of running and queued tasks. */
+  get size(): number {
+    return this.unfinished;
   }
 
-  /** Runs `change` after all earlier tasks have settled, even if they rejected. */
-  run<T>(change: () => Promise<T>): Promise<T> {
+  /**
+   * Runs `task` after all earlier tasks have settled, even if they rejected.
+   *
+   * @param signal rejects the wait immediately with its reason, but does not abort a task that has started
+   */
+  run<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const turn = this.last;
     this.unfinished += 1;
-    const result = this.last.then(change).finally(() => {
-      this.unfinished -= 1;
-    });
-    this.last = result.catch(() => undefined);
+    const result = (signal === undefined ? turn : untilAbort(turn, signal))
+      .then(() => {
+        signal?.throwIfAborted();
+        return task();
+      })
+      .finally(() => (this.unfinished -= 1));
+    // A task that leaves early must not let its successor overtake the tasks ahead of both.
+    this.last = Promise.allSettled([turn, result]).then(() => undefined);
     return result;
   }
 }

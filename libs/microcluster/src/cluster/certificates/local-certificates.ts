@@ -155,7 +155,7 @@ export class LocalCertificates implements OnApplicationShutdown {
    */
   async forgetPrevious(presentedByAll: string): Promise<void> {
     const { state, identity, logger } = this.deps;
-    if (!this.queue.isIdle || fingerprintOf(identity.cluster.certificate) !== presentedByAll)
+    if (this.queue.size > 0 || fingerprintOf(identity.cluster.certificate) !== presentedByAll)
       return;
     await this.queue.run(async () => {
       await storePreviousCertificates(state.path, []);
