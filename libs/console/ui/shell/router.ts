@@ -15,10 +15,6 @@ export function href(...segments: readonly string[]): string {
   return `#/${segments.map((segment) => encodeURIComponent(segment)).join('/')}`;
 }
 
-export function navigate(...segments: readonly string[]): void {
-  location.hash = href(...segments);
-}
-
 /** Also removes a login code from the address bar. */
 function readLocation(): readonly string[] {
   const code = new URLSearchParams(location.hash.slice(1)).get('code');

@@ -8,7 +8,8 @@ import { isInvalidValueError } from '../errors/invalid-value-error.js';
 import { SAMPLE_CERTIFICATE } from './certificate.fixture.js';
 import { faultOf } from './fault-of.fixture.js';
 import { parseJson, stringifyJson } from './json.js';
-import { encodeBody, parseBody } from './parse-body.js';
+import { parseBody } from './parse-body.fixture.js';
+import { encodeBody } from './parse-body.js';
 import * as events from './cluster-events.js';
 import * as schemas from './schemas.js';
 

@@ -1,7 +1,7 @@
 /** Validates external data with a schema, and reports all problems in one readable message. */
 import { z } from 'zod';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
-import { parseJson, stringifyJson } from './json.js';
+import { stringifyJson } from './json.js';
 import { visible } from './operator-input/typed-word.js';
 
 /** The maximum number of problems in one error message. */
@@ -28,19 +28,6 @@ export function parseValue<Schema extends z.ZodType>(
   const rest = issues.length > MAX_FAULTS ? `; and ${issues.length - MAX_FAULTS} more` : '';
   // Some problems already end with a period.
   throw new InvalidValueError(`Invalid ${what}: ${listed}${rest}`.replace(/\.?$/, '.'));
-}
-
-/**
- * Parses JSON text with a schema.
- *
- * @throws InvalidValueError as {@link parseValue} does
- */
-export function parseBody<Schema extends z.ZodType>(
-  schema: Schema,
-  text: string,
-  what: string,
-): z.output<Schema> {
-  return parseValue(schema, parseJson(text), what);
 }
 
 /** The JSON value that goes over the wire, with `bigint` where a number would lose precision. */

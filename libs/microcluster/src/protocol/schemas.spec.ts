@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
 import { SAMPLE_CERTIFICATE } from './certificate.fixture.js';
 import { faultOf } from './fault-of.fixture.js';
-import { encodeBody, parseBody, parseValue } from './parse-body.js';
+import { parseBody } from './parse-body.fixture.js';
+import { encodeBody, parseValue } from './parse-body.js';
 import { zeroTime } from './time.js';
 import * as schemas from './schemas.js';
 

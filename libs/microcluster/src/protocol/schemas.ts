@@ -175,7 +175,6 @@ export type HeartbeatInfo = z.output<typeof heartbeatInfoSchema>;
 
 /** Where an additional server listens. */
 export const serverConfigSchema = goObject({ address: addressSchema });
-export type ServerConfig = z.output<typeof serverConfigSchema>;
 
 /** Request and response body of `daemon/servers`: the configurations by server name. */
 export const serverConfigsSchema = z.record(z.string(), serverConfigSchema, {
@@ -226,7 +225,6 @@ export type SqlDump = z.output<typeof sqlDumpSchema>;
 
 /** Body of `POST /core/internal/sql`. */
 export const sqlQuerySchema = goObject({ query: textSchema });
-export type SqlQuery = z.output<typeof sqlQuerySchema>;
 
 /** The result of one statement. Cells are numbers (`bigint` beyond 2^53), strings, booleans or null. */
 export const sqlResultSchema = goObject({

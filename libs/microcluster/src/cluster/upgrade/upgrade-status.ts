@@ -25,8 +25,6 @@ export interface SchemaStatus {
 export interface UpgradeStatus {
   /** The application comes first. */
   readonly schemas: readonly SchemaStatus[];
-  /** The members that do not know the compatibility record. */
-  readonly legacyMembers: readonly string[];
   readonly earlierReleases?: readonly EarlierRelease[];
   /** Why this member's release needs the waiting upgrade. */
   readonly waitingReason?: string | undefined;
@@ -56,6 +54,5 @@ export function upgradeStatus(lists: MigrationLists, state: SchemaState): Upgrad
       })),
     };
   });
-  const legacy = members.filter(({ compatibility }) => compatibility === undefined);
-  return { schemas, legacyMembers: legacy.map(({ name }) => name) };
+  return { schemas };
 }

@@ -157,12 +157,3 @@ export const METRICS = {
     ['member'],
   ),
 } as const satisfies Record<string, MetricDefinition>;
-
-/** The catalog as a Markdown table, as it appears in the manual. */
-export function metricsTable(): string {
-  const rows = Object.values<MetricDefinition>(METRICS).map(
-    ({ name, type, labels, help }) =>
-      `| \`${name}\` | ${type} | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help}. |`,
-  );
-  return ['| Name | Type | Labels | Meaning |', '| --- | --- | --- | --- |', ...rows].join('\n');
-}

@@ -11,7 +11,7 @@ import { freeAddress } from '@microcluster/dqlite/free-address';
 import { metricsRoute } from '../../core-api/metrics.endpoints.js';
 import { CoreApi, ServeUnix } from '../../http/access/decorators.js';
 import { TestApplication } from '../../module/application.fixture.js';
-import { METRICS, metricsTable } from './metric-catalog.js';
+import { METRICS } from './metric-catalog.js';
 import { Metrics } from './metrics.js';
 
 @CoreApi()
@@ -178,7 +178,10 @@ describe('the metrics reference in the manual', () => {
     const rows = (await readFile(page, 'utf8'))
       .split('\n')
       .filter((line) => line.startsWith('| `microcluster_'));
-    const wanted = metricsTable().split('\n').slice(2);
+    const wanted = Object.values(METRICS).map(
+      ({ name, type, labels, help }) =>
+        `| \`${name}\` | ${type} | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help}. |`,
+    );
     expect(rows.map(cells)).toEqual(wanted.map(cells));
   });
 
