@@ -11,7 +11,7 @@ const printer = ts.createPrinter({ removeComments: true });
 
 /** Returns the reports by path. Reads the declaration files of the last build. */
 export async function apiReports(root) {
-  const entries = (await Promise.all(PACKAGES.map((name) => entriesOf(root, name)))).flat();
+  const entries = await entryPoints(root);
   const program = ts.createProgram(
     entries.map(({ types }) => types),
     {
@@ -26,12 +26,18 @@ export async function apiReports(root) {
   return Object.fromEntries(entries.map((entry) => [entry.report, describe(program, entry, root)]));
 }
 
+/** The entry points outside `internal`, each with its import specifier, declaration file and report. */
+export async function entryPoints(root) {
+  return (await Promise.all(PACKAGES.map((name) => entriesOf(root, name)))).flat();
+}
+
 async function entriesOf(root, name) {
   const folder = join(root, 'libs', name);
-  const { exports } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
-  return Object.entries(exports)
+  const manifest = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
+  return Object.entries(manifest.exports)
     .filter(([entry, { types }]) => types !== undefined && !entry.startsWith('./internal'))
     .map(([entry, { types }]) => ({
+      specifier: join(manifest.name, entry),
       types: resolve(folder, types),
       report: `libs/${name}/api/${entry === '.' ? 'index' : entry.slice(2)}.txt`,
     }));

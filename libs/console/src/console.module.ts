@@ -10,6 +10,13 @@ import { HistoryRecorder } from './history/history-recorder.js';
 import { HistoryRoutes } from './history/history.routes.js';
 import { PagesModule } from './pages/pages.module.js';
 
+/**
+ * Adds the web console to an application that imports `MicroclusterModule`.
+ *
+ * @example
+ * \@Module({ imports: [ConsoleModule.forRoot({ address: ':8444' })] })
+ * export class AdminModule {}
+ */
 @RunsOnWitness()
 @Module({})
 export class ConsoleModule {

@@ -61,7 +61,13 @@ export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Er
   }
 }
 
-/** Whether `error` comes from any copy of this package and, if `codes` are given, has one of them. */
+/**
+ * Whether `error` comes from any copy of this package and, if `codes` are given, has one of them.
+ *
+ * @example
+ * const isViolation =
+ *   error instanceof QueryFailedError && isDqliteError(error.driverError, 'CONSTRAINT');
+ */
 export function isDqliteError<C extends DqliteErrorCode>(
   error: unknown,
   ...codes: readonly C[]

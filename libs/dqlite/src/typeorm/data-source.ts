@@ -72,9 +72,11 @@ const CONNECTION_OPTIONS = ['type', 'database', 'driver', 'poolSize', 'extra', '
  * throws a `DqliteError` with the code `INCOMPATIBLE_DEPENDENCY`.
  *
  * @example
- * const dataSource = new DqliteDataSource({ engine: new DqliteEngine({ client }), entities: [Item] });
- * await dataSource.buildMetadatasEarly(); // Repositories can be created from here on.
- * await dataSource.initialize();
+ * constructor(private readonly database: DqliteDataSource) {}
+ *
+ * count() {
+ *   return this.database.withOptions({ consistency: 'local' }, () => this.database.manager.count(Note));
+ * }
  */
 export class DqliteDataSource extends SqliteDataSource {
   private readonly sharedOptions: Omit<DqliteDataSourceOptions, 'engine'>;

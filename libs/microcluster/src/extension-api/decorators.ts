@@ -223,7 +223,15 @@ export function DoctorCheck(
   return declare({ kind: 'doctor', name });
 }
 
-/** Runs the method for `readyz` while the database is open. The member is not ready if the method throws. */
+/**
+ * Runs the method for `readyz` while the database is open. The member is not ready if the method throws.
+ *
+ * @example
+ * \@ReadinessCheck('volume')
+ * async requireVolume() {
+ *   await access('/mnt/volume');
+ * }
+ */
 export function ReadinessCheck(
   name: string,
 ): ExtensionDecorator<(context: CheckContext) => MaybePromise<void>> {

@@ -45,13 +45,16 @@ export interface DaemonArgsAsync extends StaticDaemonArgs {
  * Turns a Nest application into a member of a highly available cluster.
  *
  * @example
- * \@Module({ imports: [MicroclusterModule.forRoot({ stateDir: '/var/lib/itemsd', version: '1.0.0' })] })
+ * \@Module({
+ *   imports: [MicroclusterModule.forRoot({ version: '1.0.0', entities: [Note], migrations: [CreateNotes] })],
+ * })
  * export class AppModule {}
  */
 @Module({})
 export class MicroclusterModule {
   /**
-   * @param args the options of the daemon
+   * Configures the daemon. Import it once, in the root module.
+   *
    * @throws TypeError that lists every invalid option
    */
   static forRoot(args: DaemonArgs): DynamicModule {

@@ -19,7 +19,7 @@ const cache = { expand: new WeakMap(), contract: new WeakMap() };
  * the others keep serving, and any member can be rolled back afterwards.
  *
  * @example
- * migrations: [CreateNotes, expand(AddDueDate)]
+ * MicroclusterModule.forRoot({ version: '1.1.0', migrations: [CreateNotes, expand(AddDueDate)] });
  */
 export function expand<T extends ExternalUpdate>(migration: T): T;
 /**
@@ -37,7 +37,7 @@ export function expand(subject: ExternalUpdate | string): ExternalUpdate | strin
  * this release. The previous release cannot start afterwards.
  *
  * @example
- * migrations: [CreateNotes, contract(DropLegacyFlag)]
+ * MicroclusterModule.forRoot({ version: '1.2.0', migrations: [CreateNotes, contract(DropLegacyFlag)] });
  */
 export function contract<T extends ExternalUpdate>(migration: T): T {
   return mark('contract', migration);

@@ -101,6 +101,7 @@ export const LONG_RUN_MS = 60_000;
  * \@Reconcile(Device, { resyncMs: 600_000 })
  * async flash({ key, signal }: ReconcileRequest<Device>) {
  *   const device = await this.devices.findOneBy(key);
+ *   if (device) await installFirmware(device, signal);
  * }
  */
 export function Reconcile<T extends ObjectLiteral>(
@@ -137,9 +138,9 @@ export function ExternalKeys<T extends ObjectLiteral>(
  * Calls the method on every member, at startup and after changes, until it succeeds. The tables need `watchTable()`.
  *
  * @example
- * \@OnChange([Device, Route], { minIntervalMs: 2_000 })
+ * \@OnChange(Device, { minIntervalMs: 2_000 })
  * async render() {
- *   await writeFile('hosts', format(await this.devices.find()));
+ *   await writeFile('devices.json', JSON.stringify(await this.devices.find()));
  * }
  */
 export function OnChange(

@@ -42,7 +42,7 @@ const newlyWatched = new WeakMap<SqlExecutor, Set<string>>();
  * the same table replaces the options.
  *
  * @example
- * migrations: [CreateDevices, expand(watchTable('devices', { columns: ['firmware'] }))]
+ * const migrations = [CreateDevices, expand(watchTable('devices', { columns: ['firmware'] }))];
  */
 export function watchTable(table: string, options: WatchTableOptions = {}): SchemaUpdate {
   const name = parse(nameSchema(200), table, 'table name in watchTable()');

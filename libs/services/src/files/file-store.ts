@@ -31,6 +31,8 @@ export interface StoredFile extends FileInfo {
 }
 
 /**
+ * Keeps files in the replicated database. Import `ClusterFilesModule` to inject it.
+ *
  * @example
  * await files.put('logos/acme.png', request.raw, { contentType: 'image/png' });
  * const logo = await files.get('logos/acme.png');

@@ -55,6 +55,8 @@ export interface LockInfo {
 }
 
 /**
+ * Runs a function while no other caller in the cluster holds the same lock. Import `ClusterLocksModule` to inject it.
+ *
  * @example
  * await locks.withLock('invoices', { waitMs: 5_000 }, (lock) =>
  *   dataSource.transaction(async (manager) => {

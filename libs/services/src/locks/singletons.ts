@@ -45,7 +45,7 @@ export const SINGLETONS = new MethodKind<Task['options'], HeldLock>(
  * @example
  * \@Singleton()
  * async poll({ signal }: HeldLock) {
- *   while (!signal.aborted) await this.readSensors(signal);
+ *   while (!signal.aborted) await readSensors(signal);
  * }
  */
 export function Singleton(options: SingletonOptions = {}): ContextDecorator<HeldLock> {

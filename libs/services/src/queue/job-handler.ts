@@ -73,7 +73,7 @@ export const JOB_HANDLERS = new MethodKind<HandlerSettings, RunningJob>(
  * @example
  * \@JobHandler('send-invoice', { concurrency: 4 })
  * async send({ data, signal }: Job<{ invoiceId: number }>) {
- *   await this.mailer.sendInvoice(data.invoiceId, signal);
+ *   await sendInvoice(data.invoiceId, signal);
  * }
  */
 export function JobHandler(

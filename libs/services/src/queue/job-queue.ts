@@ -43,6 +43,8 @@ const MAX_JOBS = 10_000;
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 
 /**
+ * Adds and manages the jobs that {@link JobHandler} methods process. Import `ClusterQueueModule` to inject it.
+ *
  * @example
  * await dataSource.transaction(async (manager) => {
  *   const invoice = await manager.save(draft);

@@ -44,11 +44,11 @@ export interface ClusterBusDeps {
 }
 
 /**
- * Delivers each message at most once, and in the order in which its sender emitted it. After a loss, the receiver gets
- * a message on the topic `gap`. Injectable anywhere in an application that imports `MicroclusterModule`.
+ * Sends messages between members. Inject it anywhere. It delivers each message at most once, and in the order in which
+ * its sender emitted it. After a loss, the receiver gets a message on the topic `gap`.
  *
  * @example
- * bus.on('prices.changed', () => this.prices.clear());
+ * bus.on('prices.changed', () => prices.clear());
  * bus.emit('prices.changed', { sku: 'A-1' });
  */
 export class ClusterBus {

@@ -53,6 +53,10 @@ export interface StatePaths {
  *
  * @example
  * constructor(private readonly cluster: ClusterState) {}
+ *
+ * async describe() {
+ *   return { member: this.cluster.name, isLeader: await this.cluster.isLeader() };
+ * }
  */
 export class ClusterState {
   constructor(private readonly deps: ClusterStateDeps) {}

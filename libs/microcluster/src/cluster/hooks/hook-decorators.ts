@@ -32,7 +32,15 @@ export const OnPostJoin = hookDecorator('postJoin');
 export const OnNewMember = hookDecorator('newMember');
 /** Runs each time the process starts. */
 export const OnStart = hookDecorator('start');
-/** Runs each time the database opens: after a bootstrap, a join or a restart. */
+/**
+ * Runs each time the database opens: after a bootstrap, a join or a restart.
+ *
+ * @example
+ * \@OnDatabaseOpen()
+ * async logDevices({ state }: HookContext) {
+ *   console.log(`${state.name} sees ${await this.devices.count()} devices`);
+ * }
+ */
 export const OnDatabaseOpen = hookDecorator('databaseOpen');
 /** Runs before the database closes: at shutdown, and after this member was removed. */
 export const OnDatabaseClose = hookDecorator('databaseClose');

@@ -23,7 +23,11 @@ import { Observable } from 'rxjs';
  * then to that of the option `typeorm`, and then to 5000.
  *
  * @example
- * @Get(':id') @Consistency('linearizable') find(@Param('id') id: string) { return this.items.findOneBy({ id }); }
+ * \@Get()
+ * \@Consistency('linearizable')
+ * list() {
+ *   return this.devices.find();
+ * }
  */
 export function Consistency(
   level: Level,

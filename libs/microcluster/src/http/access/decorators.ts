@@ -3,7 +3,14 @@ import { UseInterceptors, applyDecorators } from '@nestjs/common';
 import { addFlags, addPlacement, type AccessFlags } from './access-metadata.js';
 import { ProxyTargetInterceptor } from './proxy-target.interceptor.js';
 
-/** Serves the controller on the Core API listener, at the member's address. */
+/**
+ * Serves the controller on the Core API listener, at the member's address.
+ *
+ * @example
+ * \@CoreApi()
+ * \@Controller('1.0/hardware')
+ * export class HardwareController {}
+ */
 export function CoreApi(): ClassDecorator {
   return (target) => {
     addPlacement(target, { coreApi: true });
@@ -17,7 +24,15 @@ export function PreInit(): ClassDecorator {
   };
 }
 
-/** Also serves the controller on the local control socket, where every caller is trusted. */
+/**
+ * Also serves the controller on the local control socket, where every caller is trusted.
+ *
+ * @example
+ * \@CoreApi()
+ * \@ServeUnix()
+ * \@Controller('1.0/hardware')
+ * export class HardwareController {}
+ */
 export function ServeUnix(): ClassDecorator {
   return (target) => {
     addPlacement(target, { serveUnix: true });

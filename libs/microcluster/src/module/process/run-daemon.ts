@@ -88,12 +88,15 @@ export interface RunDaemonOptions {
 
 /**
  * Runs the application until a signal or `POST /core/control/shutdown` stops it, then exits with one of
- * {@link EXIT_STATUS}.
+ * {@link EXIT_STATUS}. Resolves once the application has started, and exits if the startup fails or is interrupted.
  *
- * Resolves once the application has started. If the startup fails or is interrupted, the process exits instead.
+ * If `NOTIFY_SOCKET` is set, it reports readiness, status and shutdown to the service manager, and serves its watchdog.
  *
- * If `NOTIFY_SOCKET` is set, it notifies the service manager of readiness, status and shutdown, and sends watchdog
- * keep-alives if the service manager expects them.
+ * @example
+ * void runDaemon(AppModule, {
+ *   flags: true,
+ *   configure: (app) => void app.setGlobalPrefix('api'),
+ * });
  */
 export async function runDaemon(module: Type, options: RunDaemonOptions = {}): Promise<void> {
   markDaemonProcess();

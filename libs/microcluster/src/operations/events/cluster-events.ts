@@ -39,7 +39,7 @@ export type ClusterEventListener<Type extends ClusterEventType> = (
  *
  * @example
  * constructor(events: ClusterEvents) {
- *   events.on('leader-changed', ({ to }) => this.logger.log(`${to} is the leader`));
+ *   events.on('leader-changed', ({ to }) => console.log(`${to} is the leader`));
  * }
  */
 export class ClusterEvents {
