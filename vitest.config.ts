@@ -53,7 +53,7 @@ export default defineConfig({
             'scripts/**/*.spec.ts',
             'test/faults/**/*.spec.ts',
           ],
-          exclude: [FUZZ_SPECS, INTEGRATION_SPECS],
+          exclude: [FUZZ_SPECS, INTEGRATION_SPECS, '**/node_modules/**'],
           // Test files share a process and its modules, so each must restore any global state.
           isolate: false,
           testTimeout: 3 * WAIT_TIMEOUT_MS,

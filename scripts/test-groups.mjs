@@ -124,6 +124,7 @@ export const GROUPS = {
   years: { files: ['test/clocks/', 'test/soak/'] },
   console: { files: ['libs/console/', 'test/console/'], tools: ['chromium'] },
   guides: { files: ['test/docs/'] },
+  site: { files: ['test/site/'], tools: ['chromium'] },
   packaging: {
     files: ['libs/create/', 'test/bundle/', 'test/containers/', 'test/package/'],
     tools: [

@@ -131,7 +131,7 @@ export interface BackupSettings {
    * `MICROCLUSTER_BACKUP_DIRECTORY`.
    */
   readonly directory?: string;
-  /** [The bucket](#backupss3) for the cluster's backups. It requires `recipients`. Default: none. */
+  /** [The bucket](daemon-args.md#backupss3) for the cluster's backups. It requires `recipients`. Default: none. */
   readonly s3?: BackupS3Settings;
   /**
    * The age public keys (`age1…`) for which every scheduled backup is encrypted. Each private key can decrypt it.

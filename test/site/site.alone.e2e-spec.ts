@@ -1,0 +1,120 @@
+/** Builds the documentation site, and uses it in Chromium. */
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { findChromium, launchChromium } from '../../scripts/browser.mjs';
+import { run } from '../../scripts/setup/run.mjs';
+import { copyPages, OUTPUT, PAGES } from '../../scripts/site/pages.mjs';
+import { Sandbox } from '../docs/sandbox.js';
+import { TOOLS_ARE_REQUIRED } from '../support/ci-tool.js';
+import { REPOSITORY } from '../support/programs.js';
+
+const ORIGIN = 'http://127.0.0.1:4173';
+const SEARCHES = [
+  ['leader', '/docs/concepts.html'],
+  ['unique constraint', '/docs/how-to/add-an-endpoint.html'],
+  ['backup to S3', '/docs/how-to/back-up-and-restore.html'],
+  ['cron', '/docs/services/schedule.html'],
+  ['lost quorum', '/docs/how-to/recover.html'],
+  ['add a migration', '/docs/how-to/add-a-migration.html'],
+  ['kubernetes', '/docs/how-to/run-in-containers.html'],
+  ['prometheus', '/docs/how-to/monitor.html'],
+  ['remove a member', '/docs/how-to/members.html'],
+  ['rotate certificate', '/docs/how-to/rotate-certificates.html'],
+  ['RunDaemonOptions', '/api/@microcluster/nest/interfaces/RunDaemonOptions.html'],
+];
+
+beforeAll(async () => {
+  const { code, output } = await run('npm', ['run', 'docs:site'], { cwd: REPOSITORY });
+  if (code !== 0) throw new Error(output);
+}, 900_000);
+
+it('leaves internal and deprecated exports out of the API reference', async () => {
+  const read = (path: string) => readFile(join(OUTPUT, 'api', path, 'index.html'), 'utf8');
+
+  expect(await read('')).toContain('@microcluster/services/queue');
+  expect(await read('')).not.toMatch(/internal|testing-seam|member-process/);
+  expect(await read('@microcluster/dqlite')).toContain('isDqliteError');
+  expect(await read('@microcluster/dqlite')).not.toContain('isRaftFile');
+});
+
+it('fails on a missing page, a missing anchor and an image from another host', async () => {
+  await using repository = await Sandbox.empty();
+  const markdown = `# Home
+## The \`a.b()\` call, 2
+{{ text }} \`{{ code }}\` <name> [anchor](#the-ab-call-2) [source](main.ts) [external](https://example.com/)
+[a](missing.md) [b](README.md#missing) ![c](https://example.com/c.png)
+`;
+  await writeFile(join(repository.directory, 'README.md'), markdown);
+  await writeFile(join(repository.directory, 'main.ts'), '');
+  // The pages must be below the site's node_modules.
+  const site = join(PAGES, 'broken');
+  await mkdir(join(site, '.vitepress'), { recursive: true });
+  copyPages(repository.directory, site);
+  await writeFile(
+    join(site, '.vitepress/config.mjs'),
+    `import config from '../../../.vitepress/config.mjs';
+export default { ...config, srcDir: '.', outDir: 'out', themeConfig: {} };`,
+  );
+
+  const { code, output } = await run(join(PAGES, '../node_modules/.bin/vitepress'), [
+    'build',
+    site,
+  ]);
+  const html = await readFile(join(site, 'out/index.html'), 'utf8');
+  await rm(site, { recursive: true });
+
+  expect(code).toBe(1);
+  expect(new Set(output.match(/(?:links to|loads) \S+/g))).toEqual(
+    new Set(['links to ./missing.html', 'links to ./#missing', 'loads https://example.com/c.png']),
+  );
+  expect(html).toContain('{{ text }} <code>{{ code }}</code> &lt;name&gt;');
+  expect(html).toContain('source (<code>main.ts</code>)');
+});
+
+describe.skipIf(!TOOLS_ARE_REQUIRED && !(await findChromium()))('in a browser', () => {
+  let browser: Browser;
+  let page: Page;
+  /** Errors, which include the requests that the content security policy blocks, and requests to other hosts. */
+  const problems: string[] = [];
+
+  beforeAll(async () => {
+    browser = await launchChromium();
+    page = await browser.newPage();
+    page.on('pageerror', (error) => problems.push(error.message));
+    page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+    // Playwright answers every request, so the test needs no server.
+    await page.route('**', (route) => {
+      const { origin, pathname } = new URL(route.request().url());
+      if (origin !== ORIGIN) problems.push(route.request().url());
+      return route.fulfill({
+        path: join(OUTPUT, decodeURIComponent(pathname).replace(/\/$/, '/index.html')),
+      });
+    });
+    await page.goto(ORIGIN, { waitUntil: 'networkidle' });
+  });
+  afterAll(() => browser.close());
+
+  it.each(SEARCHES)('the first result for "%s" is %s', async (query, path) => {
+    await page.reload({ waitUntil: 'networkidle' });
+    await page.getByRole('button', { name: 'Search' }).click();
+    await page.getByRole('searchbox').fill(query);
+
+    const first = () => page.locator('a.result').first().getAttribute('href');
+    await expect.poll(async () => (await first())?.split('#')[0]).toBe(path);
+    expect(problems).toEqual([]);
+  });
+
+  it.each(['', 'docs/explanation/architecture.html', 'docs/reference/errors.html', 'api/'])(
+    'the page /%s fits a phone, and loads nothing from other hosts',
+    async (path) => {
+      await page.setViewportSize({ width: 375, height: 700 });
+      await page.goto(`${ORIGIN}/${path}`, { waitUntil: 'networkidle' });
+      if (path.includes('architecture')) await page.locator('figure svg').waitFor();
+
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375);
+      expect(problems).toEqual([]);
+    },
+  );
+});
