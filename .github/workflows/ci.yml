@@ -68,6 +68,27 @@ jobs:
       - run: .ci/run --full
         if: env.FULL == 'true'
 
+  # Fails on a broken link. The group `site` tests the result in a browser.
+  site:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+
+      - run: npm run docs:site
+
+      - uses: actions/upload-artifact@v7
+        with:
+          name: site
+          path: build/site
+          if-no-files-found: error
+
   # Builds what would be published on each architecture, and tests that engine on it.
   packages:
     strategy:
