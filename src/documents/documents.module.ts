@@ -31,7 +31,7 @@ const SUMMARY_TTL_MS = 3_000;
       migrations: [createDocuments],
       entities: [Document, Summary],
     }),
-    // A second migration of `documents` would wait for members of release 0.1 that do not know `expand()`.
+    // Use a feature of its own. A second migration of `documents` would wait for release 0.1, which lacks `expand()`.
     MicroclusterModule.forFeature({
       name: 'documents-live',
       migrations: [expand(watchTable('documents'))],

@@ -36,7 +36,7 @@ export class WordCounter {
       const words = await this.wordsIn(name);
       if (attempt === 1) await sleep(stallMs, undefined, { signal: lock.signal });
       await this.dataSource.transaction(async (manager) => {
-        // A member that was frozen may have lost the lock without noticing.
+        // Check the lock, because a member that was frozen may have lost it without noticing.
         await lock.assertHeld(manager);
         await manager.update(Document, { name }, { words, countedBy: this.cluster.name });
       });

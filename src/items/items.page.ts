@@ -21,7 +21,7 @@ export class ItemsPage {
 
   async list({ search, offset, limit }: ConsoleQuery): Promise<ConsoleRows<Item>> {
     const [rows, total] = await this.items.findAndCount({
-      // Unlike LIKE, instr() has no wildcards.
+      // Use instr(), which has no wildcards, unlike LIKE.
       where: { name: Raw((name) => `instr(lower(${name}), lower(:search)) > 0`, { search }) },
       order: { id: 'DESC' },
       skip: offset,

@@ -124,7 +124,7 @@ export async function withCurrentDaemon<T>(
   return withDaemon(settings, work).catch((error: unknown) => {
     const isUnknownPath =
       isClientError(error) && error.status === 404 && error.message === 'not found';
-    // With `--url`, a wrong port or path is the likelier cause.
+    // Report the original error with `--url`, where a wrong port or path is the likelier cause.
     if (!isUnknownPath || settings.remote !== undefined) throw error;
     throw new Error('This daemon does not support the command. Upgrade it first.', {
       cause: error,

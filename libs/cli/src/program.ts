@@ -83,7 +83,7 @@ export async function run(
       terminal.err(`Interrupted${about}\n`);
       return INTERRUPTED;
     }
-    // The catalog of hints is large, and only a failure needs it.
+    // Import the large catalog of hints on demand, because only a failure needs it.
     const { explainCommandError } = await import('@microcluster/nest/operator-input');
     terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
     if (isDebugging && error instanceof Error) terminal.err(`${escapeLines(error.stack ?? '')}\n`);
@@ -200,9 +200,9 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,
-        // An application's command may print colors or exact data.
+        // Do not escape the output, because an application's command may print colors or exact data.
         terminal: unescaped(settings.terminal),
-        // A command that uses the directory must not take an empty path for the working directory.
+        // Reject the access, so that a command does not take an empty path for the working directory.
         get stateDir() {
           if (settings.remote !== undefined) throw needsStateDirectory();
           return settings.stateDir;

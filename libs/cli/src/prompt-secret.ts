@@ -35,7 +35,7 @@ export async function promptSecret(
         }, PASTE_MS);
       });
       reader.once('close', () => resolve(answer.join('\n')));
-      // In raw mode the terminal does not send SIGINT itself.
+      // Send SIGINT here, because in raw mode the terminal does not send SIGINT itself.
       reader.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });

@@ -29,7 +29,7 @@ export async function runCommandLine(options: CommandLineOptions = {}): Promise<
   // The HTTP client's parser is WebAssembly. Node 20 optimizes it in the background, which would delay the exit.
   setFlagsFromString('--liftoff-only');
 
-  // The reader may close the pipe early, as `| head` does.
+  // Handle a pipe that the reader has closed early, as `| head` does.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(0);
     process.stderr.write(`Error: The output is not complete: ${error.message}\n`);

@@ -36,7 +36,7 @@ export const terminal: Terminal = {
   out(text) {
     // Without `bigint`, calling fstat on a pipe stops imports from resolving symlinks (nodejs/node#51142).
     const isFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
-    // Node's stream silently drops the rest of a partial write to an almost full disk.
+    // Write to a file directly, because Node's stream silently drops the rest of a partial write to an almost full disk.
     if (isFile) writeFileSync(process.stdout.fd, Buffer.from(text));
     else process.stdout.write(text);
   },

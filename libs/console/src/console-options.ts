@@ -36,7 +36,7 @@ const brandingSchema = z.object({
 
 const optionsSchema = z.strictObject({
   ...brandingSchema.shape,
-  // The framework validates these.
+  // Accept any value here, because the framework validates these options.
   address: z.custom<ManagementOptions['address']>().optional(),
   url: z.custom<ManagementOptions['url']>().optional(),
   hostNames: z.custom<ManagementOptions['hostNames']>().optional(),

@@ -34,7 +34,7 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 try {
   await main(interruption.signal);
 } catch (error) {
-  // A system error, such as a full disk, names its cause and its file.
+  // Print a system error, such as a full disk, without a stack. It names its cause and its file.
   if (!(error instanceof CreateError || (error instanceof Error && 'syscall' in error)))
     throw error;
   console.error(`Error: ${error.message}`);

@@ -24,7 +24,7 @@ export async function run(
   signal.throwIfAborted();
   const child = spawn(program, args, {
     cwd,
-    // A separate process group includes the install scripts that npm starts.
+    // Start a separate process group, so that a signal also reaches the install scripts of npm.
     detached: true,
     stdio: ['ignore', quiet ? 'ignore' : 'inherit', 'inherit'],
   });

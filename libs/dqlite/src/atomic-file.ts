@@ -159,7 +159,7 @@ async function writeTemporary(
   try {
     const handle = await open(temporary, 'wx', mode);
     try {
-      // The umask may have cleared some bits.
+      // Set the mode again, because the umask may have cleared some bits.
       await handle.chmod(mode);
       await write(handle);
       await handle.sync();

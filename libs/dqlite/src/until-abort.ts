@@ -13,7 +13,7 @@ export async function untilAbort(work: Promise<unknown>, signal: AbortSignal): P
     onAbort = () => resolve(false);
   });
   signal.addEventListener('abort', onAbort, { once: true });
-  // A signal that is already aborted fires no event.
+  // Call the listener here, because a signal that is already aborted fires no event.
   if (signal.aborted) onAbort();
   try {
     return await Promise.race([work.then(() => true), aborted]);

@@ -8,7 +8,7 @@ try {
     .hook('preAction', (_program, command) => requireLinux(command.name()))
     .parseAsync();
 } catch (error) {
-  // A system error, such as a full disk, names its cause and its file.
+  // Print a system error, such as a full disk, without a stack. It names its cause and its file.
   if (!(error instanceof ToolError || (error instanceof Error && 'syscall' in error))) throw error;
   console.error(`Error: ${error.message}`);
   process.exitCode = 1;

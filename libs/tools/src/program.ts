@@ -8,7 +8,7 @@ export function createProgram(): Command {
   const program = new Command('microcluster')
     .description('Develop and package the application in the current folder.')
     .version(version)
-    // A mistyped option is repeated with its value, which can be a URL with a password.
+    // Hide URLs, because the message repeats a mistyped option with its value, which can contain a password.
     .configureOutput({
       outputError: (text, write) => write(text.replace(/:\/\/.*(?=')/, '://...')),
     })

@@ -32,7 +32,7 @@ export async function readProject(directory: string = process.cwd()): Promise<Pr
   const path = join(directory, 'package.json');
   let json: unknown;
   try {
-    // npm accepts a byte order mark.
+    // Remove a byte order mark, which npm accepts.
     json = JSON.parse((await readFile(path, 'utf8')).replace(/^\uFEFF/, ''));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

@@ -22,7 +22,7 @@ export function sourceFolders(project: string, main: string): SourceFolders {
   const { projects, ...defaultProject } = readNestSettings(project);
   const found = [...Object.values(projects), defaultProject].flatMap(({ sourceRoot, ...rest }) => {
     const folder = relative(project, resolve(project, sourceRoot ?? '.'));
-    // A folder that contains the build's output would start the next build.
+    // Skip a folder that contains the build's output, which would start the next build.
     const isSource = !/^(\.\.(\/|$)|$)/.test(folder) && !isInside(folder, main);
     return isSource ? [{ ...rest, folder }] : [];
   });

@@ -58,7 +58,7 @@ async function recover(
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
   const risk = lost.length > 0 ? RISK : RISK + STILL_TRUSTED;
-  // A list on standard input is deliberate, but a name on the command line may be a mistake.
+  // Require confirmation for a name on the command line, which may be a mistake. A list on standard input is deliberate.
   if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
     terminal.err(risk);
     throw new Error(

@@ -56,7 +56,7 @@ export async function listLocalMembers(settings: Settings, format: string): Prom
   assertFormat(format);
   const app = await localAppOf(settings);
   const members = await app.getDqliteClusterMembers();
-  // The list is needed to recover from another member, so an unreadable log must not hide it.
+  // Tolerate an unreadable log, because the list is needed to recover from another member.
   const own = await app.getLogPosition().catch((error: unknown) => {
     settings.terminal.err(`Warning: the log position is unknown. ${describeError(error)}\n`);
     return undefined;

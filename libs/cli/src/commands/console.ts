@@ -48,7 +48,7 @@ function accountName(): string {
   try {
     return userInfo().username;
   } catch {
-    // A container can run under a user ID that has no account.
+    // Fall back to the number, because a container can run under a user ID that has no account.
     return `uid-${process.getuid?.()}`;
   }
 }

@@ -29,7 +29,7 @@ async function configurationOf(daemon: Connection): Promise<object> {
     const response = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);
     return parseResponse(configuration, `GET ${CONFIGURATION}`, response);
   } catch (error) {
-    // Go members before 3.1 have no such endpoint.
+    // Return nothing for Go members before 3.1, which have no such endpoint.
     if (isClientError(error, 'REPLIED') && error.status === 404) return {};
     throw error;
   }

@@ -38,7 +38,7 @@ export async function removeMember(
     return;
   }
   if (terminal.isInteractive && options.yes !== true) {
-    // Planning fails if the cluster's records disagree. The member may still have to be removed.
+    // Continue without a plan if the cluster's records disagree, because the member may still have to be removed.
     const consequences = await plan(settings, name).then(describePlan, () => '');
     terminal.err(consequences);
   }

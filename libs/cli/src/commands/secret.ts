@@ -16,7 +16,7 @@ export async function generateSecret(terminal: Terminal, file = '-'): Promise<vo
     await handle.writeFile(line);
     await handle.sync();
   } catch (error) {
-    // An empty file would make the next attempt fail too.
+    // Delete the file, because an empty file would make the next attempt fail too.
     await rm(file, { force: true });
     throw error;
   } finally {

@@ -49,7 +49,7 @@ export async function defineLibraryCommands(
   } catch (error) {
     signal.throwIfAborted();
     if (targets.isRemote(flags) && name !== undefined) {
-      // A rejected token or certificate is more likely than a misspelled command.
+      // Report a rejected token or certificate, which is more likely than a misspelled command.
       const { withRemoteHint } = await import('../remote-hint.js');
       throw withRemoteHint(error, url ?? '');
     }

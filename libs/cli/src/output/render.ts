@@ -42,7 +42,7 @@ async function yamlOf(objects: unknown): Promise<string> {
   const document = new Document(objects);
   visit(document, {
     Scalar(_key, scalar) {
-      // YAML has escapes only in double quotes.
+      // Use double quotes for control characters, because YAML has escapes only in double quotes.
       const text = String(scalar.value);
       if (escapeControls(text, '\n') !== text) scalar.type = 'QUOTE_DOUBLE';
     },

@@ -107,6 +107,6 @@ const NEGATIVE = /^-(?:\d+(?:\.\d+)?(?:e[+-]?\d+)?)?$/i;
 
 function csvCell(value: string): string {
   const cell = escapeLines(FORMULA.test(value) && !NEGATIVE.test(value) ? `'${value}` : value);
-  // Some spreadsheets also split unquoted text at semicolons and tabs.
+  // Quote semicolons and tabs too, because some spreadsheets also split unquoted text at semicolons and tabs.
   return /[",;\t\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }

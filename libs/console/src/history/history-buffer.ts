@@ -118,7 +118,7 @@ export class HistoryBuffer {
    */
   receive(sender: string, batch: Batch, sentAtMs: number, isOnlySource = false): void {
     for (const excerpt of batch.logs) {
-      // A relayed offset is older and less exact than one that this member has measured.
+      // Prefer this member's own measurement, because a relayed offset is older and less exact.
       const isBest = isOnlySource ? excerpt.name !== this.own.name : excerpt.name === sender;
       const takesOffset = isBest || !this.logs.has(excerpt.name);
       const log = this.logOf(excerpt.name);

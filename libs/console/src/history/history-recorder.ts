@@ -160,7 +160,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
       this.cluster.databaseStatus.open,
     );
     if (collectors === undefined) {
-      // A relay's copies cover members that this one cannot reach or has never met.
+      // Ask relays too, because their copies cover members that this one cannot reach or has never met.
       const relays = (await this.probe(buffer)).filter((name) => buffer.logs.has(name));
       await this.copyFrom(relays[round % relays.length], buffer);
       return slot - 1;
@@ -171,7 +171,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     if (!(await this.copyFrom(collectors[position % collectors.length], buffer, true))) {
       buffer.recordUnknown(names);
     }
-    // The collector is requesting the samples of the previous slot just now.
+    // Report two slots back, because the collector is still fetching the previous one.
     return slot - 2;
   }
 
@@ -184,7 +184,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
       .filter((name) => !this.probing.has(name))
       .map((name) => this.probeOne(name, buffer).then(() => available.add(name)));
     await untilAbort(Promise.allSettled(probes), this.requestSignal());
-    // The shutdown has aborted the requests, which says nothing about the other members.
+    // Record no failures after the shutdown has aborted the requests.
     if (this.stopped.signal.aborted) return [];
     const failed = others.filter((name) => !available.has(name));
     const { open } = this.cluster.databaseStatus;
@@ -213,7 +213,7 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     if (relay === undefined) return false;
     const positions = buffer.positions();
     if (this.recoverAfter !== undefined) positions.set(buffer.own.name, this.recoverAfter);
-    // The first response can hold a day of samples of every member.
+    // Allow more time, because the first response can hold a day of samples of every member.
     const signal = isOnlySource ? this.slowRequestSignal() : this.requestSignal();
     const query = { positions, withCopies: true, signal, isOnlySource };
     try {

@@ -82,7 +82,7 @@ function samplesByPeriod(
 /** A member is available if any other member reaches it. Its own probes count only if no other member has any. */
 function evidenceOf(samples: ReadonlyMap<string, Sample>): Period {
   const byOthers = new Map<string, { probes: number; available: number }>();
-  // Most members report the same. Two of each kind are enough, because each of them covers the other one.
+  // Keep only two samples of each kind, which cover each other. Most members report the same.
   const kinds = new Map<string, number>();
   for (const [observer, sample] of samples) {
     const kind = `${sample.members.length} ${sample.probes} ${sample.failures.join()}`;

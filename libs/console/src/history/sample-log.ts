@@ -108,7 +108,7 @@ export class SampleLog {
     const added: number[] = [];
     for (const tier of ['slots', 'minutes'] as const) {
       for (const [slot, slots, latencies, probes, list, failures] of excerpt[tier]) {
-        // A minute grows until it is complete.
+        // Keep the copy that has more slots, because a minute grows until it is complete.
         if (slots <= (this[tier].get(slot)?.slots ?? 0)) continue;
         this[tier].set(slot, { slots, latencies, probes, members: lists[list] ?? [], failures });
         this.last = Math.max(this.last, slot);

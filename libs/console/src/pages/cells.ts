@@ -74,7 +74,7 @@ function textOf(value: unknown): string {
   try {
     return JSON.stringify(items, jsonValue) ?? '';
   } catch {
-    // Entities with relations in both directions are circular.
+    // Show a placeholder for a circular value, such as an entity with relations in both directions.
     return '(object)';
   }
 }

@@ -17,7 +17,7 @@ export class PageRegistry implements OnModuleInit {
 
   /** @throws ConfigurationError if a declaration has a mistake */
   onModuleInit(): void {
-    // `useExisting` gives one instance several wrappers.
+    // Skip repeated instances, because `useExisting` gives one instance several wrappers.
     const seen = new Set<object>();
     for (const wrapper of [...this.discovery.getProviders(), ...this.discovery.getControllers()]) {
       const instance: unknown = wrapper.instance;

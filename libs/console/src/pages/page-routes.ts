@@ -101,7 +101,7 @@ export class PageRoutes {
         ? undefined
         : await this.read(page, request, (context) => page.rowFor(action, key, view, context));
 
-    // Closing the tab does not abort an action, which would leave it half done.
+    // Do not abort an action when the tab closes, which would leave it half done.
     const { actionMs } = this.timeouts;
     const signal = timeLimit(actionMs);
     const result = page.run(action, { row, input, actor, signal });
@@ -150,7 +150,7 @@ export class PageRoutes {
     if (reason === 'OUTCOME_UNKNOWN') return error;
     if (error instanceof HttpException) {
       const message = shorten(text, MAX_MESSAGE_LENGTH);
-      // A 401 means that the console's own credential has ended.
+      // Respond with 403, because the console takes a 401 for the end of its own credential.
       if (status === 401) return new ForbiddenException(message);
       return message === text ? error : new HttpException(message, status);
     }

@@ -42,7 +42,7 @@ export function followEvents(): () => void {
 async function follow(notify: () => void, stopped: AbortSignal): Promise<void> {
   while (!stopped.aborted) {
     await readStream(notify, stopped).catch(() => undefined);
-    // A stream ends if the session has ended or the member has stopped. The check finds out which.
+    // Check the session, because a stream ends both with the session and when the member stops.
     sessionCheck.refresh();
     await delay(RECONNECT_MS, stopped);
   }

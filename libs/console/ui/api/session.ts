@@ -31,7 +31,7 @@ export function can(scope: string): boolean {
 export function watchSession(): () => void {
   const stops = [
     sessionCheck.start(),
-    // Another tab may log in or out.
+    // Check the session again, because another tab may log in or out.
     token.current.subscribe(() => sessionCheck.refresh()),
     effect(() => {
       if (!isDisconnected.value) refreshResources();

@@ -114,7 +114,7 @@ function optionsFor(
   return {
     width: element.clientWidth,
     height: HEIGHT_PX,
-    // The last label of the time axis extends beyond the plot.
+    // Pad the right side, because the last label of the time axis extends beyond the plot.
     padding: [10, 26, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },

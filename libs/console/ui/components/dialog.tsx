@@ -19,7 +19,7 @@ export function closeDialog(): void {
 }
 
 export function DialogHost(): JSX.Element {
-  // A dialog may show a secret, so it must not reappear in the next session.
+  // Close the dialog with the session, because it may show a secret.
   useEffect(() => closeDialog, []);
   return <ErrorBoundary key={current.value?.key}>{current.value?.dialog}</ErrorBoundary>;
 }

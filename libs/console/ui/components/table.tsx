@@ -28,7 +28,7 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
   const { label, columns, rows, empty } = props;
   if (rows.length === 0 && empty !== undefined) return <>{empty}</>;
   return (
-    // The focus lets a keyboard scroll the table.
+    // Make the table focusable, so that a keyboard can scroll it.
     <div class="table" role="group" aria-label={label} tabIndex={0}>
       <table aria-label={label} class={props.scrolls === true ? undefined : 'stacks'}>
         <thead>

@@ -17,7 +17,7 @@ const MAX_LINKS = 4;
 /** The browser cannot switch members by itself, because the user may have to accept another certificate. */
 export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element {
   const overview = useOverview().data;
-  // The links must be loaded while the member still responds.
+  // Load the links in advance, while the member still responds.
   const sessionTransfers = useLoader(
     session.kind === 'session' ? 'hand-overs' : undefined,
     (signal) => request<HandOver[]>('POST', 'core/1.0/sessions/current/hand-overs', { signal }),

@@ -233,7 +233,7 @@ export class DqliteApp {
       this.#transactions.changed(isOpen);
       options.onTransaction?.(isOpen);
     };
-    // A client with its own timing cannot share the member's search.
+    // Give a client with its own timing its own search, because it cannot share the member's.
     const timing = options.attemptTimeoutMs ?? options.staggerMs ?? options.maxBackoffMs;
     const client = new DqliteClient(
       {

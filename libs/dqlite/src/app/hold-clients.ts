@@ -15,7 +15,7 @@ export async function holdClients(
   clients: Iterable<DqliteClient>,
   signal: AbortSignal,
 ): Promise<() => Promise<void>> {
-  // Holding an unused database would create it.
+  // Hold only the clients that have connections, because holding an unused database would create it.
   const used = [...clients].filter(
     ({ stats }) => stats.idleConnections + stats.usedConnections > 0,
   );

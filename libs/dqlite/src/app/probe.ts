@@ -90,7 +90,7 @@ export class Prober {
     let metadata = await describe(PROBE_TIMEOUT_MS);
     if (metadata === undefined && !this.#offline.has(id)) {
       await sleep(RETRY_DELAY_MS, { signal }).catch(() => undefined);
-      // A voter or a stand-by may be busy with the handshakes of all members, and would lose its role.
+      // Wait longer for a voter or a stand-by. It may be busy with the handshakes of all members, and would lose its role.
       metadata = await describe(
         role === 'spare' ? PROBE_TIMEOUT_MS : timingFor(members).attemptTimeoutMs,
       );

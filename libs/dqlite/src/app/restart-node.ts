@@ -18,7 +18,7 @@ export async function restartNode(
     throw new DqliteError('MISUSE', { what: 'The node', reason: 'its host cannot restart it' });
   }
   const isLeading = await stepDown(context, signal);
-  // If another member is the leader, it serves the clients during the restart.
+  // Hold the clients only on the leader. If another member leads, it serves them during the restart.
   const resumeClients = isLeading ? await context.holdClients(signal) : undefined;
   try {
     await host.restart('failureDomain' in change ? { ...change, failureDomain } : change, signal);

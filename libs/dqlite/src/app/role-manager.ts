@@ -157,7 +157,7 @@ export class RoleManager {
           return true;
         }
       }
-      // The leader's adjustment may be making the same change.
+      // Retry after a pause, because the leader's adjustment may be making the same change.
       await sleep(CONFLICT_RETRY_MS, { signal });
     }
   }
@@ -200,7 +200,7 @@ export class RoleManager {
       try {
         await this.#withHook(takeStep(context, session, step), view, signal);
       } catch (error) {
-        // A member that responds but cannot replicate the log must not keep the round, and its hook, from completing.
+        // Ignore a member that responds but cannot replicate the log, so that the round and its hook complete.
         if (!isDqliteError(error, 'BUSY', 'MEMBERSHIP', 'TIMEOUT')) throw error;
         context.emit({ type: 'round-failed', error });
         return changes > 0;

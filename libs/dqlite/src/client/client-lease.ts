@@ -320,7 +320,7 @@ export class ClientLease {
       return this.#borrowed?.isBusy === true ? this.#borrowed.inOrder(deadline, run) : run();
     const borrowed = (this.#borrowed ??= new BorrowedReads(this.#host.local));
     return borrowed.inOrder(deadline, async () => {
-      // An earlier statement may have written in the meantime.
+      // Read locally only in an independent lease, because an earlier statement may have written in the meantime.
       const local = this.#isIndependent ? await borrowed.run(statement, read, send) : undefined;
       return local ?? run();
     });

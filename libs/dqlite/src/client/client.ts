@@ -256,7 +256,7 @@ export class DqliteClient {
     const deadline = this.#deadline(options);
     const write = options.write === true;
     if (!write && options.consistency === 'local') {
-      // It may never need the leader.
+      // Acquire no connection yet, because the lease may never need the leader.
       this.#checkOpen();
       return new ClientLease(this.#host, undefined, false, options.internal);
     }

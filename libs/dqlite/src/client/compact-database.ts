@@ -29,7 +29,7 @@ export function compactDatabase(
     try {
       await connection.open(database, wait);
       await requireSupport(connection, wait);
-      // The copy would otherwise be a file in the system's temporary directory.
+      // Keep the copy in memory, or it would be a file in the system's temporary directory.
       await connection.exec('PRAGMA temp_store = MEMORY', [], wait);
       connection.enablePositions();
       await connection.session.exec(VACUUM, [], deadline);

@@ -22,7 +22,7 @@ export class Watchdog {
     if (this.#timer !== undefined) clearTimeout(this.#timer);
     this.#armedFor = at;
     this.#timer = setTimeout(this.#fire, timerMs(Math.max(0, at - performance.now()) + 1));
-    // A waiting caller has a socket that keeps the process alive, so the timer need not.
+    // Unreference the timer, because the socket of a waiting caller keeps the process alive.
     this.#timer.unref();
   }
 

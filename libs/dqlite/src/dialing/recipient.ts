@@ -13,7 +13,7 @@ export const WRONG_RECIPIENT_ALERT: Buffer = Buffer.from([21, 3, 3, 0, 2, 2, 112
 
 /** The ALPN names that carry `address`. A server never selects them, and one that does not know them ignores them. */
 export function recipientProtocols(address: string | undefined): string[] {
-  // An IPv6 zone names an interface of the client.
+  // Remove an IPv6 zone, because it names an interface of the client.
   const parts = address?.replace(/%[^\]]*/, '').match(PART) ?? [];
   return parts.map((part) => PREFIX + part);
 }

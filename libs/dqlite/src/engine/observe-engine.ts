@@ -173,7 +173,7 @@ function writes(sql: string, options?: SqlRunOptions): boolean {
   try {
     return options?.batch?.some((next) => classify(next.sql).writes) ?? classify(sql).writes;
   } catch {
-    // The engine rejects the statement, and the caller gets that error.
+    // Ignore the error here. The engine rejects the statement, and the caller gets that error.
     return false;
   }
 }

@@ -59,7 +59,7 @@ export function connectedPair(): readonly [theirs: number, ours: number] {
  */
 export function connectAbstract(bindAddress: string, named: boolean): number {
   const c = libc();
-  // A blocking connect would stop this process's event loop once a busy engine's accept queue is full.
+  // Do not block. A connect would stop this process's event loop once a busy node's accept queue is full.
   const type = LINUX.SOCK_STREAM | LINUX.SOCK_CLOEXEC | LINUX.SOCK_NONBLOCK;
   const fd = c.socket(LINUX.AF_UNIX, type, 0);
   if (fd < 0) throw systemError('socket');

@@ -22,7 +22,7 @@ function load(): Koffi {
   try {
     return require('koffi');
   } catch (cause) {
-    // The rest is a stack of modules, or koffi's advice about bundlers.
+    // Keep only the first clause. The rest is a stack of modules, or koffi's advice about bundlers.
     const [reason = ''] = toError(cause).message.split(/[;\n]/);
     throw new DqliteError('KOFFI_MISSING', { reason }, { cause });
   }
@@ -44,7 +44,7 @@ export function loadFirst(
   let cause: unknown;
   for (const file of files) {
     try {
-      // Without `deep`, a library binds to the libuv or the SQLite inside Node (dqlite-protocol.md, rule 2).
+      // Load with `deep`, or the library binds to the libuv or the SQLite inside Node (dqlite-protocol.md, rule 2).
       return { handle: ffi.load(file, { deep: true }), file };
     } catch (error) {
       cause ??= error;

@@ -23,7 +23,7 @@ export async function readVote(directory: string): Promise<Vote> {
   );
   let newest = { version: 0n, term: 0n, candidate: 0n };
   for (const file of files) {
-    // The two files are written alternately, so one may be missing or truncated.
+    // Skip a missing or truncated file, because the two are written alternately.
     if (file.length < END) continue;
     const version = file.readBigUInt64LE(VERSION_AT);
     if (version <= newest.version) continue;

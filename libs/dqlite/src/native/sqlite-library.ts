@@ -104,7 +104,7 @@ export function bindValue(
 
 function bindBytes(bind: BindBytes, statement: Pointer, index: number, bytes: Uint8Array): number {
   const length = bytes.byteLength;
-  // An empty buffer has no address, and would be bound as NULL.
+  // Bind a placeholder, because an empty buffer has no address and would be bound as NULL.
   if (length === 0) return bind(statement, index, EMPTY_PLACEHOLDER, 0, TRANSIENT);
   return bind(statement, index, bytes, length, length < MIN_STATIC_BYTES ? TRANSIENT : STATIC);
 }
@@ -143,7 +143,7 @@ export function sqliteLibrary(): Sqlite {
 
 function load(): Sqlite {
   const { handle } = loadFirst(
-    // The system's SQLite may be too old for a schema that the pinned engine has written.
+    // Prefer the pinned SQLite, because the system's may be too old for a schema that the pinned engine has written.
     [...pinnedEngineFiles('libsqlite3-pinned.so.0'), LIBRARY],
     (cause) => new DqliteError('LIBSQLITE3_MISSING', { library: LIBRARY }, { cause }),
   );

@@ -84,7 +84,7 @@ export class DatabaseChild {
     child.on('message', (value: unknown, socket: unknown) => {
       this.#receive(value, socket instanceof Socket ? socket : undefined);
     });
-    // A write fails only if the process has exited, which `exited` reports.
+    // Ignore write errors. They occur only if the process has exited, which `exited` reports.
     child.stdin?.on('error', () => undefined);
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#output.append(text);
@@ -101,7 +101,7 @@ export class DatabaseChild {
         this.#unconfirmed?.close();
         resolve(error);
       };
-      // Node does not emit 'close' after the parent has disconnected.
+      // Listen for 'exit', because Node does not emit 'close' after the parent has disconnected.
       child.once('exit', (code, signal) => {
         void drainStderr(child).then(() => onEnd(this.#describeExit(code, signal)));
       });
@@ -294,7 +294,7 @@ async function drainStderr({ stderr }: ChildProcess): Promise<void> {
  * file.
  */
 function databaseProgram(): string {
-  // Rspack and webpack would replace `new URL(name, import.meta.url)` with an import that fails.
+  // Build the path by hand, because Rspack and webpack would replace `new URL(name, import.meta.url)` with an import.
   const file = fileURLToPath(import.meta.url);
   const bundled = join(dirname(file), `database-process${extname(file)}`);
   if (existsSync(bundled)) return bundled;

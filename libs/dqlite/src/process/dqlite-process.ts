@@ -186,7 +186,7 @@ export class DqliteProcess implements NodeHost {
         reason: 'the database process is being restarted',
       });
     }
-    // Over TCP, libdqlite's listener is the shortest path.
+    // Over TCP, dial libdqlite's listener, which is the shortest path.
     return run.options.transport.kind === 'tcp'
       ? dialTcp(run.options.address, signal)
       : run.child.dial(signal);
@@ -217,7 +217,7 @@ export class DqliteProcess implements NodeHost {
     this.#streams.setTrust(checked(trust));
     const run = this.#run;
     if (run === undefined || run.options.transport.kind !== 'tunnel') return;
-    // A restarted child must get the new trust list too.
+    // Store the new trust list, so that a restarted child gets it too.
     run.options = { ...run.options, transport: { kind: 'tunnel', ...trust } };
     const child = run.child;
     if (child === undefined) return;

@@ -107,8 +107,8 @@ async function exitWithParent(): Promise<void> {
   process.exit(0);
 }
 
-// A terminal or service manager sends these signals to the whole process group. The application handles them and then
-// stops this process. The reader of stderr may exit before this process does.
+// Ignore these signals, which a terminal or service manager sends to the whole process group. The application handles
+// them and then stops this process. The reader of stderr may exit before this process does.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 process.stderr.on('error', () => undefined);
 process.umask(0o077);
@@ -120,7 +120,7 @@ process.on('message', (value: unknown, socket: unknown) => {
   void handle(parseToChild(value), socket instanceof Socket ? socket : undefined);
 });
 process.on('disconnect', () => void exitWithParent());
-// Node defers 'disconnect' while it is receiving a message, and may then never emit it.
+// Poll too, because Node defers 'disconnect' while it is receiving a message, and may then never emit it.
 const watch = setInterval(() => {
   if (!process.connected || process.ppid !== parent) void exitWithParent();
 }, PARENT_CHECK_MS);

@@ -194,7 +194,7 @@ export class NodeRunner {
 
   /** Returns whether the transfer succeeded. It fails if the voter cannot catch up within an election timeout. */
   async #transferLeadership(running: Running, id: bigint): Promise<boolean> {
-    // A result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
+    // Disconnect the clients first, because a result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
     this.#disconnectClients(running);
     const signal = timeLimit(NODE_TIMEOUT_MS);
     const engine = new NodeRequests(await this.dialLocal(signal), signal);

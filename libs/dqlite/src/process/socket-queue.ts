@@ -23,7 +23,7 @@ export class SocketQueue {
     const drop = (): void => {
       if (this.#waiting.delete(socket)) socket.destroy();
     };
-    // A client that has given up must not cost a TLS handshake.
+    // Drop a client that has given up, so that it costs no TLS handshake.
     socket.pause().on('error', drop).once('end', drop).once('close', drop);
     this.#waiting.set(socket, head);
     if (!this.#isSending) this.#sendNext();

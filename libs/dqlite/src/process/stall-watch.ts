@@ -61,7 +61,7 @@ export class StallWatch {
       await sleep(intervalMs, { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) {
         this.#unresponsiveMs += intervalMs;
-        // Node drops the response to a dial if this process has no free file descriptor, so the next probe retries.
+        // Abort a slow dial, because Node drops its response if this process has no free file descriptor.
         if (this.#unresponsiveMs >= timeoutMs / 2) this.#dialing?.abort();
       } else void this.#probe(intervalMs);
     }

@@ -45,7 +45,7 @@ export class AmbientTransactionManager extends EntityManager {
   override getTreeRepository<Entity extends ObjectLiteral>(
     target: EntityTarget<Entity>,
   ): TreeRepository<Entity> {
-    // TypeORM creates and caches the repository, and has no option for its class.
+    // Replace the prototype, because TypeORM creates and caches the repository, and has no option for its class.
     return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
   }
 
@@ -119,7 +119,7 @@ function persist<T>(
       // On the application's runner, the committed write could belong to a concurrent call.
       const own = actual === args || queryRunner ? undefined : bound.queryRunner;
       if (own === undefined) return saving;
-      // TypeORM's transaction would have been rolled back.
+      // Mark an error that follows the autocommit, because TypeORM's transaction would have been rolled back.
       return saving.catch((error: unknown) => {
         throw hasAutocommitted(own) ? errorAfterCommit('The write', error) : error;
       });

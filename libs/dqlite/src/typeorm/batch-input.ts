@@ -49,7 +49,7 @@ function parseStatement(statement: unknown, index: number): Omit<BatchInput, 'wr
   if (isBuilder(query)) source = query;
   else if (typeof sql === 'string') source = [sql, parameters];
   else throw misuse(index, 'pass a query builder, { query: builder } or { sql, parameters }');
-  // A misspelled expectation must not let the batch commit.
+  // Reject unknown keys, so that a misspelled expectation cannot let the batch commit.
   const known = ['expectAffected', ...(source === query ? ['query'] : ['sql', 'parameters'])];
   const unknown = Object.keys(fields).find((name) => !known.includes(name));
   if (unknown !== undefined)

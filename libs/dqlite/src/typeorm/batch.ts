@@ -19,7 +19,7 @@ export async function runBatch(
 ): Promise<unknown[]> {
   if (inputs.length === 0) return [];
   void runner.driver.engine;
-  // A listener can read, write and fail between two statements.
+  // Check for listeners, which can read, write and fail between two statements.
   const hasListeners =
     hasGeneralSubscriber(runner.dataSource) ||
     inputs.some(({ source }) => isBuilder(source) && callsListeners(source));

@@ -98,7 +98,7 @@ function fromUnixTime(time: number): Date {
 }
 
 function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unknown {
-  // TypeORM's query cache stores a large integer as a string.
+  // Parse a string, because TypeORM's query cache stores a large integer as a string.
   if (form === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
   switch (form) {

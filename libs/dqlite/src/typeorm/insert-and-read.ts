@@ -103,7 +103,7 @@ async function insertConsecutive(
     ...key,
     values: [`${LAST_ROWID} - ${generated.length - 1 - at}`],
   }));
-  // Outside a transaction, the schema may have changed since it was checked.
+  // Query the schema again outside a transaction, because it may have changed since it was checked.
   const recheck = runner.isTransactionActive ? [] : [schemaQuery(tableName)];
   const [write, read, schema] = await queryAll(runner, insert.query, [
     selectByKeys(insert, keys),

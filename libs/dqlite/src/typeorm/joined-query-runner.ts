@@ -33,11 +33,11 @@ export class JoinedQueryRunner extends PooledQueryRunner {
 
   /** Rolls back any savepoint that this runner has left open. The connection stays with its owner. */
   override async release(): Promise<void> {
-    // A subscriber's transaction can outlive the `save()` that created this runner.
+    // Defer the release, because a subscriber's transaction can outlive the `save()` that created this runner.
     this.isReleaseDeferred = this.runningTransactions > 0;
     if (this.isReleaseDeferred) return;
     const leftOpen = this.base?.effective.findDescendant(({ runner }) => runner === this);
-    // If this fails, the parent fails with the same error.
+    // Ignore a failure here, because the parent then fails with the same error.
     if (leftOpen) await this.rollBack(leftOpen).catch(() => undefined);
     if (this.isReleased) return;
     this.leave();

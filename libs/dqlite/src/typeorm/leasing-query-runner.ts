@@ -62,7 +62,7 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
     const callOptions = { ...consistencyOf(this.dataSource.options), ...scoped };
     if (!this.allowsLocalReads) {
       if (callOptions.consistency === 'local') callOptions.consistency = 'leader';
-      // A save() that finds nothing to change is acknowledged after its read alone.
+      // Let later local reads see this one, because a save() without changes is acknowledged after its read alone.
       callOptions.advancesLocalReads = true;
     }
     return this.migrating && callOptions.deadlineMs === undefined

@@ -19,7 +19,7 @@ export class OnDemandAsyncStorage<T> {
   private open = 0;
 
   constructor() {
-    // With `--no-async-context-frame`, Node 24 enables a storage when it is created.
+    // Disable the storage, which Node 24 enables at its creation with `--no-async-context-frame`.
     this.storage.disable();
   }
 

@@ -29,7 +29,7 @@ export function toSqlParameters(values: readonly unknown[]): SqlParameter[] {
 }
 
 function toSqlParameter(value: unknown, index: number): SqlParameter {
-  // TypeORM itself passes `undefined` for NULL, for example for a relation that is set to null.
+  // Accept `undefined`, which TypeORM itself passes for NULL, for example for a relation that is set to null.
   if (value === null || value === undefined) return null;
   switch (typeof value) {
     case 'string':

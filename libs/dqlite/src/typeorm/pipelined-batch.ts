@@ -39,7 +39,7 @@ export async function runPipelined(
     return values;
   };
   if (!runner.isTransactionActive) return run(writes);
-  // The engine's savepoint has ended by the time that a builder fails to build its entities.
+  // Add a savepoint, because the engine's own has ended by the time that a builder fails to build its entities.
   const needsSavepoint = writes && inputs.some(({ source }) => isBuilder(source));
   if (!needsSavepoint) return run(false);
   return runner.transaction(() => run(false), { isolation: undefined, isDedicated: true });

@@ -117,7 +117,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     this.assertNotReleased();
     const executor = this.dedicated ?? this.driver.engine;
     const createdIn = this.levelOfRead();
-    // A handler's scope has ended by the time that its response reads the stream.
+    // Read the option now, because a handler's scope has ended by the time that its response reads the stream.
     const consistency = consistencyOf(currentOptions());
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
@@ -256,7 +256,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
     const connection = this.dedicated ?? (await this.driver.engine.acquire(readOptions));
     try {
-      // SQLite runs such a statement against the connection's cached schema. An ordinary read refreshes that cache.
+      // Refresh the connection's cached schema with a read first, because SQLite runs such a statement against that cache.
       await connection.run(REFRESH_SCHEMA, [], readOptions);
       return await connection.run(sql, parameters, options);
     } finally {

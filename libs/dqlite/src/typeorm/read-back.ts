@@ -36,7 +36,7 @@ export interface RowSelection {
 export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
   const selected = columns.map(({ databaseName, type }, at) => {
     const column = `t.${quoteAlways(databaseName)}`;
-    // TypeORM's SQLite drivers store `jsonb` as a blob.
+    // Convert `jsonb` to text, because TypeORM's SQLite drivers store it as a blob.
     return `${type === 'jsonb' ? `json(${column})` : `+${column}`} AS c${at}`;
   });
   const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);

@@ -182,7 +182,7 @@ export class TransactionLevel {
     const level = this.tryLock() ? this : await this.lockEffective(createDeadline());
     try {
       await Promise.allSettled(this.running);
-      // The embedded engine reads rows on demand, so a stream would see what the child writes.
+      // Buffer the streams, because the embedded engine reads rows on demand and would show what the child writes.
       for (const rows of this.streams) await rows.bufferAll(createDeadline());
       level.requireOpen();
     } catch (error) {
@@ -250,7 +250,7 @@ export class TransactionLevel {
     try {
       await this.afterRunning(send);
     } catch (error) {
-      // The writes may still be there, so the parent must not commit.
+      // Fail the parent, because the writes may still be there.
       this.parent?.fail(error);
       throw error;
     } finally {
@@ -304,7 +304,7 @@ export class TransactionLevel {
     this.state = state;
     this.endListeners?.forEach((listener) => listener());
     this.endListeners = undefined;
-    // Creating an error costs more than the rest of an empty transaction.
+    // Create the error only for a waiter, because it costs more than the rest of an empty transaction.
     if (this.lock.waiting > 0) this.lock.close(this.rejection());
     this.child?.fail(transactionEnded(this.failure));
     this.child = undefined;

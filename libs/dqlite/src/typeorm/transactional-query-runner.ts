@@ -210,7 +210,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     } catch (error) {
       if (databaseErrorOf(error)?.code !== 'READS_UNCONFIRMED') throw error;
       this.sharing.rollbackFailed(error);
-      // The transaction has been rolled back despite the error.
+      // Notify the subscribers, because the transaction has been rolled back despite the error.
       await this.broadcast('AfterTransactionRollback', undefined);
       throw error;
     } finally {
@@ -236,7 +236,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
       }
       await this.broadcast('AfterTransactionCommit', level.parent);
     } catch (error) {
-      // A subscriber's own error is passed on, as in TypeORM. That of its query would get the transaction retried.
+      // Wrap database errors, or the caller would retry a committed transaction. Pass other errors on, as TypeORM does.
       const isMisleading = level.isDurable && this.mode !== 'slave' && databaseErrorOf(error);
       throw isMisleading ? errorAfterCommit('The transaction', error) : error;
     }
@@ -280,7 +280,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   /** Calls the callback of a transaction, and waits for the work that it has started. */
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
-    // A read transaction needs no scope, which would slow down every promise of the process.
+    // Give a read transaction no scope, because a scope slows down every promise of the process.
     const isScoped = this.mode !== 'slave' || level.parent !== undefined;
     if (isScoped) this.keepScopesUntilRelease();
     let result: T;

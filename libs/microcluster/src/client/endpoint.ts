@@ -91,7 +91,7 @@ export function memberTls(
     ...(serverName !== undefined && { servername: serverName }),
     ...(identity !== undefined && { cert: identity.certificate, key: identity.privateKey }),
     minVersion: minimumTlsVersion(),
-    // Certificate pinning is stricter than hostname verification.
+    // Skip the hostname verification, because certificate pinning is stricter.
     checkServerIdentity: () => undefined,
   };
 }

@@ -18,7 +18,7 @@ export async function established(
     };
     const fail = (reason: unknown) =>
       settle(() => {
-        // An error that is emitted later must not become an uncaught exception.
+        // Ignore later errors, which would otherwise become uncaught exceptions.
         socket.on('error', () => undefined);
         socket.destroy();
         reject(toError(reason));

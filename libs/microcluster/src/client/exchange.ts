@@ -137,7 +137,7 @@ async function open(
   let connection = keepAlive?.take() ?? (await connect());
   try {
     const { statusCode, statusText, headers, body } = await send().catch(async (error: unknown) => {
-      // The server may close an idle connection just as the client reuses it.
+      // Retry on a reused connection, because the server may close an idle one just as the client reuses it.
       if (connection.isFresh || signal.aborted || !isConnectionLost(error)) throw error;
       connection.destroy();
       connection = await connect();
@@ -246,7 +246,7 @@ export function describeFailure(
     );
   }
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  // An invalid path or header is a bug in the caller.
+  // Pass on the error of an invalid path or header, which is a bug in the caller.
   if (code === 'UND_ERR_INVALID_ARG') return error;
   if (code === 'UND_ERR_RES_EXCEEDED_MAX_SIZE') {
     const text = `The response to ${call} exceeds ${MAX_REPLY_BYTES} bytes; request less data`;

@@ -46,7 +46,7 @@ export class HttpConnection {
       pipelining: options.staysOpen ? 1 : 0,
       keepAliveTimeout: IDLE_MS,
       keepAliveMaxTimeout: IDLE_MS,
-      // The request's own timeout covers the headers and the body.
+      // Disable these timeouts, because the request's own covers the headers and the body.
       headersTimeout: 0,
       bodyTimeout: 0,
       maxResponseSize: options.maxReplyBytes,
@@ -104,7 +104,7 @@ export async function connectSocket(
   let socket: Socket;
   try {
     socket = await endpoint.connect(signal);
-    // An endpoint may return a socket that it opened earlier. Given a closed one, undici blocks the event loop forever.
+    // Reject a closed socket, with which undici blocks the event loop forever. An endpoint may have opened it earlier.
     if (socket.destroyed) throw new Error('The connection has closed');
   } catch (error) {
     callback(toError(error), null);

@@ -37,7 +37,7 @@ export function parseManagementUrl(text: string): ManagementUrl {
     );
   }
   const typed = text.trim();
-  // A misspelled scheme or a path must not be taken for a host name.
+  // Add the scheme only to a bare address, so that a misspelled scheme or a path is not taken for a host name.
   const isBare = !/^(?:https?(?![\w.-])|\w+:\/\/|\/)/i.test(typed);
   const absolute = isBare ? `https://${typed}` : typed;
   const url = URL.canParse(absolute) ? new URL(absolute) : undefined;

@@ -45,7 +45,7 @@ export async function untilReady(
       stopIfAborted(signal);
       if (options.isFatal?.(error) === true) throw error;
       const isOver = performance.now() + pause >= deadline;
-      // The deadline may cut the last poll short. The daemon's previous message is then more useful.
+      // Keep the daemon's previous message if the deadline has cut the last poll short.
       if (!isOver || lastError === '') lastError = errorMessage(error);
       if (isOver) {
         throw MicroclusterClientError.local(

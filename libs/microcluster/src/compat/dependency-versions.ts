@@ -31,7 +31,7 @@ const REQUIREMENTS: readonly Requirement[] = [
  * @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` for the first dependency that is too old
  */
 export function checkDependencyVersions(location: string = import.meta.url): void {
-  // A bundle does not run the packages that are installed next to it.
+  // Skip a bundle, which does not run the packages that are installed next to it.
   if (!/dependency-versions\.[jt]s$/.test(location)) return;
   for (const requirement of REQUIREMENTS) {
     const { dependency, major, advice } = requirement;

@@ -53,7 +53,7 @@ export class CertificatesEndpoints {
     },
   })
   async replace({ params, query, body, context }: CoreRequest) {
-    // The pre-init listener trusts every client, which is too permissive for this endpoint.
+    // Require the option, because the pre-init listener trusts every client.
     if (context.listener === PRE_INIT_LISTENER && !this.args.allowPreInitCertificateChanges) {
       throw new MicroclusterError('NOT_AUTHORIZED', {});
     }

@@ -99,7 +99,7 @@ export class ClusterEndpoints {
     },
   })
   async remove({ params, query, context, socket, afterReply }: CoreRequest) {
-    // A member that requests its own removal loses trust before the response.
+    // Keep the connection, because a member that requests its own removal loses trust before the response.
     afterReply(this.trust.connections.hold(socket));
     const address = query.get('address') ?? '';
     const name = params['name'] ?? '';

@@ -37,7 +37,7 @@ export class HooksEndpoints {
 
   @CoreRoute('POST', '/core/internal/hooks/{hookType}', {
     proxyTarget: true,
-    // A starting member may not know a new member yet, whose join fails on any error other than 503.
+    // Check the state first. A starting member may not know a new member yet, whose join fails on any error other than 503.
     stateBeforeTrust: true,
     audit: 'hook.run',
     doc: { summary: 'Run a hook on this member', body: hookSchema },

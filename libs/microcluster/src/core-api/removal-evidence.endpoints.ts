@@ -44,7 +44,7 @@ export class RemovalEvidenceEndpoints {
     const lost = await readLostMembers(this.state.path);
     if (lost.some(({ fingerprint }) => fingerprint === client)) return { removed: false };
     const members = (await this.table.result(signal)) ?? [];
-    // A removal never empties the table.
+    // Do not trust an empty table, which no removal causes.
     if (members.length === 0) {
       throw new MicroclusterError('UNAVAILABLE', { reason: 'The member table cannot be read' });
     }

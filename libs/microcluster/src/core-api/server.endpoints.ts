@@ -51,7 +51,7 @@ export class ServerEndpoints {
   })
   ready({ context }: CoreRequest): void {
     const { waiting } = this.formation;
-    // Other members use this endpoint to find out whether this one is online, which it is.
+    // Report the wait only on the control socket. Other members use this endpoint to find out whether this one is online.
     if (waiting !== undefined && context.listener === UNIX_LISTENER) {
       throw specificError('CLUSTER_FORMING', waiting, { verbatim: true });
     }

@@ -118,7 +118,7 @@ function classify(error: unknown): Omit<KnownError, 'depth'> | undefined {
   }
   if (isDatabaseError(error)) {
     const code = stringProperty(error, 'dqliteCode') ?? stringProperty(error, 'code') ?? '';
-    // The data source's message is meant for developers. An API client gets the status of the daemon instead.
+    // Give an API client the status of the daemon, because the data source's message is meant for developers.
     const text = code === 'NOT_OPEN' ? whyNotOpen(error) : error.message;
     return { status: dqliteStatus(error, code), text, code };
   }

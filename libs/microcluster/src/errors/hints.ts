@@ -83,7 +83,7 @@ export function explainCommandError(error: unknown, isInteractive: boolean): str
 export function withFileHint(error: unknown): Error {
   const failure = toError(error);
   for (const cause of causesOf(failure)) {
-    // Only file errors have a path. EACCES from listen(), for example, needs different advice.
+    // Match only file errors, which have a path. EACCES from listen(), for example, needs different advice.
     if (stringProperty(cause, 'path') === undefined) continue;
     const problem = findSystemProblem('daemon-file', cause);
     if (problem === undefined) continue;

@@ -31,7 +31,7 @@ function describeKnown(error: unknown): UncaughtErrorReport | undefined {
   if (isInvalidValueError(error)) return { ...describeError(error), visibleTo: 'all' };
   if (isClientError(error)) return { ...describeError(error), visibleTo: 'trusted' };
   if (!isMicroclusterError(error)) return undefined;
-  // FAILED includes the message of an arbitrary cause, and 5xx messages are meant for operators.
+  // Hide FAILED, which includes the message of an arbitrary cause, and 5xx messages, which are meant for operators.
   const isAboutRequest = error.status < 500 && error.code !== 'FAILED';
   return { ...describeError(error), visibleTo: isAboutRequest ? 'all' : 'trusted' };
 }

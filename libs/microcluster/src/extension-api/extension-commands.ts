@@ -78,7 +78,7 @@ export class ExtensionCommands {
     if (command === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Command "${group} ${name}"` });
     }
-    // The first argument names the command's object. Further arguments and options may be values, which can be secret.
+    // Record only the first argument, which names the command's object. Further arguments and options can be secret.
     const [target] = call.args;
     caller.audit(command.readOnly !== true && { action: `${group}.${name}`, target: target ?? '' });
     caller.requireScope(command.scope ?? DEFAULT_SCOPE);

@@ -37,7 +37,7 @@ export async function withAdjustment<T>(
   try {
     return await adjustments.run(adjustment, work);
   } finally {
-    // Before Node 24, an enabled storage slows down every promise in the process.
+    // Disable the storage, because before Node 24 it slows down every promise in the process.
     if (--activeCalls === 0) adjustments.disable();
   }
 }

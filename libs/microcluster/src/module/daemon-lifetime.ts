@@ -39,7 +39,7 @@ export class DaemonLifetime
   }
 
   async onApplicationBootstrap(): Promise<void> {
-    // First, so that an operator can see why a member is not starting.
+    // Open the management server first, so that an operator can see why a member is not starting.
     await this.management.open().catch(async (error: unknown) => {
       await this.daemon.stop({ handover: false });
       await this.daemon.release();

@@ -45,7 +45,7 @@ async function answer(
 ): Promise<object> {
   const file = path.join(directory, 'request.json');
   const { transfer, ...request } = requestSchema.parse(JSON.parse(await readFile(file, 'utf8')));
-  // The request can contain a password.
+  // Delete the request, because it can contain a password.
   await rm(file);
   if (transfer === undefined) return plan(request, directory, args, modules);
   const { transferData } = await import('./transfer-data.js');
@@ -67,7 +67,7 @@ async function plan(
     classes,
   };
   const database = await mkdtemp(path.join(directory, 'database-'));
-  // The tool kills this process at its deadline.
+  // Use no timeout, because the tool kills this process at its deadline.
   const { signal } = new AbortController();
   return withCopy(database, args.engine ?? 'dqlite', Readable.from([]), signal, async (engine) => {
     const dataSource = await template.onEngine(engine).initialize();

@@ -56,7 +56,7 @@ function respond(response: ServerResponse, status: number, text: string): void {
   response.statusCode = status;
   response.setHeader('Content-Type', ENVELOPE_CONTENT_TYPE);
   response.setHeader('Content-Length', Buffer.byteLength(text));
-  // Node sends a string in the same write as the headers, but a buffer in a separate write.
+  // Pass a string, which Node sends in the same write as the headers. A buffer needs a separate write.
   response.end(text);
 }
 

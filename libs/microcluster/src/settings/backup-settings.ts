@@ -71,7 +71,7 @@ export function parseBackups(
   // Only now, because an invalid variable must not prevent a start without backups.
   const settings = readSettings('backups.', options, environment);
   const listed = (settings.recipients ?? []).map(parseRecipient);
-  // The age specification advises against one file for both kinds, which is only as strong as its classical key.
+  // Reject a mix of both kinds, as the age specification advises. Such a file is only as strong as its classical key.
   const classical = listed.filter((recipient) => !recipient.startsWith('age1pq1'));
   const recipients = classical.length > 0 ? classical : listed;
   if (url !== undefined && recipients.length === 0) {

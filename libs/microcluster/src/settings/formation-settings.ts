@@ -100,7 +100,7 @@ export function parseFounders(list: string | Readonly<Record<string, string>>): 
       throw invalidFounders(`the ${field} ${repeated} appears twice; list each founder once`);
     }
   }
-  // The order decides who bootstraps, so it must not depend on the machine's locale.
+  // Sort independently of the machine's locale, because the order decides who bootstraps.
   return founders.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 

@@ -15,7 +15,7 @@ export async function loadDaemonArgs(
   args: UnparsedDaemonArgs,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ParsedDaemonArgs> {
-  // Later steps report an invalid state directory or a damaged file.
+  // Ignore errors, because later steps report an invalid state directory or a damaged file.
   const recorded = await recordedMember(args.stateDir ?? environment['STATE_DIR']).catch(
     () => undefined,
   );

@@ -68,7 +68,7 @@ export function parseS3Location(
 export function parseS3Url(url: string): Pick<S3Location, 'bucket' | 'key'> {
   const [, bucket, rest = ''] = S3_URL.exec(url) ?? [];
   const segments = rest.split('/').filter((segment) => segment !== '');
-  // An HTTP client would resolve dot segments, and so address another key.
+  // Reject dot segments, which an HTTP client would resolve to another key.
   if (bucket === undefined || segments.some((segment) => /^\.\.?$|\p{Cc}/u.test(segment))) {
     throw new InvalidValueError(
       'Invalid S3 URL; write it as s3://BUCKET/PREFIX, without quotes, and set the endpoint and the credentials separately',

@@ -24,7 +24,7 @@ export function parseVirtualAddress(environment: Environment): string | undefine
   if (text === undefined) return undefined;
   const invalid = (reason: string): Error =>
     new InvalidValueError(`MICROCLUSTER_VIRTUAL_ADDRESS is ${quoted(text)}, which ${reason}`);
-  // With a port of its own, the text does not parse.
+  // Append a dummy port, which also rejects input that has one.
   const address = [`${text}:1`, `[${text}]:1`]
     .map((candidate) => Address.tryParse(candidate, { literal: true }))
     .find((parsed) => parsed?.zone === '' && !parsed.hostname.startsWith('::ffff:'));

@@ -22,7 +22,7 @@ export async function restoreOwnership(stateDir: string): Promise<void> {
       const file = path.join(directory, name);
       if ((await lstat(file)).uid !== ROOT) continue;
       await lchown(file, uid, gid).catch((error: unknown) => {
-        // A file on a read-only mount is managed outside the container.
+        // Skip a file on a read-only mount, which is managed outside the container.
         if (!isSystemError(error, 'EROFS')) throw error;
       });
     }

@@ -111,7 +111,7 @@ export class StateDirectory {
 
   /** Releases the lock. If root ran this daemon, first gives its files back to the directory's owner. Idempotent. */
   async close(): Promise<void> {
-    // In some containers root may not change ownership. The files then stay with root.
+    // Ignore a failure, because root may not change ownership in some containers. The files then stay with root.
     await restoreOwnership(this.path).catch(() => undefined);
     this.lock.release();
   }

@@ -71,7 +71,7 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
   ) {
     super();
     this.entries = new LRUCache({ maxSize: settings.maxBytes });
-    // Every Keyv adds error listeners.
+    // Lift the limit, because every Keyv adds error listeners.
     this.setMaxListeners(0);
     this.hasViews = provideViews(this, (keyv) =>
       Object.create(this, {

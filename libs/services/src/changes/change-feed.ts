@@ -62,7 +62,7 @@ const CURSOR_RULE = "must be a batch's cursor. To start with a reset, omit it";
 const optionsSchema = z.strictObject({
   after: z
     .string(CURSOR_RULE)
-    // Nest numbers an SSE error event itself. A browser resumes with that number, and gets a reset.
+    // Accept a plain number, with which a browser resumes after an SSE error event of Nest. It gets a reset.
     .regex(/^(?:\d{1,15}-\d{1,15}|\d*)$/, CURSOR_RULE)
     .nullish(),
   signal: signalSchema,
@@ -135,7 +135,7 @@ export class ChangeFeed {
           if (!returned.signal.aborted) throw error;
           return { done: true, value: undefined };
         }),
-      // A generator's own `return()` would wait for the pending `next()`, and so for the next change.
+      // Abort first, because a generator's own `return()` would wait for the pending `next()`, and so for the next change.
       return() {
         returned.abort(null);
         return batches.return();

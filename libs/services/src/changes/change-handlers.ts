@@ -98,7 +98,7 @@ export class ChangeHandlers implements OnModuleInit {
       it.sources.some((source) => sources.includes(source)),
     );
     const pending = () => concerned.filter(({ handler }) => !handler.outcomeAt(position));
-    // A change of another table moves the log's head without a notice for these methods.
+    // Wake the loops, because a change of another table moves the log's head without a notice for these methods.
     for (const { loop } of pending()) loop.wake();
     while (pending().length > 0) {
       if (signal.aborted) return undefined;

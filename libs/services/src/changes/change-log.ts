@@ -16,7 +16,7 @@ export const createLog: SchemaUpdate = async (sql) => {
   );
   await sql.execute(`CREATE TRIGGER ${LOG}_prune AFTER INSERT ON ${LOG}
   BEGIN DELETE FROM ${LOG} WHERE revision <= new.revision - ${RETAINED_ENTRIES}; END`);
-  // Every new database has the epoch 0. The first revision tells their cursors apart.
+  // Start at a random revision, so that another database's cursor causes a reset. Every new database has the epoch 0.
   await sql.execute(`INSERT INTO ${LOG} VALUES (1 + (random() & 0xFFFFFFFFFF), '', NULL)`);
 };
 

@@ -100,7 +100,7 @@ export class ChangeNotices {
     if (sentAt < this.pausedUntil) return this.pausedUntil - sentAt;
     const progress = await this.log.progressSince(since);
     this.unreadWrites -= writes;
-    // Another member has announced these entries meanwhile.
+    // Send nothing if another member has announced these entries meanwhile.
     if (this.announced !== since && this.announced && !isAfter(progress, this.announced)) return 0;
     this.announced = progress;
     const entries = since && progress.sources ? progress.revision - since.revision : 0;

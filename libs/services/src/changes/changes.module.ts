@@ -26,7 +26,7 @@ import { WatchedTables } from './watched-tables.js';
 export const CHANGES_FEATURE: FeatureOptions = {
   name: 'changes',
   migrations: [createLog, createReconcilers, expand(createReleases)],
-  // A restore begins a new epoch, in which no earlier position is valid.
+  // Exclude these tables, because a restore begins a new epoch, in which no earlier position is valid.
   excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
   exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE],
   beforeMigrations,

@@ -147,7 +147,7 @@ export class ReconcilerJobs {
     let { listedAt = null, listedTo = null } = old;
     // A listing that is under way ends first. Frequent resets would otherwise keep it from reaching the last rows.
     if (page.hasGap || page.hasReset) listedAt = null;
-    // The leader's clock may have gone back.
+    // Use the absolute difference, because the leader's clock may have gone back.
     const untilListingMs = (): number =>
       listedAt === null ? 0 : resyncMs - Math.abs(now - listedAt);
     if (listedTo === null && untilListingMs() <= 0) [listedAt, listedTo] = [now, ''];
@@ -214,7 +214,7 @@ export class ReconcilerJobs {
   ): Promise<boolean> {
     const [sql, parameters] = upsertOf(jobs, this.database.latest);
     try {
-      // A transaction would hold the write lock during its round trips.
+      // Use a batch, because a transaction would hold the write lock during its round trips.
       await this.dataSource.batch([
         {
           sql: COMPARE_AND_SET,

@@ -85,7 +85,7 @@ export class ReconcilerWaiter {
       if (result === undefined || result.isListing) return false;
     }
     if ((await this.database.query(PENDING, [names])).length > 0) return false;
-    // A run that has just ended may have changed a row.
+    // Read the log again, because a run that has just ended may have changed a row.
     const { sources } = await this.log.progressSince(head);
     return sources !== null && !methods.some(({ source }) => sources.includes(source));
   }

@@ -85,7 +85,7 @@ export function allColumnsTrigger(table: StoredTable): string {
 
 /** The option `columns` with which the stored update trigger was created. */
 export function watchedColumns({ triggers }: StoredTable): string[] | undefined {
-  // The name of a renamed table's trigger has the table's old name.
+  // Match only the suffix, because the trigger of a renamed table keeps the table's old name.
   const [, sql = ''] = Object.entries(triggers).find(([name]) => name.endsWith('_update')) ?? [];
   const names = Array.from(sql.matchAll(/\bold\."((?:[^"]|"")*)" IS NOT new\./g), ([, name = '']) =>
     name.replaceAll('""', '"'),

@@ -95,7 +95,7 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       const isContinuous = old?.id === table.id && faultyTriggers(old).length === 0;
       // Without a rebuild, the text differs only because a key column has a new name.
       if (!isContinuous && hasOtherKey(old, table)) await discardKeys(sql, source);
-      // Rows may have changed while the triggers were absent, as they are during a rebuild.
+      // Record a reset, because rows may have changed while the triggers were absent, as they are during a rebuild.
       if (!isContinuous || watched.has(source))
         await sql.execute(`INSERT INTO ${LOG} (source, row_key) VALUES (?, NULL)`, [source]);
     }

@@ -16,7 +16,7 @@ export class BusFindings {
     return [
       {
         severity: 'warning',
-        // All members would report one that is down.
+        // Use the cluster's scope, or all members would report one that is down.
         scope: 'cluster',
         problem: `Messages from ${this.cluster.name} do not reach ${unreachableMembers.join(', ')}, so ${consequence}`,
         summary: `Messages do not reach all members, so ${consequence}`,

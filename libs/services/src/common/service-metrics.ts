@@ -41,7 +41,7 @@ export class ServiceMetrics {
       async collect() {
         const samples = await read();
         this.reset();
-        // Resetting a gauge without labels sets it to 0.
+        // Remove the value without labels, which a reset sets to 0.
         this.remove({});
         for (const [labels, value] of samples) this.set(labels, value);
       },

@@ -65,7 +65,7 @@ export const filesSettingsSchema = z.strictObject({
 const headerSchema = z.string('must be text').optional();
 
 export const conditionsSchema = z
-  // The entries of a Map or of Headers would be ignored silently.
+  // Reject a Map or Headers, whose entries would be ignored silently.
   .custom<object>(
     (value) => typeof value === 'object' && value !== null && !(Symbol.iterator in value),
     'must be a plain object, such as request.headers',
@@ -85,7 +85,7 @@ export const conditionsSchema = z
   .default({});
 
 export const putOptionsSchema = z.strictObject({
-  // It becomes a response header.
+  // Validate the type, because it becomes a response header.
   contentType: z
     .string('must be a media type such as image/png')
     .regex(

@@ -75,7 +75,7 @@ export class FileStore {
         signal,
       });
       const store = async (transaction: EntityManager): Promise<FileInfo> => {
-        // Other uploads may have finished in the meantime.
+        // Check again, because other uploads may have finished in the meantime.
         (await this.checkWrite(key, conditions, transaction))(size);
         await this.table.delete(key, transaction);
         await this.table.insert({ key, size, contentType, sha256 }, chunks, transaction);

@@ -97,7 +97,7 @@ async function* piecesOf(content: FileContent): AsyncGenerator<unknown> {
   try {
     yield* content.iterator({ destroyOnReturn: false });
   } catch (error) {
-    // Nest logs any error other than an HttpException as a fault of the server.
+    // Distinguish the client's errors, because Nest logs any error other than an HttpException as a fault of the server.
     const isFromClient = isRequest(content) || 'truncated' in content;
     if (!isFromClient && Object(error).code !== 'ERR_STREAM_PREMATURE_CLOSE') throw error;
     throw invalid(

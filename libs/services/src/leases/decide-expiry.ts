@@ -34,7 +34,7 @@ export function decideExpiry(
     observations.set(row.token, { renewals: row.renewals, since });
     const remainingMs = since + row.ttlMs - now;
     if (remainingMs <= 0) expired.push(row);
-    // Frequent reads see the last renewal soon after it happened.
+    // Read frequently, to see the last renewal soon after it happened.
     nextReadMs = Math.min(nextReadMs, row.ttlMs / 4, remainingMs > 0 ? remainingMs : Infinity);
   }
   return { observations, expired, nextReadMs };

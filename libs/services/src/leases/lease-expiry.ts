@@ -36,7 +36,7 @@ export class LeaseExpiry {
     const loop = loops.create(() => this.check());
     runtime.register(({ stopping }) => loop.run(stopping));
     bus.on(OBSERVE, () => loop.wake());
-    // A member may have crashed.
+    // Check the leases after a gap, because a member may have crashed.
     bus.on('gap', () => loop.wake());
   }
 

@@ -108,7 +108,7 @@ export class LeaseTable {
   /** Removes the leases of a member's earlier processes. The lock on its state directory proves that they have ended. */
   async removeEarlier(member: string, process: string): Promise<boolean> {
     const condition = 'member = ? AND process <> ?';
-    // All members may start at once. Most have no lease, and need not wait for the write lock.
+    // Check with a read first. All members may start at once, and most have no lease and need no write lock.
     const found = await this.database.query(
       `SELECT 1 FROM cluster_leases WHERE ${condition} LIMIT 1`,
       [member, process],

@@ -16,10 +16,10 @@ const PROVIDERS = [LeaseTable, LeaseNotices, LeaseExpiry, Leases];
     MicroclusterModule.forFeature({
       name: 'leases',
       migrations: [createLeases],
-      // A restore must neither revive a lease nor end one.
+      // Keep the current rows, because a restore must neither revive a lease nor end one.
       restore: 'keep',
       excludeFromBackup: ['cluster_leases'],
-      // Jobs that free memory need leases too.
+      // Exempt the table, because jobs that free memory need leases too.
       exemptFromMemoryLimit: ['cluster_leases'],
     }),
   ],

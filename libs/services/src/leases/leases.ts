@@ -68,7 +68,7 @@ export class Leases implements OnApplicationShutdown {
   ): Promise<Lease | undefined> {
     return this.acquireWithRandomKey(purpose, ttlMs, (request, isRetry) =>
       this.database.transaction(async () => {
-        // An earlier attempt with an unknown outcome may have committed.
+        // Look for the token first, because an earlier attempt with an unknown outcome may have committed.
         let token = isRetry ? await this.table.tokenOf(request) : undefined;
         if (token !== undefined) return token;
         await claim(async () => {
@@ -137,13 +137,13 @@ export class Leases implements OnApplicationShutdown {
       await this.removeEarlierLeases();
       const isRetry = sentAt !== undefined;
       sentAt ??= performance.now();
-      // Before the bootstrap, the member does not have its name yet.
+      // Read the name now, because the member does not have it before the bootstrap.
       const request = { key, ttlMs, owner, member: this.cluster.name, process: this.process };
       const token =
         (await insert(request, isRetry)) ??
         (isRetry ? await this.table.tokenOf(request) : undefined);
       if (token === undefined) return undefined;
-      // After a slow response, the lease may be about to expire, or gone already.
+      // Renew after a slow response, because the lease may be about to expire, or gone already.
       while (performance.now() - sentAt > ttlMs / 2) {
         const renewedAt = performance.now();
         if ((await this.table.renew([token])) === 0) return undefined;
@@ -200,7 +200,8 @@ export class Leases implements OnApplicationShutdown {
   private removeInBackground(key: string, remove: () => Promise<boolean>): Promise<void> {
     const { database } = this;
     const attempt = () => database.bounded(() => database.idempotent(remove));
-    // The caller's context is needed during startup, but may have an expired deadline or an aborted signal.
+    // Retry in the root context. The caller's is needed during startup, but may have an expired deadline or an aborted
+    // signal.
     const removal: Promise<void> = attempt()
       .catch(() => inRootContext(attempt))
       .then((isNews) => (isNews ? this.notices.announce({ key, reason: 'released' }) : undefined))

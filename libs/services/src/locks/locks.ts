@@ -221,7 +221,7 @@ export class Locks {
       signal.throwIfAborted();
       throw error;
     } finally {
-      // If the event loop was blocked, the lease may have ended already, and would call no listener.
+      // Release the key here if the lease has already ended, as after a blocked event loop. It would call no listener.
       if (lease === undefined || lease.signal.aborted) this.turns.release(key);
       else lease.signal.addEventListener('abort', () => this.turns.release(key));
     }

@@ -38,7 +38,7 @@ export function decideWakeup(
   const wakeup = { newest, checkAt: now + claimMs, failures };
   const members: string[] = [];
   let slots = 0;
-  // The worker that was busy last probably still has its lease.
+  // Prefer the worker that was busy last, which probably still has its lease.
   for (const [member, freeSlots] of idle.toReversed()) {
     members.push(member);
     slots += freeSlots;

@@ -83,7 +83,7 @@ export class JobHistory {
     if (next === undefined) return Infinity;
     const [key, pass] = next;
     if (pass.dueAt > performance.now()) return pass.dueAt - performance.now();
-    // A job that finishes during the statement needs a new pass.
+    // Delete the entry first, so that a job that finishes during the statement causes a new pass.
     this.passes.delete(key);
     let isDone = false;
     try {

@@ -138,7 +138,7 @@ export class JobRunner implements OnModuleInit {
       name,
       attempt: attempt.job.attempt,
       data: parseData(data),
-      // Node creates a signal on first use, which costs more than the rest of a short job.
+      // Create the signal on first use, because that costs more than the rest of a short job.
       get signal() {
         return attempt.signal;
       },

@@ -66,7 +66,7 @@ export class QueueWorker {
     notices.onAnnounced(() => this.loop.wake());
     notices.onAnnouncedToAll(() => runner.handlers.size > 0 && wake());
     notices.onWoken(({ name, isBroadcast }) => {
-      // A full worker reads the backlog anyway when one of its jobs ends.
+      // Do not wake a full worker, which reads the backlog anyway when one of its jobs ends.
       if (wakeups.freeSlots(name) > 0) this.loop.wakeAfter(isBroadcast ? this.reactionMs() : 0);
     });
     // A member without handlers still recovers jobs, because the crashed member may have been the only worker.
@@ -98,7 +98,7 @@ export class QueueWorker {
     this.abortRevoked(backlog);
     // A waiter that registers after this read finds the finished job by itself.
     if (backlog.hasWaiters && this.recorded.length > 0) this.notices.announceEnded(this.recorded);
-    // Short jobs finish now, so that this step records their outcomes and claims the next jobs.
+    // Let short jobs finish now, so that this step records their outcomes and claims the next jobs.
     await nextTurn();
     const claims = this.planClaims(backlog);
     const wakeupMs = claims ? this.wakeups.wakeOthers(backlog, claims, 2 * this.claimMs()) : 0;

@@ -134,7 +134,7 @@ export class ScheduleRunner {
     void inRootContext(() =>
       this.tasks.run([lease.signal], async (signal) => {
         const [outcome, detail] = await this.call(job, time, lease, signal);
-        // The lease stays until the outcome is stored. Without it, other members would record an interruption.
+        // Keep the lease until the outcome is stored, or other members would record an interruption.
         await this.loops.untilDone(
           () => this.finish(job.name, lease, outcome, detail),
           lease.signal,

@@ -65,7 +65,7 @@ export class ScheduleWorker {
     if (this.runtime.session === undefined) return Infinity;
     const { now, rows, abandonedId } = await this.table.read();
     const readAt = performance.now();
-    // Before the claims, because the next run of a job that has crashed a member may crash this one too.
+    // Do this before the claims, because the next run of a job that has crashed a member may crash this one too.
     if (abandonedId !== null) {
       const isFirst = rows.some((row) => this.hasRunLast(row));
       const deferredMs = isFirst ? 0 : this.deferredAbandoned.remainingMs(abandonedId, readAt);
@@ -93,7 +93,7 @@ export class ScheduleWorker {
     if (job.isDisabled) return Infinity;
     const activeMs = uptimeMs - job.initialDelayMs;
     if (activeMs < 0) return -activeMs;
-    // Only once per start, or members with different releases would keep overwriting each other's expression.
+    // Register only once per start, or members with different releases would keep overwriting each other's expression.
     if (row === undefined || !this.registered.has(name)) {
       if (row?.expression !== timetable.expression)
         await this.table.register(name, timetable.expression);

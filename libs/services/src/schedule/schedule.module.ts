@@ -29,9 +29,9 @@ export class ClusterScheduleModule {
         MicroclusterModule.forFeature({
           name: 'schedule',
           migrations: [createSchedules],
-          // Older marks would let planned times run again.
+          // Keep the current rows, because older ones would let planned times run again.
           restore: 'keep',
-          // Jobs that free memory must still run.
+          // Exempt the tables, because jobs that free memory must still run.
           exemptFromMemoryLimit: ['cluster_schedules', 'cluster_schedule_runs'],
         }),
         // A feature of its own, because members of release 28e2d7c2 would block a second migration of `schedule`.

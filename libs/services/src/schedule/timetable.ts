@@ -52,7 +52,7 @@ export function dependsOnDefaultZone(cron: NestCron, now: number): boolean {
   const seasons = [now, now + HALF_YEAR_MS];
   if (seasons.every((time) => new Date(time).getTimezoneOffset() === 0)) return false;
   const [utc, local] = [cronTimetable(cron), cronTimetable({ ...cron, timeZone: 'local' })];
-  // An expression for office hours or weekdays differs only at some times of the week.
+  // Compare a whole week, because an expression for office hours or weekdays differs only at some times.
   const week = Array.from({ length: 7 * 24 }, (_, hour) => now + hour * 3_600_000);
   return [...seasons, ...week].some((time) => utc.next(time) !== local.next(time));
 }

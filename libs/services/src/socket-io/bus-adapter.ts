@@ -51,7 +51,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     deps.open.add(this);
     this.releaseOnClose = this.holdSubscription();
     namespace.use((_socket, next) => this.admit(next));
-    // Socket.IO 4.8.0 does not call `init()`.
+    // Call `init()` here, because Socket.IO 4.8.0 does not.
     queueMicrotask(() => {
       if (this.announcedAt === undefined) this.init();
     });
@@ -72,8 +72,8 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     this.releaseOnClose();
   }
 
-  // The base class applies the next four operations to local sockets only after an `await`. They would then be
-  // overtaken by `socket.emit()` and `socket.leave()`, and an encoding error would be an unhandled rejection.
+  // Override the next four operations, which the base class applies to local sockets only after an `await`. They would
+  // be overtaken by `socket.emit()` and `socket.leave()`, and an encoding error would be an unhandled rejection.
 
   override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
     this.publishOperation(MessageType.BROADCAST, options, { packet });
@@ -153,7 +153,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
   override async serverSideEmit(packet: unknown[]): Promise<void> {
     const acknowledge = packet.at(-1);
     if (typeof acknowledge !== 'function') {
-      // An event must not overtake an earlier one that waits.
+      // Wait for the discovery, so that an event does not overtake an earlier one that waits.
       if (this.discovery !== undefined) await this.discovery;
       return super.serverSideEmit(packet);
     }
@@ -177,10 +177,10 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
 
   protected override async doPublish(message: ClusterMessage): Promise<string> {
     const { channel, hasStarted } = this.deps;
-    // A member that is starting has nothing to announce. The bus would log these messages as dropped.
+    // Announce nothing while this member is starting, because the bus would log these messages as dropped.
     if (!('data' in message) && !hasStarted()) return '';
     channel.send({ message });
-    // Any message makes the other members count this adapter again, and wait for its responses.
+    // Announce the close again, because any message makes the other members count this adapter and wait for its responses.
     if (this.isClosed && message.type !== MessageType.ADAPTER_CLOSE) super.close();
     return '';
   }
@@ -216,9 +216,9 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     // A peer's id includes its member, so that a response goes only to that member.
     const uid = `${message.uid}@${from}`;
     if (message.type === MessageType.BROADCAST && message.data.requestId === undefined) {
-      // The peer's real heartbeat may be queued behind a long burst.
+      // Count any message as a heartbeat, because the real one may be queued behind a long burst.
       this.onMessage({ type: MessageType.HEARTBEAT, uid, nsp: message.nsp });
-      // The base class would append an argument for connection state recovery, which local clients do not get.
+      // Bypass the base class, which would append an argument for connection state recovery that local clients do not get.
       const { rooms, except, flags } = message.data.opts;
       Adapter.prototype.broadcast.call(this, message.data.packet, {
         rooms: new Set(rooms),

@@ -94,7 +94,7 @@ export class BusChannel {
       // A member that has sent nothing yet gets the copy only as a precaution, so the old limits are no error.
       sends.push(format === 'legacy' ? sent : sent.catch(() => true));
     }
-    // `await` would keep the message in memory while its parts are queued.
+    // Do not use `await`, which would keep the message in memory while its parts are queued.
     return Promise.all(sends).then((sent) => (sent.every(Boolean) ? 'published' : 'dropped'));
   }
 

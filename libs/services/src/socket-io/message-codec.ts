@@ -59,7 +59,7 @@ export class MessageCodec {
     const copy = (socket: SocketDetails, field: Exclude<keyof SocketDetails, 'id'>): unknown => {
       const value = socket[field] as Record<string, unknown>;
       if (failureOf(() => value) === undefined) return value;
-      // The properties may include secrets that `toJSON()` hides.
+      // Do not copy the properties, which may include secrets that `toJSON()` hides.
       if (typeof value['toJSON'] === 'function' || Symbol.iterator in value) {
         omissions.push(`${field} of socket ${socket.id}: ${failureOf(() => value)}`);
         return Array.isArray(value) ? [] : {};

@@ -77,7 +77,7 @@ function tagCollection(value: object, tagItem: (item: unknown) => Encoded): Enco
   if (Array.isArray(value)) return ['array', Array.from(value, tagItem)];
   if (types.isSet(value)) return ['set', Array.from(value, tagItem)];
   if (types.isMap(value)) return ['map', Array.from(value, tagItem)];
-  // Without a prototype, `__proto__` is an ordinary key.
+  // Use no prototype, so that `__proto__` is an ordinary key.
   const encoded: Record<string, Encoded> = Object.create(null);
   for (const [key, item] of Object.entries(value)) {
     if (item === undefined || typeof item === 'function' || typeof item === 'symbol') continue;

@@ -83,7 +83,7 @@ export class TestMember implements ClusterMember {
   async start(): Promise<void> {
     if (this.application !== undefined) throw new Error(`Member ${this.name} is already running`);
     this.application = await this.startApplication(this.log, () => {
-      // A real daemon would exit on a client's shutdown request.
+      // Stop the member, because a real daemon would exit on a client's shutdown request.
       this.stop().catch((error: unknown) => this.log.error('the requested shutdown failed', error));
     });
     this.current = 'running';

@@ -17,7 +17,7 @@ export class Link {
 
   private constructor(private readonly target: { readonly host: string; readonly port: number }) {
     this.server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
-    // Each waiting connection adds an abort listener.
+    // Lift the limit, because each waiting connection adds an abort listener.
     setMaxListeners(0, this.ended.signal);
     this.server.on('connection', (socket) => void this.carry(socket));
   }

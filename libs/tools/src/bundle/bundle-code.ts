@@ -33,14 +33,14 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       cwd: project,
       input: entries,
       platform: 'node',
-      // The input is compiled already.
+      // Use no tsconfig, because the input is compiled already.
       tsconfig: false,
       external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
       plugins: [keepModulePaths(project), renameCli(cliName)],
-      // The comments would contain paths of the build machine.
+      // Omit these comments, which would contain paths of the build machine.
       experimental: { attachDebugInfo: 'none' },
       onLog(_, { code, id, exporter }) {
-        // Dependencies such as Nest and TypeORM import optional packages that need not be installed.
+        // Ignore the imports of dependencies such as Nest and TypeORM, whose optional packages need not be installed.
         if (code !== 'UNRESOLVED_IMPORT' || id === undefined || !isOwn(id, project)) return;
         unresolved.push(`${relative(project, id)} imports ${exporter}, which is not installed.`);
       },
@@ -49,7 +49,7 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       format: 'esm',
       entryFileNames: '[name].mjs',
       chunkFileNames: '[name]-[hash].mjs',
-      // TypeORM derives table names from class names.
+      // Keep the names, because TypeORM derives table names from class names.
       keepNames: true,
       intro: PRELUDE,
     });

@@ -41,7 +41,7 @@ function firstPackage(folders: readonly string[]): InstalledPackage | undefined 
   for (const folder of folders) {
     const path = join(folder, 'package.json');
     if (!existsSync(path)) continue;
-    // A manifest without a name only sets the module type of a subfolder.
+    // Skip a manifest without a name, which only sets the module type of a subfolder.
     const { data } = manifestSchema.safeParse(
       JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, '')),
     );

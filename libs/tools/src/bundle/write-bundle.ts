@@ -135,7 +135,7 @@ function packagesIn(chunks: readonly OutputChunk[]): InstalledPackage[] {
 function warnAboutAddons(bundled: readonly InstalledPackage[]): void {
   for (const found of bundled) {
     const { name } = found;
-    // The engine is copied separately.
+    // Skip the package of the pinned engine, which is copied separately.
     if (name === '@microcluster/dqlite' || !hasNativeCode(found)) continue;
     console.warn(
       `Warning: ${name} has a native binary, which is not in the bundle. If the application uses ${name}, add it to "microcluster.external" in package.json.`,

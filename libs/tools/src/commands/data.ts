@@ -73,7 +73,7 @@ function findSocket(stateDir: string | undefined): string {
   }
   if (stateDir === undefined) console.warn(`Using the development cluster in ${STATE_FOLDER}`);
   const { socketPath } = new Microcluster(directory);
-  // The kernel limits the length of a socket's path, and a project's folder can exceed it.
+  // Prefer a relative path, because the kernel limits the length of a socket's path.
   const inProject = relative('.', socketPath);
   return inProject.startsWith('..') ? socketPath : `./${inProject}`;
 }

@@ -105,7 +105,7 @@ async function checkMigrations(project: Project, signal: AbortSignal): Promise<s
   try {
     return describeProblems(await requestPlan(project, {}, signal), project);
   } catch (error) {
-    // Further lines repeat what the members have printed.
+    // Keep only the first line. The others repeat what the members have printed.
     return [`Cannot check the migrations: ${(error as Error).message.split('\n', 1).join()}`];
   }
 }

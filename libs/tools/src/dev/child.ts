@@ -28,7 +28,7 @@ export class Child {
 
   constructor(program: string, args: readonly string[], options: ChildOptions) {
     const { cwd, env, onLine, onMessage } = options;
-    // In its own process group, the child does not get the terminal's Ctrl-C.
+    // Start a separate process group, so that the child does not get the terminal's Ctrl-C.
     this.process = spawn(program, args, {
       cwd,
       env,
@@ -40,7 +40,7 @@ export class Child {
       if (input) createInterface({ input }).on('line', onLine);
     }
     if (onMessage) this.process.on('message', onMessage);
-    // The child's own children would keep its output open.
+    // Kill the child's own children, which would keep its output open.
     this.process.once('exit', () => this.kill());
     this.exited = new Promise((resolve) => {
       this.process.on('error', ({ message }) => {

@@ -106,7 +106,7 @@ export class DevCluster {
       },
       onLine: (line) => printMemberLine(member, line),
       onMessage: (message) => {
-        // The application may send its own messages.
+        // Ignore other messages, which the application may send.
         const { data } = reportSchema.safeParse(message);
         if (data === undefined) return;
         this.migrations = data.migrations;

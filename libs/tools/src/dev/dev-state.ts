@@ -37,13 +37,13 @@ export class DevState {
     const folder = join(project, STATE_FOLDER);
     if (reset) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    // The folder holds private keys, and the project may have no .gitignore that names it.
+    // Ignore the folder in git, because it holds private keys, and the project's .gitignore may not name it.
     writeFileSync(join(folder, '.gitignore'), '*\n');
     const record = readRecord(project);
     if (Buffer.byteLength(join(folder, 'n1/control.socket')) <= MAX_SOCKET_PATH_BYTES) {
       return new DevState(project, folder, undefined, record);
     }
-    // Not in TMPDIR, which may be long too.
+    // Do not use TMPDIR, which may be long too.
     const temporary = await mkdtemp('/tmp/microcluster-dev-');
     const link = join(temporary, 'state');
     await symlink(folder, link);

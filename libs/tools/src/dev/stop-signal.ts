@@ -9,7 +9,8 @@ export function stopSignal(): AbortSignal {
   // A second signal does not force the exit, because npm may forward the one that the terminal has already sent.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
   process.stdout.on('error', () => stop.abort());
-  // npm runs a script in a shell, which does not forward signals. Killing npm would otherwise leave the cluster running.
+  // Watch the parent, because npm runs a script in a shell that forwards no signals. Killing npm would leave the
+  // cluster running.
   if (isRunByNpm()) {
     setInterval(() => {
       if (!isRunByNpm()) stop.abort();

@@ -20,7 +20,7 @@ export function CellValue(props: {
     return <Badge tone={tone ?? 'neutral'}>{text}</Badge>;
   }
   if (column.type === 'time') return <Time value={text} absolute={exact} />;
-  // TypeORM returns `bigint` and `decimal` columns as text.
+  // Parse numeric text, because TypeORM returns `bigint` and `decimal` columns as text.
   const number = /^-?\d{1,15}(?:\.\d+)?$/.test(text) ? Number(text) : undefined;
   if (number === undefined || column.type === 'text') return <>{text}</>;
   if (column.type === 'number') return <span class="nowrap">{formatNumber(number)}</span>;

@@ -24,7 +24,7 @@ export function RestorePanel(): JSX.Element {
   const current = restore.value;
   const choose = async (element: HTMLInputElement): Promise<void> => {
     const file = element.files?.[0];
-    // Choosing the same file again must cause another event.
+    // Clear the input, so that choosing the same file again causes another event.
     element.value = '';
     if (file === undefined) return;
     restore.value = undefined;

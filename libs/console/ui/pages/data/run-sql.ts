@@ -50,7 +50,7 @@ export async function runSql(query: Query, mayWrite: boolean): Promise<boolean> 
 
 export function commandOf({ sql, transaction }: Query): string {
   const text = sql.trim();
-  // A leading comment would look like an option.
+  // Add `--`, because a leading comment would look like an option.
   const options = [...(transaction ? ['--transaction'] : []), ...(text[0] === '-' ? ['--'] : [])];
   return microctl('sql', ...options, text);
 }

@@ -53,7 +53,7 @@ export function uploadBackup(file: File): void {
     else if (isCanceled && sent < file.size) restore.value = { state: 'canceled' };
     else restore.value = resultOf(request, isCanceled);
   });
-  // Closing the tab would abort the restore.
+  // Warn before the tab closes, because that would abort the restore.
   addEventListener('beforeunload', (event) => event.preventDefault(), { signal: finished.signal });
   ended.addEventListener('abort', cancel, { signal: finished.signal });
   request.open('POST', 'core/control/restore');

@@ -36,7 +36,7 @@ export function describeEvent(event: EventJson): readonly [Tone, string] {
     case 'feature':
       return ['neutral', event.message];
     default:
-      // A member with a newer release may report other types.
+      // Show an unknown type as it is, because a member with a newer release may report it.
       return ['neutral', `${member}: ${type}`];
   }
 }

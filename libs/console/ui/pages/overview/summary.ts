@@ -127,7 +127,7 @@ function outageOf(overview: Overview): Statement | undefined {
   const urgent = problems.filter(({ severity }) => severity === 'critical');
   if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
   if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
-  // A member that only others can reach may be serving.
+  // Count an unreachable member as possibly serving, because other members may reach it.
   if (!members.some((it) => isServing(it) || it.status === 'unreachable'))
     return critical('The application is unavailable.');
   if (urgent.length > 0) return critical(`Fix ${count(urgent.length, 'critical problem')}.`);

@@ -51,7 +51,7 @@ export class NodeDirectory {
       }
       const request = { directory: this.path, address, join: servers };
       const plan = decideStart(await this.#read(), request, generateNodeId);
-      // A node whose first start was interrupted has no data to lose, and its Raft files may be incomplete.
+      // Skip the check after an interrupted first start, which has no data to lose and may leave incomplete Raft files.
       if (plan.kind === 'restart' && interrupted === undefined) await checkRaftFiles(this.path);
       if (plan.kind !== 'restart') {
         // The first record is this node, and the others are its known servers.

@@ -38,7 +38,7 @@ export async function checkRaftFiles(directory: string): Promise<void> {
     if (segment.kind !== 'closed' || segment.name === unfinished) continue;
     const file = join(directory, segment.name);
     const content = await ifExists(readFile(file));
-    // An exiting process from an earlier start may have deleted the file in the meantime.
+    // Skip a missing file, which an exiting process from an earlier start may have deleted.
     if (content === undefined || hasNewerFormat(content)) continue;
     const expected = segment.last - segment.first + 1n;
     const { entries } = readSegment(content);

@@ -91,7 +91,7 @@ function firstStart(
     const self: NodeInfo = { id: BOOTSTRAP_ID, address, role: 'voter' };
     return { kind: 'bootstrap', id: BOOTSTRAP_ID, address, servers: [self], joining: false };
   }
-  // The members' ids are unknown until the leader reports them.
+  // Use the id 0, because the members' ids are unknown until the leader reports them.
   const servers = join.map((server): NodeInfo => ({ id: 0n, address: server, role: 'voter' }));
   return { kind: 'join', id: newId(address), address, servers, joining: true };
 }

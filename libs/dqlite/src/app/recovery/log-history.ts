@@ -58,7 +58,7 @@ export async function readLogHistory(directory: string): Promise<LogHistory> {
 export function hasEntriesMissingFrom(log: LogHistory, other: LogHistory): boolean {
   const ownFork = firstUnshared(log, other);
   if (ownFork !== undefined && log.position.index > ownFork.index) return true;
-  // Entries that `other` appended after a separate recovery say nothing about the entries of `log`.
+  // Ignore the entries that `other` appended after a separate recovery. They say nothing about those of `log`.
   const comparable = firstUnshared(other, log)?.before ?? other.position;
   return comparePositions(log.position, comparable) > 0;
 }
@@ -106,7 +106,7 @@ class HistoryBuilder {
   constructor(private readonly snapshots: readonly LogPosition[]) {}
 
   add(index: bigint, { term, isConfiguration, data }: SegmentEntry): void {
-    // An interrupted truncation leaves the same entries in two segments.
+    // Skip a known entry, because an interrupted truncation leaves the same entries in two segments.
     if (index <= this.#lastIndex) return;
     if (index > this.#lastIndex + 1n) this.#skipTo(index - 1n);
     this.#lastIndex = index;

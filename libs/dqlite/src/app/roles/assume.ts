@@ -53,7 +53,7 @@ export function decideAssume(
     if (standBys.length >= targets.standBys) return [];
     return [{ role: 'stand-by', candidates: [self], reason: 'too few stand-bys are online' }];
   }
-  // The leader's adjustment must demote an offline voter first.
+  // Assume no role until the leader's adjustment has demoted an offline voter.
   if (!mayAddVoter(members)) return [];
   const reason = 'too few voters are online';
   const selfPromotion: RoleStep = { role: 'voter', candidates: [self], reason };

@@ -87,7 +87,7 @@ export class Batch {
     pending.batch = undefined;
     if (this.entries.every(({ batch }) => batch !== this)) this.#abort.abort();
     else if (!this.#isExecuted) {
-      // The canceled write may never finish. After the interruption, the others run separately.
+      // Interrupt the batch, because the canceled write may never finish. The other writes then run separately.
       this.#interruption ??= setTimeout(() => this.#abort.abort(), SLOW_MS);
     }
     return outcomeUnknown(pending.write.deadline.error(OPERATION), this.address);

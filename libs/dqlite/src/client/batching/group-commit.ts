@@ -124,7 +124,7 @@ export class GroupCommit {
     };
     this.#host.run(pending.write, send, pending.caller, () => {
       const batchSize = batch?.entries.length ?? 0;
-      // The callers that just got their results may write again in this turn of the event loop, and can then be
+      // Wait one turn of the event loop, so that the callers that just got their results can write again and be
       // batched.
       if (batchSize > 1 || this.#waiting.size > 0)
         setImmediate(() => this.#waitForWriters(batchSize));
@@ -297,7 +297,7 @@ export class GroupCommit {
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) return { error, next: 'unknown' };
       if (error instanceof DeferredKeyFound) return { error, next: 'retry' };
-      // A write that has aborted the transaction would abort it again.
+      // Do not retry a write that has aborted the transaction, because it would abort it again.
       const mayRetry = isRetryable(error) && error.code !== 'TRANSACTION_ENDED';
       return { error, next: mayRetry ? 'retry' : 'unbatch' };
     }

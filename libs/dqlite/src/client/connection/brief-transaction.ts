@@ -49,8 +49,8 @@ export class BriefTransactions {
     try {
       await this.#runner.command(BEGIN, [], deadline);
       const result = await work();
-      // A process that was paused reads its last response before it sees the disconnect. A lost ping can be retried,
-      // whereas a lost COMMIT has an unknown outcome.
+      // Ping before a late COMMIT, because a process that was paused reads its last response before it sees the
+      // disconnect. A lost ping can be retried, whereas a lost COMMIT has an unknown outcome.
       if (performance.now() - startedAt >= CHECK_AFTER_MS) {
         await this.#runner.rows(PING, [], commitDeadline());
       }

@@ -75,6 +75,6 @@ async function cancel(buffer: RowBuffer, options: ResultStreamOptions): Promise<
     do buffer.discard();
     while ((await buffer.take()) !== undefined);
   } catch {
-    // The next statement of the transaction runs into the same problem, and reports it.
+    // Ignore the error. The next statement of the transaction reports it.
   }
 }

@@ -102,7 +102,7 @@ export class SequenceRunner {
   async #alone(steps: readonly EncodedStep[], deadline: Deadline): Promise<StepResult[]> {
     const { results, error } = await this.#send(steps, undefined, deadline);
     if (error === undefined) return results;
-    // A row count may depend on writes that are not committed yet. The leader responds when they are.
+    // Roll back before rejecting. A row count may depend on uncommitted writes, and the leader responds when they commit.
     await this.runner.command(ROLLBACK, [], deadline);
     throw error;
   }

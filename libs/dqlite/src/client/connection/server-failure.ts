@@ -134,7 +134,7 @@ function leadershipLost(
   const details = { sqliteCode: code, serverMessage: message };
   if (effect === 'durable') {
     const advice = (code & 0xff) === INPUT_OUTPUT ? '; check whether its disk is full' : '';
-    // SQLite's message for these codes is "disk I/O error", which would mislead the operator.
+    // Replace SQLite's message for these codes, because "disk I/O error" would mislead the operator.
     const reason = LEADERSHIP_LOST.has(code)
       ? `the node lost its leadership, code ${code}`
       : `the node responded with '${message}', code ${code}${advice}`;

@@ -133,9 +133,9 @@ export class SqlSession {
   async warmUp(deadline: Deadline): Promise<void> {
     // Grows the server's write buffer once, so that wide rows cannot overflow it later.
     await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
-    // Large transactions fail when pages spill into the log.
+    // Disable spilling, because large transactions fail when pages spill into the log.
     await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
-    // Otherwise a delete overwrites each page that it frees, and the Raft log must hold all of those pages.
+    // Do not overwrite the pages that a delete frees, because the Raft log would have to hold all of them.
     await this.query(classify('PRAGMA secure_delete=FAST'), [], deadline);
     this.#runner.clearTaint();
   }
@@ -301,7 +301,7 @@ export class SqlSession {
         effect,
         deadline,
         hasWaiters: () => this.#lock.hasWaiters,
-        // The consumer's loop may need the connection for other statements.
+        // Release the connection early, because the consumer's loop may need the connection for other statements.
         onArrived: () => void release(),
         keepConnection: () => this.#transaction.status === 'open',
       });

@@ -120,7 +120,7 @@ export class StatementFrames {
     const replies = await requestAll(this.#channel, frames, effect, deadline);
     for (const [at, sql] of texts.entries()) {
       const response = replies[at]?.response;
-      // After a failure, the statement is sent as text, and fails in its turn.
+      // Ignore a failed prepare. Executing the statement reports the error.
       if (response?.type === 'statement') this.#cache.prepared(sql, response.id);
     }
   }

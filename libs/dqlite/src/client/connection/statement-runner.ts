@@ -85,7 +85,7 @@ export class StatementRunner {
       const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
       if (statement.kind === 'begin') await this.#granted(result, sentAt, deadline);
       this.succeeded(statement);
-      // After any other kind of statement, these numbers belong to an earlier write.
+      // Report the numbers only for a write. After any other statement, they belong to an earlier write.
       if (statement.kind !== 'write') return NO_RESULT;
       return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
     } catch (error) {
@@ -160,7 +160,7 @@ export class StatementRunner {
       this.#schema.value++;
       this.#changedSchema = true;
     } else if (this.#changedSchema && this.#transaction.status === 'none') {
-      // After both commit and rollback, statements prepared during the transaction are stale.
+      // Invalidate the statements that were prepared during the transaction. They are stale after a commit and a rollback.
       this.#schema.value++;
       this.#changedSchema = false;
     }

@@ -62,7 +62,7 @@ export class WriteQueue {
     // If this process was paused, the leader has closed the connection. BEGIN can still be retried, unlike a callback.
     await requestOne(this.#channel, 'server', CONFIRMATION, 'none', deadline).catch(
       (error: unknown) => {
-        // The transaction is open on the server, but the caller will not end it.
+        // Close the connection, because the transaction is open on the server, but the caller will not end it.
         this.#channel.destroy(toError(error));
         throw error;
       },

@@ -75,7 +75,7 @@ export class ConnectionWaiters {
         if (this.#unclaimed?.left !== left) return;
         const { next } = this.#unclaimed;
         this.#unclaimed = undefined;
-        // If the attempt has failed, the caller that relied on it needs its own.
+        // Start another attempt for the caller that relied on the failed one.
         if (next !== undefined) this.#retry(next);
       });
   }

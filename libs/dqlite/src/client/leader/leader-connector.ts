@@ -29,7 +29,7 @@ export class LeaderConnector {
   /** @param search a search to share with other connectors */
   constructor(options: LeaderConnectorOptions, search?: LeaderSearch) {
     this.#connection = options.connection;
-    // Programs that create a connector do not close it.
+    // Keep no idle connections, because callers never close a connector.
     this.#search = search ?? new LeaderSearch(options, false);
   }
 

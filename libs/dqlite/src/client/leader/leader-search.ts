@@ -170,7 +170,7 @@ export class LeaderSearch {
     const schedule = (this.#schedule ??= new PollSchedule(now));
     inRootContext(() => this.#run(schedule, signal)).catch((error: unknown) => {
       if (signal.aborted) return;
-      // The function `servers` has thrown.
+      // Reject all waiters if the function `servers` throws.
       for (const waiter of this.#waiters) waiter.reject(toError(error));
     });
   }
@@ -236,7 +236,7 @@ export class LeaderSearch {
     this.#failure = undefined;
     this.#failedRoundAt = -Infinity;
     this.#stop();
-    // A busy leader makes all members poll the other voters again, which must cost no handshakes.
+    // Keep the connections to voters, so that polling them again while the leader is busy costs no handshakes.
     this.#idle.keepOnly(votersOf(candidates));
     const waiters = [...this.#waiters];
     const owner = waiters.find((waiter) => waiter.needsConnection && waiter.joinedAt <= askedAt);

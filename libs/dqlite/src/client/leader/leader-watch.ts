@@ -61,7 +61,7 @@ export class LeaderWatch {
   }
 
   #scheduleCheck(): void {
-    // A waiting caller has a socket that keeps the process alive, so the timer need not.
+    // Unreference the timer, because the socket of a waiting caller keeps the process alive.
     this.#timer = setTimeout(() => void this.#check(), timerMs(this.#pauseMs)).unref();
   }
 
@@ -81,7 +81,7 @@ export class LeaderWatch {
     const before = this.#progress();
     const leader = await this.#leader();
     const stillSilent = this.#silentSince(before).filter(({ address }) => address !== leader);
-    // A hung node is hung for every connection, including those that sent their request only just now.
+    // Treat all connections to a hung node as stalled, including those that sent their request only just now.
     const stalled = new Set(
       stillSilent.filter((connection) => silent.includes(connection)).map(({ address }) => address),
     );

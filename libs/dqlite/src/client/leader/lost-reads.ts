@@ -29,13 +29,13 @@ export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
   if (statement.writes || !statement.useQuery || !isDqliteError(error, 'CONNECTION_LOST')) {
     return error;
   }
-  // A statement cannot silence the pinned engine, so its machine or its network has failed.
+  // Do not blame the statement. It cannot silence the pinned engine, so the machine or its network has failed.
   if (connection.isAbandoned && connection.hasPinnedEngine) return error;
   const { address, openedAt } = connection;
   const now = performance.now();
   const first = firstLosses.get(deadline) ?? { address, at: now };
   firstLosses.set(deadline, first);
-  // One failure closes all of a node's connections, but not at once, so a retry may get another one of them.
+  // Count the connections that were already open as one failure. They do not close at once, so a retry may get another.
   const isFirstFailure = address === first.address && openedAt <= first.at;
   if (isFirstFailure && now - sentAt < SUSPICIOUS_MS) return error;
   return new DqliteError('READ_NOT_RETRIED', { address }, { cause: error });

@@ -24,7 +24,7 @@ export interface RetryOptions {
 export function isRetryable(error: unknown, idempotent = false): error is DqliteError {
   if (!isDqliteError(error)) return false;
   if (error.code === 'OUTCOME_UNKNOWN') return idempotent;
-  // NO_LEADER means that the leader search has already used up the deadline.
+  // Do not retry NO_LEADER, because the leader search has already used up the deadline.
   return error.outcome === 'not-executed' && error.retry !== 'none' && error.code !== 'NO_LEADER';
 }
 
@@ -72,7 +72,7 @@ async function pauseBeforeRetry(
   if (options.deadline.remainingMs <= pause) throw lastError(failure, options);
   options.onRetry?.(failure);
   await options.deadline.pause(pause, options.what).catch((error: unknown) => {
-    // On a busy machine, a pause can overrun the deadline. The previous error is more informative than that timeout.
+    // Report the previous error, which is more informative than a timeout after a pause has overrun the deadline.
     throw options.deadline.signal?.aborted === true ? error : lastError(failure, options);
   });
 }

@@ -65,7 +65,7 @@ export class SnapshotWatch {
       end(connection, `it was idle for ${IDLE_SNAPSHOT_MS / 1_000} s`);
     }
     const measurable = longLived.filter(([connection]) => connection.hasPinnedEngine);
-    // Without a leader there are no writes either. The next check measures again.
+    // Ignore a failure, because there are no writes without a leader. The next check measures again.
     if (measurable.length > 0) await this.#endIfRetaining(measurable).catch(() => undefined);
     this.#timer = undefined;
     if ([...this.#options.connections()].length > 0) this.wake();

@@ -51,7 +51,7 @@ export class PositionPoll {
   async ask(address: string): Promise<NodeReport | undefined> {
     if (this.#isClosed) return undefined;
     const report = this.#request(address);
-    // The request may outlast its caller, because ending it would cost a busy node another handshake.
+    // Let the request outlast its caller, because ending it would cost a busy node another handshake.
     if (this.#timeoutMs() === POLL_TIMEOUT_MS) return report;
     return (await untilAbort(report, timeLimit(POLL_TIMEOUT_MS))) ? report : undefined;
   }

@@ -131,7 +131,7 @@ export function classifyAll(sql: string): readonly ClassifiedStatement[] {
 }
 
 function addToCache(sql: string, statements: readonly ClassifiedStatement[]): void {
-  // A script is classified only once, and may have as many statements as a dump has rows.
+  // Do not cache a script. It is classified only once, and may have as many statements as a dump has rows.
   if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
   cache.set(sql, statements);
   cachedCharacters += sql.length;

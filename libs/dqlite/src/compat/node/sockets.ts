@@ -24,11 +24,11 @@ export function socketFromDescriptor(fd: number): Socket {
  * @returns its handle, which the caller must close if the receiver dies; `undefined` if the socket is already closed
  */
 export function detachSocket(socket: Socket): SocketHandle | undefined {
-  // Otherwise the server's close() would wait until the other process has closed the socket.
+  // Detach the socket, or the server's close() would wait until the other process has closed it.
   Object.assign(socket, { server: null });
   const handle = handleOf(socket);
-  // A paused socket keeps reading into its buffer, and Node discards whatever it reads between sending the socket and the
-  // receiver's acknowledgment. That would lose the peer's next TLS handshake message, and the handshake would hang.
+  // Stop reading, because a paused socket keeps filling its buffer. Node discards what it reads between sending the
+  // socket and the receiver's acknowledgment, which would lose the peer's next TLS message and hang the handshake.
   handle?.readStop();
   return handle;
 }

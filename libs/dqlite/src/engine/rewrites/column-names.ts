@@ -19,7 +19,7 @@ const COLUMNS_END = /^(?:FROM|WHERE|GROUP|HAVING|WINDOW|ORDER|LIMIT|UNION|INTERS
  * nothing if the names are short enough, or if a column has no alias.
  */
 export function shortenColumnNames(statement: BoundStatement): BoundStatement {
-  // Every name appears in the SQL, along with more bytes than the server adds as padding.
+  // Skip short SQL, which contains every name and more bytes than the server adds as padding.
   if (Buffer.byteLength(statement.sql) + HEADER_START < HEADER_LIMIT) return statement;
   const { kind, sql } = statement.parsed;
   if (kind !== 'read' || /^explain\b/i.test(sql)) return statement;

@@ -86,7 +86,7 @@ function numberLiteral(value: number): string {
   if (Number.isSafeInteger(value)) return value < 0 ? `(${value})` : `${value + 0}`;
   if (!Number.isFinite(value)) return value > 0 ? '9e999' : '(-9e999)';
   const text = `${value}`;
-  // SQLite 3.40 misreads some short decimals by one bit. A quotient of two exact numbers is rounded correctly.
+  // Write a quotient of two exact numbers, because SQLite 3.40 misreads some short decimals by one bit.
   const [, whole, fraction] = /^(\d+)\.(\d+)$/.exec(text) ?? [];
   if (fraction !== undefined && text.length <= 16) {
     return `(${whole}${fraction} / ${10 ** fraction.length}.0)`;

@@ -27,7 +27,7 @@ function hasNul(value: SqlParameter): boolean {
  */
 export function limitParameterCount(statement: BoundStatement): BoundStatement {
   const count = statement.parameters.length;
-  // The client reports a wrong number of parameters, which inlining would hide.
+  // Leave a wrong number of parameters for the client to report, because inlining would hide it.
   if (count <= MAX_NARROW_PARAMETERS || statement.parsed.parameterCount !== count) return statement;
   const limited = limitParameters(statement.sql, statement.parameters, MAX_NARROW_PARAMETERS);
   return statement.with(limited.sql, limited.parameters);
@@ -53,9 +53,9 @@ export function adaptToSqlite3(statement: BoundStatement): BoundStatement {
 
 function needsLiteral(value: SqlParameter, index: number): boolean {
   if (index >= SQLITE_MAX_PARAMETERS) return true;
-  // sqlite3 would bind a whole number as an integer.
+  // Inline a whole number, which sqlite3 would bind as an integer.
   if (value instanceof StoredReal) return Number.isInteger(value.value);
-  // Converting invalid UTF-8 to a string would change its bytes.
+  // Inline invalid UTF-8, because converting it to a string would change its bytes.
   if (value instanceof StoredText) return !isUtf8(value.bytes);
   if (typeof value === 'bigint') return true;
   if (typeof value === 'number') return Number.isInteger(value) && value !== (value | 0);

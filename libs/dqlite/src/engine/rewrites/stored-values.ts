@@ -68,7 +68,7 @@ export class StoredValues {
     const { sql, parsed } = statement;
     const returnsRows = parsed.kind === 'read' || parsed.returning;
     if (!returnsRows || /^explain\b/i.test(parsed.sql)) return undefined;
-    // Another client may change the columns that `*` expands to, even while a write waits for the write lock.
+    // Do not cache the columns of `*`, because another client may change them, even while a write waits for the lock.
     if (parsed.followsSchema) {
       if (parsed.returning) return { names: await findColumns(statement, run) };
       const version = Number((await run(SCHEMA_VERSION)).rows[0]?.[0]);
@@ -152,7 +152,7 @@ function rewriteReturning(sql: string, columns: readonly string[]): string {
     const [name, as] = item;
     if (isPunctuation(name, '*') && columns.length > 0) return columns.map(asExpression);
     const text = sql.slice(name?.start, item.at(-1)?.end);
-    // Anything but a name is already an expression.
+    // Change only a name. Anything else is already an expression.
     if (name?.kind !== 'word' && name?.kind !== 'quoted') return text;
     if (isWord(as, 'AS')) return `+${text}`;
     const column = columns.find((it) => it.toLowerCase() === name.text.toLowerCase());

@@ -42,7 +42,7 @@ export function returningExactIntegers(
  * NULL.
  */
 export function withExactIntegers(sql: string, columns: readonly string[]): string {
-  // A subquery spells a column as the statement does, whereas a result spells it as the table does.
+  // Name each column, because a subquery spells it as the statement does, and a result as the table does.
   const named = columns.map((column) => `${quoteAlways(column)} AS ${quoteAlways(column)}`);
   const all = [...named, ...digitsOf(columns)].join(', ');
   return `SELECT ${all} FROM (${sql.replace(/(?<![\s;])[\s;]+$/, '')}\n)`;

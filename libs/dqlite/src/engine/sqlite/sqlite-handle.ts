@@ -54,7 +54,7 @@ export class SqliteHandle {
       db.configure('busyTimeout', BUSY_TIMEOUT_MS);
       await handle.rows(new BoundStatement('PRAGMA journal_mode = WAL'), {});
       await handle.rows(new BoundStatement('PRAGMA foreign_keys = ON'), {});
-      // Some builds would otherwise write every page that a delete frees to the WAL.
+      // Do not overwrite the pages that a delete frees, which some builds would write to the WAL.
       await handle.rows(new BoundStatement('PRAGMA secure_delete = FAST'), {});
     } catch (error) {
       await handle.close();
@@ -112,7 +112,7 @@ export class SqliteHandle {
     const interrupting = setInterval(() => this.db.interrupt(), INTERRUPT_EVERY_MS);
     await this.last;
     clearInterval(interrupting);
-    // The interrupt stays in effect until another statement starts, and would prevent the final checkpoint.
+    // Run a statement to clear the interrupt, which would otherwise prevent the final checkpoint.
     await new Promise<void>((resolve) => this.db.all('SELECT 1', [], () => resolve()));
   }
 

@@ -117,7 +117,7 @@ export class InboundConnections {
       const engine = connectAsPeer(this.#node.bindAddress());
       this.connections.join(fingerprintOf(certificate), secure, engine);
     } catch {
-      // The engine is starting or stopping, and is not listening. The peer will reconnect.
+      // Close the connection while the node is starting or stopping. The peer will reconnect.
       secure.destroy();
     }
   }

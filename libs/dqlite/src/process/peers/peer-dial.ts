@@ -69,7 +69,7 @@ async function dialTrusted(
     trusted: trustedServers,
     signal,
   });
-  // The trust list may have changed during the dial.
+  // Check again, because the trust list may have changed during the dial.
   if (currentTrust()?.trustsServer(dialed.fingerprint) !== true) {
     dialed.stream.destroy();
     throw new Error('the peer is not trusted');

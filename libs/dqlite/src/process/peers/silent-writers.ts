@@ -61,7 +61,7 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolea
   };
   const onTimeout = (): void => {
     const seen = activity;
-    // If this process was paused, a request may be waiting in the socket. It is read before this callback runs.
+    // Check after the pending I/O, because a request may be waiting in the socket if this process was paused.
     setImmediate(() => {
       if (activity !== seen || engine.destroyed) return;
       // The engine is paused when the client does not read its response.

@@ -62,7 +62,7 @@ export class CatchUpMonitor {
 
   #recordReceived(header: Buffer): void {
     const [previous, committed] = [wordAt(header, 3), wordAt(header, 5)];
-    // A synthetic heartbeat has no commit index.
+    // Ignore a synthetic heartbeat, which has no commit index.
     if (isAppendResponse(header) || committed === 0n) return;
     // The leader repeats the missed entries until it gets a response, and new entries queue behind those copies.
     this.#target = previous < committed ? undefined : (this.#target ?? committed);

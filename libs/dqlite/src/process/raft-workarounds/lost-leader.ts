@@ -80,7 +80,7 @@ export class LeaderMonitor {
   async activeLeader(): Promise<bigint> {
     const { leader } = await this.#readNodeView();
     if (leader.id === 0n || leader.address === this.#node.address) return leader.id;
-    // Probing a silent leader would only time out, and the polling voter has already probed it.
+    // Do not probe a silent leader. That would only time out, and the polling voter has already probed it.
     const isLost =
       this.#detector.isSilent(leader.address) || this.#hasLost(leader, await this.#probe(leader));
     return isLost ? 0n : leader.id;
@@ -94,7 +94,7 @@ export class LeaderMonitor {
     this.#isChecking = true;
     while (this.#isRequested && !this.#closing.signal.aborted) {
       this.#isRequested = false;
-      // After a failure, Raft's own election takes over.
+      // Ignore a failure, after which Raft's own election takes over.
       await this.#replaceLeader().catch(() => undefined);
     }
     this.#suspected = undefined;
@@ -110,7 +110,7 @@ export class LeaderMonitor {
     const first = this.#suspected.vote;
     const candidates = candidatesFor(leader, members);
     if (!candidates.includes(address)) return;
-    // The leader of a large cluster pauses if it is busy with handshakes, and each probe would add one.
+    // Do not probe a leader that is in contact. In a large cluster it may be busy with handshakes, and a probe adds one.
     const isInContact =
       this.#detector.isConnected(leader.address) && !this.#detector.isSilent(leader.address);
     if (isInContact && !isSmallCluster(members.length)) return;

@@ -69,7 +69,7 @@ export class PeerFailureDetector {
       this.#silentChecks.set(peer, now);
       shouldReport ||= now <= ELECTION_TIMEOUT && now % REPORT_EVERY === 0;
     }
-    // A paused stream has data that the local engine has not read yet.
+    // Do not count a paused stream as silent, because it has data that the local node has not read yet.
     for (const [stream, peer] of this.#streams) {
       if (stream.isPaused()) this.#silentChecks.set(peer, 0);
     }

@@ -161,7 +161,7 @@ export class PeerLink {
   #attach(peer: PeerConnection): void {
     const { engine } = this.#deps;
     const { stream } = peer;
-    // The messages that were recorded so far never reached the peer.
+    // Forget the recorded messages, which never reached the peer.
     this.#heartbeats.reset();
     this.#peer = peer;
     this.#isLost = false;
@@ -176,7 +176,7 @@ export class PeerLink {
     };
     stream.on('error', onClosed).on('end', onClosed).on('close', onClosed);
     stream.on('drain', () => engine.resume());
-    // Raft's responses arrive on another connection.
+    // Discard the input, because Raft's responses arrive on another connection.
     stream.resume();
     if (engine.destroyed) stream.destroy();
   }

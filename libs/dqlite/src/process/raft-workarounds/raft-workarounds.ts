@@ -61,7 +61,7 @@ export class RaftWorkarounds {
   /** Call this once the node is running. */
   start(): void {
     if (!this.#library.hasKnownFormats) return;
-    // Without a greeting, the first message of each peer is lost, and Raft sends it again.
+    // Ignore a failed greeting. The first message of each peer is then lost, and Raft sends it again.
     void this.#greetPeers().catch(() => undefined);
     void this.#promotionDeadlock.watch();
   }

@@ -91,7 +91,7 @@ export class SyntheticHeartbeats {
       const connected = await this.#dial();
       const { stream } = connected;
       stream.on('error', () => stream.destroy()).on('end', () => stream.destroy());
-      // Raft's responses arrive on another connection.
+      // Discard the input, because Raft's responses arrive on another connection.
       stream.resume();
       stream.write(preamble);
       return connected;

@@ -24,7 +24,7 @@ export function writingRunner(
   runner: QueryRunner,
   write: InterceptedQuery = (statement) => runner.query(...statement, true),
 ): QueryRunner {
-  // The reads of a subscriber such as `beforeInsert` decide what is written.
+  // Disable local reads, because the reads of a subscriber such as `beforeInsert` decide what is written.
   disableLocalReads(runner);
   return interceptQuery(runner, runner !== builder['queryRunner'], async (statement) => {
     const result = await write(statement);

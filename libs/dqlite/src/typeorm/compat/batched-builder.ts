@@ -32,7 +32,7 @@ export function runnerOf(builder: Builder): QueryRunner | undefined {
 /** Copies a builder, which the application may change or execute again. */
 export function copyOf(builder: Builder): Builder {
   const copy = builder.clone().useTransaction(false);
-  // clone() drops the values of setOption(), also in the builders that it contains.
+  // Copy the options too, because clone() drops the values of setOption(), also in the builders that it contains.
   const { options, insertFromSelect, commonTableExpressions } = builder.expressionMap;
   Object.assign(copy.expressionMap, {
     options: [...options],
@@ -84,7 +84,7 @@ async function select(
   query: InterceptedQuery,
 ): Promise<unknown> {
   const { expressionMap: map } = copy;
-  // Entities would keep the runner of setQueryRunner() for their lazy relations.
+  // Do not use setQueryRunner(), because entities would keep that runner for their lazy relations.
   copy['obtainQueryRunner'] = (): QueryRunner =>
     interceptQuery(runner, false, (statement) => {
       // By now, TypeORM has added the attributes of @RelationId().

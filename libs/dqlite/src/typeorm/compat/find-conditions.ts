@@ -76,7 +76,7 @@ export function storedCondition(
 
 function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Codec): unknown {
   if (codec === undefined || value === null || value === undefined) return value;
-  // An unknown enum member matches no row, as in MySQL. It may also be an old value that a migration is replacing.
+  // Leave an unknown enum member as it is. It matches no row, as in MySQL, or is an old value that a migration replaces.
   return column?.enum && !column.isArray ? value : codec.encode(value);
 }
 

@@ -81,7 +81,7 @@ function knownKey(
   column: ColumnMetadata,
   given: unknown,
 ): unknown {
-  // After a conflict, the entity gets the values of the existing row.
+  // Skip an insert with a conflict clause, because the entity may get the values of the existing row.
   if (map.queryType !== 'insert' || map.onIgnore || map.onUpdate) return undefined;
   if (given === undefined) return column.getEntityValue(map.locallyGenerated[row] ?? {});
   // PostgreSQL and MySQL can discard a given id.

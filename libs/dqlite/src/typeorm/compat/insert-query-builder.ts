@@ -177,7 +177,7 @@ export class DqliteInsertQueryBuilder<
     const all = this.rows.map((_, at) =>
       returned[at] === undefined ? rows[at] : { ...returned[at], ...rows[at] },
     );
-    // A UUID that TypeORM generated is not stored if the row existed.
+    // Discard the UUIDs that TypeORM generated, because they are not stored if the row existed.
     if (this.hasConflictClause) this.expressionMap.locallyGenerated = {};
     const { extraReturningColumns: reloaded } = this.expressionMap;
     const showsRows =

@@ -62,7 +62,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     super(dataSource);
     this.supportedDataTypes = [...this.supportedDataTypes, 'bool', 'citext', ...OWN_TYPES];
     this.withLengthColumnTypes = [...this.withLengthColumnTypes, ...OWN_TYPES];
-    // Every transaction is serializable, which satisfies the weaker levels of the original database.
+    // Accept the weaker levels of the original database, because every transaction is serializable.
     if (portedFrom(dataSource)) {
       this.supportedIsolationLevels = [
         ...this.supportedIsolationLevels,
@@ -125,7 +125,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     if ('isArray' in column && column.isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
     // SQLite auto-increments only a column that is declared exactly `integer`.
     if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
-    // A column of any other numeric type stores 10.00 as an integer, which SQLite divides without a remainder.
+    // Declare a decimal as real. Any other numeric type stores 10.00 as an integer, which divides without a remainder.
     const database = portedFrom(this.dataSource);
     if (database !== undefined && typeName(column, database) === 'decimal') return 'real';
     if (type === BigInt) return 'bigint';
@@ -177,7 +177,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     const codec = codecOf(column);
     if (codec !== undefined) return encodeValue(value, column, codec);
     const prepared: unknown = super.preparePersistentValue(value, column);
-    // TypeORM formats an invalid date like any other.
+    // Detect an invalid date, which TypeORM formats like any other.
     if (holdsTime(column) && typeof prepared === 'string' && /^0?N?aN\b/.test(prepared)) {
       return new InvalidValue('it is an invalid date', 'time');
     }

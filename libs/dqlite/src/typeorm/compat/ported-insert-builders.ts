@@ -70,7 +70,7 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
   protected override createWriteExpression(): string {
     const { expressionMap, upsert } = this;
     const { onUpdate, insertFromSelect } = expressionMap;
-    // Without a WHERE, SQLite would parse ON CONFLICT as the condition of a join.
+    // Add a WHERE, or SQLite would parse ON CONFLICT as the condition of a join.
     if (this.hasConflictClause && insertFromSelect?.expressionMap.wheres.length === 0) {
       expressionMap.insertFromSelect = insertFromSelect.clone();
       expressionMap.insertFromSelect.expressionMap.wheres = [{ type: 'simple', condition: '1' }];
@@ -204,7 +204,7 @@ class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder
 
   private upsertsKeyTwice(): boolean {
     const { upsert, entity } = this;
-    // Rows outside a partial index may share a key.
+    // Skip a partial index, because rows outside it may share a key.
     if (!upsert?.overwrite?.length || upsert.indexPredicate) return false;
     const target = conflictColumns(upsert, entity).map((it) =>
       entity?.findColumnWithDatabaseName(it),
@@ -256,7 +256,7 @@ class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E>
   protected toDriverResult({ affected = this.rows.length }: QueryResult, raw: unknown): unknown {
     // Only MariaDB has RETURNING.
     if (this.hasReturning && Array.isArray(raw)) return raw;
-    // MySQL counts an updated row twice.
+    // Omit the count if a row may have been updated, because MySQL counts such a row twice.
     const affectedRows = this.mayUpdate ? undefined : affected;
     return resultSetHeader({ affectedRows, insertId: this.insertId(affected, raw) });
   }

@@ -54,7 +54,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   /** Adds the details of the stored definitions that TypeORM does not read, so that a table rebuild keeps them. */
   protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
     this.disableLocalReads();
-    // TypeORM does not escape the names when it quotes them.
+    // Escape the names, because TypeORM does not when it quotes them.
     const tables = await super.loadTables(tableNames?.map((name) => name.replaceAll("'", "''")));
     if (tables.length === 0) return tables;
     const stored: SqlRow[] = await this.query(
@@ -90,7 +90,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
       });
     }
     const declared = Object.assign(column.clone(), { collation: sqliteCollation(column) });
-    // TypeORM does not escape the enum members when it quotes them.
+    // Escape the enum members, because TypeORM does not when it quotes them.
     if (column.type === ENUM_TYPE && column.enum !== undefined) {
       declared.enum = column.enum.map((member) => member.replaceAll("'", "''"));
     }

@@ -45,7 +45,7 @@ function isColumn(relation: RelationMetadata, entity: ObjectLiteral): boolean {
   if (relation.isLazy) return false;
   const value: unknown = relation.getEntityValue(entity);
   if (value === undefined) return true;
-  // An entity that refers to itself needs an INSERT and then an UPDATE.
+  // Exclude an entity that refers to itself, because it needs an INSERT and then an UPDATE.
   return relation.isWithJoinColumn && !cascades(relation) && value !== entity;
 }
 

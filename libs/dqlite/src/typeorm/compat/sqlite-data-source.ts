@@ -78,7 +78,7 @@ function adaptEntity(entity: EntityMetadata): void {
       reason: `it names the database '${entity.database}', but a data source has only one; remove the option 'database'`,
     });
   }
-  // SQLite has no schemas. If the entity has one, TypeORM omits the foreign keys from the migration that creates the table.
+  // Drop the schema, which SQLite lacks. With one, TypeORM omits the foreign keys from the table's migration.
   delete entity.schema;
   const database = portedFrom(entity.dataSource);
   if (database !== undefined) correctEntity(entity, database);
@@ -91,11 +91,11 @@ function adaptEntity(entity: EntityMetadata): void {
       column.generatedIdentity ??= 'BY DEFAULT';
     }
     if (column.type === 'set') column.isArray = true;
-    // TypeORM converts generated keys of type 'bigint' to strings, but not those of the synonym 'int8'.
+    // Use the synonym 'int8', because TypeORM converts generated keys of the type 'bigint' to strings.
     if (column.type === 'bigint' && column.isGenerated) column.type = 'int8';
-    // TypeORM prints an object as JSON, and PostgreSQL reads '{}' as the empty array.
+    // Use PostgreSQL's empty array, '{}', which is also how TypeORM prints the empty object.
     if (column.isArray && isDeepStrictEqual(column.default, {})) column.default = '{}';
-    // TypeORM compares the table's parsed JSON default with this string, and would always find a difference.
+    // Normalize the string, because TypeORM compares it with the parsed JSON default, and would always find a difference.
     const { type, default: text } = column;
     if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
       column.default = (): string => `'${text}'`;
@@ -105,7 +105,7 @@ function adaptEntity(entity: EntityMetadata): void {
 
 function adaptPortedColumn(column: ColumnMetadata, database: PortedFrom): void {
   const type = typeName(column, database) ?? String(column.type);
-  // The original database ignores the option on other types. On SQLite, TypeORM would declare the column as text.
+  // Drop the option on other types, as the original database does. On SQLite, TypeORM would declare the column as text.
   if (type !== 'enum') delete column.enum;
   if (database === 'mysql' && /^(?:char|varchar|text|uuid|enum|simple-\w+)$/.test(type)) {
     column.collation ??= column.charset === 'binary' ? 'binary' : 'utf8mb4_0900_ai_ci';

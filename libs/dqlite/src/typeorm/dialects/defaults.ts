@@ -54,8 +54,7 @@ export function translateDefault(column: ColumnMetadata, sql: string): string {
     const now = currentTime(column, given) ?? currentTime(column, sql);
     if (now !== undefined) return now;
   }
-  // TypeORM puts a string in quotes without escaping it, so applications double their quotes. An undoubled one
-  // would be a syntax error.
+  // Escape a string whose quotes the application has not doubled, because TypeORM only puts it in quotes.
   if (typeof given === 'string' && !WHOLE_STRING.test(sql)) {
     return toStoredLiteral(column, given) ?? toLiteral(given);
   }
@@ -99,7 +98,7 @@ function translateExpression(column: ColumnMetadata, sql: string): string {
   if (isText) return toStoredLiteral(column, unquoteString(expression)) ?? uncast;
   const elements = arrayElements(expression);
   if (elements !== undefined) return toStoredLiteral(column, elements) ?? uncast;
-  // In any other expression, dropping a cast could change the value.
+  // Drop a cast only from a literal. In any other expression, that could change the value.
   if (/^(?:null|true|false|-?[\d.]+)$/i.test(expression)) return uncast;
   if (uncast === sql && !/^nextval\(/i.test(expression)) return sql;
   throw columnError(
@@ -164,7 +163,7 @@ function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undef
   const isTimestamp = ported && familyOf(ported) === 'timestamp' && typeof value === 'string';
   const local = isTimestamp ? localTimeOf(value, ported.declaration) : undefined;
   if (local !== undefined && typeof stored === 'string') {
-    // strftime() returns NULL beyond the year 9999.
+    // Fall back to the stored form, because strftime() returns NULL beyond the year 9999.
     return `coalesce(${timestampSql(`${toLiteral(local)}, 'utc'`)}, ${toLiteral(stored)})`;
   }
   if (typeof stored === 'number' && stored !== Number(value)) return String(stored);

@@ -95,7 +95,7 @@ export function convertSelectedValues(
 ): void {
   for (const [, list] of clausesOf(query).filter(([name]) => name === 'SELECT')) {
     const items = selectedItems(list);
-    // With `*`, the positions are unknown.
+    // Skip a list with `*`, whose positions are unknown.
     if (items.length !== columns.length) continue;
     items.forEach(({ expression }, at) => {
       const type = assignedType(columns[at]);
@@ -125,7 +125,7 @@ export function convertInsertedRows(
     const computed = { value, previous: 'NULL', literals: [] };
     return keySql(column, isConverted ? value : storedSql(type, source, computed, editor));
   });
-  // Without WHERE, SQLite would read ON CONFLICT as a join condition.
+  // Add a WHERE, or SQLite would read ON CONFLICT as a join condition.
   editor.wrap(
     query,
     `WITH ported_rows(${names.join(', ')}) AS (`,
@@ -152,7 +152,7 @@ export function addOmitted(omitted: Columns, insert: Nodes, editor: StatementEdi
   const [names, values] = [added.keys(), added.values()].map((it) => [...it].join(', '));
   const [list, ...rows] = insert;
   const listed = editor.textOf(contentsOf(list));
-  // Without WHERE, SQLite would read ON CONFLICT as a join condition.
+  // Add a WHERE, or SQLite would read ON CONFLICT as a join condition.
   const sql =
     listed === ''
       ? `(${names}) VALUES (${values})`

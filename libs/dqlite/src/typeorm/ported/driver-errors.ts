@@ -78,7 +78,7 @@ function toViolationError(
   if (from === 'postgres' && mayBeTemporary(violation, dataSource, write, isInTransaction)) {
     const advice =
       "SQLite cannot defer the constraint, so the duplicate may be temporary; move the row to an unused value first, and remove the option 'deferrable'";
-    // The duplicate may also be real, so it keeps the driver's code.
+    // Keep the driver's code, because the duplicate may also be real.
     return withDriverFields(copy(error, 'MISUSE', `${message}. ${advice}`), from, violation, write);
   }
   return withDriverFields(copy(error, code, message), from, violation, write);

@@ -44,7 +44,7 @@ function rejectMergedTables(dataSource: DataSource): void {
     (database === 'mysql' ? '' : `${schema}.`) + (database ? tableName : foldName(tableName));
   const owners = new Map<string, EntityMetadata>();
   for (const entity of dataSource.entityMetadatas) {
-    // A child has the table of its parent.
+    // Skip a child, which has the table of its parent.
     if (entity.tableType === 'entity-child') continue;
     const owner = owners.get(foldName(entity.tableName)) ?? entity;
     owners.set(foldName(entity.tableName), owner);

@@ -72,7 +72,7 @@ function viewColumns(
 ): Columns {
   const sql = typeof expression === 'string' ? expression : expression(dataSource).getQuery();
   const scope = new Scope(outer.database, outer);
-  // The expression of a view that a migration creates may select from the view itself.
+  // Register an empty list first, because a view that a migration creates may select from itself.
   scope.tables.set(tablePath.toLowerCase(), () => []);
   return new StatementWalker(new StatementEditor(sql, 'view')).visit(parseNodes(sql), scope);
 }

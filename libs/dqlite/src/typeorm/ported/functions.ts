@@ -89,7 +89,7 @@ class CallCorrector {
     if (this.database !== 'mysql') return undefined;
     const reason = MYSQL_REJECTIONS[name];
     if (reason !== undefined) throw untranslated(`${name}()`, reason);
-    // Unlike SQLite's function, the operator yields NULL if a value is NULL.
+    // Use the operator, which yields NULL if a value is NULL, unlike SQLite's function.
     return name === 'CONCAT' ? `(${values.map(textOf).join(' || ')} || '')` : undefined;
   }
 

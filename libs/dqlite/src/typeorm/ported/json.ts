@@ -47,7 +47,7 @@ function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
 export function parseJson(text: unknown, reviver?: typeof keepDigits): unknown {
   try {
     if (typeof text !== 'string') return undefined;
-    // A reviver is slow, and a shorter integer is exact.
+    // Use the slow reviver only for long integers. Shorter ones are exact.
     return JSON.parse(text, reviver && /\d{16}/.test(text) ? reviver : undefined);
   } catch {
     return undefined;

@@ -15,7 +15,7 @@ export function adjustOrder(term: Nodes, scope: Scope, editor: StatementEditor):
   const result = resultNamed(key, scope);
   const { type, isNullable } = result ?? resolve(key, scope);
   const members = type?.declaration.members;
-  // SQLite cannot sort a UNION by an expression.
+  // Skip a UNION, which SQLite cannot sort by an expression.
   if (members !== undefined && !scope.isCompound) {
     const positions = members.map((it, at) => `WHEN${editor.bind(() => String(it))}THEN ${at}`);
     editor.replace(

@@ -56,7 +56,7 @@ function nameCall(item: Nodes, { database }: Scope, editor: StatementEditor): st
   const [call, list] = item;
   if (item.length !== 2 || call?.kind !== 'word' || list?.kind !== 'group') return undefined;
   const text = editor.textOf(item);
-  // A parameter would be replaced within the name too.
+  // Leave text with a colon as it is, because a parameter would be replaced within the name too.
   if (database === 'mysql' && text.includes(':')) return text;
   const name = database === 'postgres' ? call.text.toLowerCase() : text.replaceAll('"', '`');
   editor.wrap(item, '', ` AS ${quoteAlways(name)}`);

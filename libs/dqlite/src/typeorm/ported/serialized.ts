@@ -23,7 +23,7 @@ export function serializedType(column: ColumnMetadata): ValueType | undefined {
       ...(isText && { encodeSql: ({ value }) => value }),
     });
   }
-  // TypeORM could not read the table otherwise.
+  // Reject invalid JSON, or TypeORM could not read the table.
   const invalid = needs(declaration, isArray ? 'the text of a JSON array' : 'valid JSON text');
   return valueType(declaration, {
     encode(value) {

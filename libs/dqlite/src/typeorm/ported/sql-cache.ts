@@ -14,7 +14,7 @@ export class SqlCache<Result extends { readonly sql: string }> {
     if (known !== undefined) return known;
     const result = this.derive(sql);
     const size = sql.length + result.sql.length;
-    // A bulk write must not evict all other results.
+    // Do not cache a large result, so that a bulk write does not evict all others.
     if (size > CACHED_CHARACTERS / 4) return result;
     this.characters += size;
     if (this.characters > CACHED_CHARACTERS) {

@@ -105,7 +105,7 @@ export class StatementWalker {
   }
 
   private visitClause(name: string, nodes: Nodes, scope: Scope): void {
-    // The target of an upsert must keep the text of its index.
+    // Leave the target of an upsert unchanged, because it must have the text of its index.
     if (name === 'CONFLICT') return;
     this.visitExpressions(nodes, scope);
     if (name === 'LIMIT') for (const node of nodes) this.editor.convert([node], toRowCount);

@@ -81,7 +81,7 @@ export function bytesType(column: Declaration): ValueType {
     operand,
     driverValue: (stored) => (typeof stored === 'string' ? Buffer.from(stored) : stored),
     encodeSql({ value }) {
-      // SQLite's `||` returns text, even for two blobs.
+      // Cast the value, because SQLite's `||` returns text, even for two blobs.
       const bytes = `CAST(${value} AS blob)`;
       if (length === Infinity) return bytes;
       const padded = `substr(CAST(${value} || zeroblob(${length}) AS blob), 1, ${length})`;

@@ -86,7 +86,7 @@ export function parameterText(value: unknown, { database }: Declaration): string
 }
 
 function localText(date: Date, database: PortedFrom): string | undefined {
-  // TypeORM would keep only the last four digits of the year.
+  // Reject other years, of which TypeORM would keep only the last four digits.
   if (!(date.getFullYear() >= 1 && date.getFullYear() <= 9999)) return undefined;
   const day = DateUtils.mixedDateToDateString(date);
   const time = `${DateUtils.mixedDateToTimeString(date)}.${padded(date.getMilliseconds(), 3)}`;

@@ -69,7 +69,7 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
   /** Causes no commit. */
   async read(query: AuditQuery): Promise<AuditPage> {
     const { local } = this.deps;
-    // An entry can be stored while the table is read, and would then be in neither list.
+    // Take the local entries first. An entry can be stored while the table is read, and would then be in neither list.
     const unstored = local.in('pending', 'held');
     const stored = await this.deps.list({ ...query, limit: query.limit + 1 }).catch((error) => {
       if (!this.hasFailed.read) this.deps.logger.warn({ event: 'audit-read-failed', error });
@@ -82,7 +82,7 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
   /** Stores the pending entries in the background. */
   deliver(): void {
     if (this.isDelivering || this.retry !== undefined) return;
-    // A request may have started this inside a transaction or with a deadline of its own.
+    // Use the root context, because a request may have started this inside a transaction or with its own deadline.
     void inRootContext(() => this.storePending());
   }
 

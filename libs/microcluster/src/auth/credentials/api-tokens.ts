@@ -62,7 +62,7 @@ export class ApiTokens {
     await this.deps.records.write(
       async ({ credentials }) => {
         const all = await credentials.apiTokens();
-        // An earlier attempt has committed.
+        // Stop if an earlier attempt has committed.
         if (all.some((other) => other.id === id)) return;
         const expired = all.filter((other) => hasExpired(other, now));
         requireRoom(
@@ -147,7 +147,7 @@ export class ApiTokens {
         },
       ),
     )
-      // The time is only informative, and the request must not fail because of it.
+      // Ignore a failure, because the time is only informative.
       .catch(() => undefined);
   }
 }

@@ -62,7 +62,7 @@ export class CredentialPeers {
       client.request('GET', MEMBER_SESSIONS_PATH, options).then(
         (reply) => parseValue(memberSessionsSchema, reply, 'list of sessions'),
         (error: unknown) => {
-          // A Go member or an earlier release has no sessions.
+          // Ignore a 404, because a Go member or an earlier release has no sessions.
           if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
           return { management_url: null, sessions: [] };
         },

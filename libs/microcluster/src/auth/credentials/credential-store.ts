@@ -33,7 +33,7 @@ const FILE = new StateFile({
       api_tokens: z.array(apiTokenRecordSchema),
     }),
   ),
-  // The database has the revocations and the API tokens too.
+  // Ignore a damaged file, because the database has the revocations and the API tokens too.
   onCorrupt: { action: 'ignore' },
 });
 
@@ -149,7 +149,7 @@ export class CredentialStore {
       this.written = current;
       this.failed = undefined;
     } catch (error) {
-      // A full disk must not prevent the login of the operator who comes to repair it. The next change retries.
+      // Only warn, so that a full disk cannot lock out the operator who comes to repair it. The next change retries.
       if (current !== this.failed) this.deps.logger.warn({ event: 'credentials-not-saved', error });
       this.failed = current;
     }

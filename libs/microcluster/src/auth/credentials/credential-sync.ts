@@ -103,7 +103,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     const now = currentDate().getTime();
     const live = [...this.deps.store.revocations.values()].filter((it) => it.expires_at > now);
     if (!isAvailable) {
-      // A peer that was offline cannot read even those that the database has.
+      // Send even those that the database has, because a peer that was offline cannot read them.
       if (live.length > 0) await this.deps.peers.spread(live, this.closing.signal);
       return;
     }
@@ -125,7 +125,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
         }),
         { signal: this.deadline() },
       )
-      // The health checks and the doctor report why the database is unavailable.
+      // Ignore the error. The health checks and the doctor report why the database is unavailable.
       .catch(() => undefined);
     if (tables === undefined) return false;
     this.replicated = new Map(tables.revocations.map((revocation) => [revocation.id, revocation]));

@@ -67,7 +67,7 @@ export class InboundLinks {
       silentIntervals += 1;
       if (silentIntervals > MAX_SILENT_INTERVALS) terminate();
     }, PING_INTERVAL_MS).unref();
-    // Every member adds one listener.
+    // Lift the limit, because every member adds one listener.
     setMaxListeners(0, draining);
     draining.addEventListener('abort', terminate);
     socket.on('error', terminate);
@@ -85,7 +85,7 @@ export class InboundLinks {
       draining.removeEventListener('abort', terminate);
       if (!isCurrent()) return;
       sender.connection = undefined;
-      // The sender may never return to report what it has sent.
+      // Report a gap now, because the sender may never return to report what it has sent.
       if (code !== NORMAL_CLOSURE && !draining.aborted) this.deps.onGap(name);
     });
     if (draining.aborted) terminate();

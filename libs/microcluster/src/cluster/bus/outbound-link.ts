@@ -143,7 +143,7 @@ export class OutboundLink {
         this.state = 'connecting';
         continue;
       }
-      // Attempts to reach a member that is offline must not delay the other links.
+      // Limit only the first attempt, so that attempts to reach an offline member do not delay the other links.
       const limiter = this.state === 'connecting' ? this.deps.limiter : undefined;
       const opened = await (limiter?.run(() => this.open()) ?? this.open());
       if (typeof opened === 'string') {
@@ -163,7 +163,7 @@ export class OutboundLink {
   }
 
   private async open(): Promise<WebSocket | 'unreachable' | 'unsupported'> {
-    // A member may get connections from all others at once. Giving up on a slow handshake would only repeat its cost.
+    // Scale the timeout, because a member may get connections from all others at once. A repeated handshake only costs more.
     const timeoutMs = scaledMs(CONNECT_TIMEOUT_MS, 400, this.members);
     const signal = anySignal(this.closing.signal, timeLimit(timeoutMs));
     let socket: WebSocket | undefined;
@@ -175,7 +175,7 @@ export class OutboundLink {
         perMessageDeflate: false,
         maxPayload: 1024,
       });
-      // Every error is followed by `close`.
+      // Ignore errors, because each is followed by `close`.
       socket.on('error', () => undefined);
       socket.on('unexpected-response', (_request, response) => {
         status = response.statusCode;

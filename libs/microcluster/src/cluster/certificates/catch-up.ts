@@ -52,7 +52,7 @@ export class CertificateCatchUp {
     }
     const current = fingerprintOf(identity.cluster.certificate);
     const members = this.roundRobin.next(identity.cluster, peers.others());
-    // This is a round after the last visit, so connections that were opened during the rotation have settled.
+    // All peers were current a round ago, so forget the old certificate. Their connections have settled since.
     if (members.length === 0) await this.deps.local.forgetPrevious(current);
     const visit = async (member: TrustedMember): Promise<void> => {
       if ((await this.visit(member, signal)) === 'current') this.roundRobin.complete(member.name);
@@ -95,7 +95,7 @@ export class CertificateCatchUp {
     pair: KeyPair,
     options: RequestOptions,
   ): Promise<void> {
-    // The cluster certificate that the recipient presents may have expired while it was offline.
+    // Ignore the dates, because the recipient's cluster certificate may have expired while it was offline.
     const recipients = new KeyRecipients(this.deps, { ignoresDates: true });
     try {
       const client = await recipients.client(member, options.signal);

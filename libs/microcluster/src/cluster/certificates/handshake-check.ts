@@ -74,7 +74,7 @@ async function performHandshake(server: KeyPair, client: KeyPair): Promise<boole
     requestCert: true,
     rejectUnauthorized: false,
   });
-  // Server-side errors also reach the client, which reports them.
+  // Ignore server-side errors, because they also reach the client, which reports them.
   onTlsError(serverSocket, () => undefined);
   const clientSocket = tls.connect({ ...memberTls([server.certificate], client), socket: far });
   const signal = timeLimit(TIMEOUT_MS);

@@ -89,7 +89,7 @@ export class IdentityCatchUp {
         timeoutMs: args.timeouts.probe,
         ...routeTo(address, args),
       };
-      // The peer may present a previous cluster certificate that has expired.
+      // Ignore the dates, because the peer may present a previous cluster certificate that has expired.
       const endpoint = memberEndpoint(target, { ignoresDates: true });
       const client = withTransport(new MicroclusterClient(target), {
         endpoint,

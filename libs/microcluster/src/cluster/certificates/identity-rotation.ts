@@ -87,7 +87,8 @@ export class IdentityRotation {
         await members.replaceCertificate(row.id, pair.certificate);
       });
     } catch (error) {
-      // The write may have been committed anyway. If the table cannot be read now, the next start checks it.
+      // Check the table, because the write may have been committed anyway. If it cannot be read now, the next start
+      // checks it.
       if (!(await this.settle())) throw error;
       return;
     }

@@ -71,7 +71,7 @@ export class KeyRecipients {
     };
     const endpoint = memberEndpoint(target, this.options);
     const socket = await endpoint.connect(signal);
-    // The client handles errors, but only from its first request on.
+    // Ignore errors until the client handles them, from its first request on.
     socket.on('error', () => undefined);
     const keepAlive = new KeepAliveConnection('all');
     this.connections.push({ socket, keepAlive });

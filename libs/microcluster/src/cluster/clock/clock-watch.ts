@@ -86,7 +86,7 @@ export class ClockWatch {
 
   private async round(signal: AbortSignal): Promise<void> {
     if (!this.isActive) return;
-    // The clock notices a step only when it is read.
+    // Read the clock, because it notices a step only then.
     this.deps.clock.now();
     const mayResign = await this.leadsWithWrongClock(signal);
     const peers = this.referencePeers();
@@ -117,7 +117,7 @@ export class ClockWatch {
       if (reading === undefined) return;
       readings.set(address, reading);
       this.respondedAt = performance.now();
-      // The first result need not wait for a peer that is down.
+      // Use the first result at once, without waiting for a peer that is down.
       if (clock.time === undefined) clock.update(decideOffset(own, [reading]));
       this.onResponse();
     };

@@ -35,9 +35,9 @@ export class Admissions {
   async request(name: string): Promise<Admission> {
     const { records, reaper } = this.deps;
     try {
-      // A rejected machine asks again every second, which must not cause a write.
+      // Check with a read first, because a rejected machine asks again every second, which must not cause a write.
       const roster = await records.read(readRoster, { deadlineMs: READ_TIMEOUT_MS });
-      // The machine could not withdraw its join, for example because all machines lost power together.
+      // Report a join that the machine could not withdraw, for example because all machines lost power together.
       if (roster.joining.includes(name)) reaper.reportAbandoned(name);
       return (
         decideRefusal(name, roster) ??
@@ -91,7 +91,7 @@ export class Admissions {
     const refusal = decideRefusal(name, await readRoster(tables));
     if (refusal !== undefined) return refusal;
     const now = this.deps.clock.now();
-    // A name has one token. Another member, an earlier round or an operator may have issued it.
+    // Look for the name's only token, which another member, an earlier round or an operator may have issued.
     const issued = (await tables.tokens.list(now)).find((token) => token.name === name);
     const secret = issued?.secret ?? generateTokenSecret();
     const token = this.deps.tokenFor(secret);

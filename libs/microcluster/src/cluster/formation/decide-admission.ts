@@ -28,7 +28,7 @@ export function decideRefusal(
       reason: `the leader has not yet removed an interrupted join of ${name}`,
     };
   }
-  // Two joiners would both become voters. If both then rolled back, the only member would lose its quorum for good.
+  // Admit one joiner at a time. Two would both become voters, and if both rolled back, the quorum would be lost for good.
   const [earlier] = [...joining, ...invited].filter((other) => !isApplicant(other));
   if (members.length === 1 && earlier !== undefined) {
     return { kind: 'later', reason: `${earlier} joins first` };

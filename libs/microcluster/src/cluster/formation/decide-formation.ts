@@ -117,7 +117,7 @@ export function decideStep(
       ? [{ founder, answer: contact.answer, cluster: contact.answer.standing.cluster }]
       : [],
   );
-  // Any member forbids a bootstrap, even if it has no leader or rejects this machine.
+  // Never bootstrap if there is a member, even if it has no leader or rejects this machine.
   if (members.length > 0) return decideJoin(self, members);
 
   const own = founders.find(({ name }) => name === self.name);
@@ -182,7 +182,7 @@ function obstacleToBootstrap(
   { founder, contact }: FounderContact,
   proposer: string | undefined,
 ): Obstacle | undefined {
-  // Silence never means that a founder is blank.
+  // Never take a silent founder for a blank one.
   if (contact.kind !== 'answered') return { founder, ...contact };
   const { answer } = contact;
   const { standing } = answer;

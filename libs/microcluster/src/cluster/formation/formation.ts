@@ -180,7 +180,7 @@ export class Formation {
       return PAUSE_MS;
     }
     const contacts = await this.contactFounders(this.proposes);
-    // An operator may have bootstrapped or joined this daemon during the round.
+    // Stop if an operator has bootstrapped or joined this daemon during the round.
     if (lifecycle.name !== 'not-initialised') return 0;
     const step = decideStep(machine.self, settings.founders, contacts);
     const hasProposed = this.proposes;
@@ -206,7 +206,7 @@ export class Formation {
       return LONGEST_PAUSE_MS;
     }
     const action = step.kind === 'join' ? 'Joining the cluster' : 'Bootstrapping the cluster';
-    // During a retry, the previous error is more useful.
+    // Keep the previous error during a retry, because it is more useful.
     if (this.failures === 0) status.setWaiting({ problem: action, repair: '' });
     const { name, founders } = settings;
     const token = step.kind === 'join' ? step.token : '';

@@ -21,7 +21,7 @@ const recordFile = new StateFile<FormationRecord>({
       isFormed: z.boolean().optional(),
     }),
   ),
-  // The record may have named a cluster, so the machine must not count as blank.
+  // Assume an unknown cluster, because the damaged record may have named one.
   onCorrupt: { action: 'assume', value: { machine: randomUUID(), cluster: 'unknown' } },
 });
 

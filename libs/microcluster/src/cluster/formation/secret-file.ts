@@ -34,7 +34,7 @@ export async function readSecretFile(file: string): Promise<SecretFile> {
     throw invalid(`cannot be read: ${errorMessage(withFileHint(error))}`);
   };
   const status = await stat(file).catch(unreadable);
-  // The file is read again in every round, which a pipe or a device does not allow.
+  // Require a regular file, because every round reads it again.
   if (!status.isFile()) throw invalid('is not a regular file; check the path');
   if (status.size > MAX_FILE_BYTES) throw invalid('is too large for a secret; check the path');
   const lines = decodeText(await readFile(file).catch(unreadable)).split(/\r\n?|\n/);

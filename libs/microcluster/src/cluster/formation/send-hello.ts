@@ -63,7 +63,7 @@ async function post(
 ): Promise<{ readonly status: number; readonly text: string }> {
   const host = target.toHostHeader();
   const endpoint = { label: host, host, origin: `https://${host}`, connect: async () => socket };
-  // The connection below handles errors, but only once its HTTP client is loaded.
+  // Ignore errors until the connection below has loaded its HTTP client, and handles them.
   socket.on('error', () => undefined);
   const connection = await HttpConnection.to(endpoint, {
     maxReplyBytes: MAX_FORMATION_BYTES,

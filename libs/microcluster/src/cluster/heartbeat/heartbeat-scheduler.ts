@@ -29,7 +29,7 @@ export class HeartbeatScheduler {
   private async follow(round: RuntimeRound): Promise<void> {
     const { daemon, watch, observer, reaper } = this.deps;
     watch.recordRound(round);
-    // A leader that waits for an upgrade sends no heartbeats.
+    // Do nothing while the database is closed, because a leader that waits for an upgrade sends no heartbeats.
     const { open } = daemon.databaseStatus();
     if (open) await (round.isLeader ? this.lead(round) : this.listen());
     observer.poll();

@@ -175,7 +175,7 @@ export class HeartbeatService {
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
     if (decision.kind === 'reject') throw roundError(decision.reason);
     if (decision.kind === 'skip') {
-      // The previous leader may have admitted a member, which must be trusted without waiting for the next round.
+      // Trust all members now, because the previous leader may have admitted one.
       if (decision.reason === 'too-early') {
         await this.trustAllMembers(rows.map(trustedOf), self.name);
       }

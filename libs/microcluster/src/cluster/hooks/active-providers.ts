@@ -30,7 +30,7 @@ export class ActiveProviders {
     if (!this.args.witness) return () => true;
     const modules = [
       ...[...this.modules.values()].filter(({ metatype }) => isMarked(metatype)),
-      // Their shutdown hooks close the connections that their factories have opened.
+      // Keep TypeORM's modules, whose shutdown hooks close the connections that their factories have opened.
       ...typeOrmRoots(this.modules),
     ];
     const inModules = new Set(modules.flatMap(wrappersOf).flatMap(instancesOf));

@@ -237,7 +237,7 @@ export class LifecycleHookGate {
       const hooks = [...this.unfinished].map(({ name }) => name);
       this.logger.warn({ event: 'start-hooks-slow', hooks });
     }, SLOW_HOOK_MS).unref();
-    // A hook that has requested the initialization is waiting for this call, so waiting for it would deadlock.
+    // Do not wait for a hook that has requested the initialization. It is waiting for this call, which would deadlock.
     const caller = this.context.getStore();
     const others = () => this.deferredHooks().filter((hook) => hook !== caller);
     try {
@@ -298,7 +298,8 @@ export class LifecycleHookGate {
     const { signal: stopped } = this.stopping;
     const combined = signal === undefined ? stopped : anySignal(stopped, signal);
     if (await untilAbort(turn, combined)) return;
-    // The hook no longer awaits this query. An unhandled rejection would terminate the process during the shutdown.
+    // Never settle. The hook no longer awaits this query, and an unhandled rejection would end the process during the
+    // shutdown.
     if (stopped.aborted && hook.hasEnded) await new Promise(() => undefined);
     combined.throwIfAborted();
   }

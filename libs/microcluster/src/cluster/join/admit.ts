@@ -73,8 +73,8 @@ export async function admit(
       await requireUsableAddress(deps, joiner, signal);
       return admitMember(deps, joiner, signal);
     }, signal);
-    // The next leader accepts database connections only from members that it trusts, and may not send a heartbeat for a
-    // while.
+    // Make all members trust the joiner now. The next leader accepts only trusted ones, and may not send a heartbeat
+    // for a while.
     const { name, address, certificate } = joiner;
     await propagation.add({ name, address, certificate }, { fanOut: true });
     return admission;
@@ -85,7 +85,7 @@ export async function admit(
 /** Checks that can be made on any member, before the request is forwarded to the leader. */
 export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMember): void {
   parseMemberName(joiner.name);
-  // Every peer would reject its database connections, and the join would hang until it timed out.
+  // Reject a certificate outside its dates. Every peer would reject the joiner, and the join would time out.
   if (!isWithinValidity(joiner.certificate)) {
     const { validFrom, validTo } = new X509Certificate(joiner.certificate);
     const message =
@@ -123,7 +123,7 @@ export async function checkCredentials(
   await records
     .read(({ tokens }) => tokens.requireIssued(joiner.secret), callOptions)
     .catch((error: unknown) => {
-      // The database's error message would reveal the members.
+      // Replace the database's error, whose message would reveal the members.
       throw [503, 504].includes(statusOf(error)) ? noLeader('', error) : error;
     });
 }

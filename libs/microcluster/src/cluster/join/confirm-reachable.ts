@@ -30,7 +30,7 @@ export async function confirmReachable(
   signal: AbortSignal,
 ): Promise<void> {
   const listenAddress = coreListenAddress(self.address, args);
-  // A member that listens on its address has that IP. One that is still starting fails every probe.
+  // Skip a member that listens on its address, which has that IP, and one that is starting, which fails every probe.
   if (listenAddress === self.address || !daemon.isReady) return;
   const deadline = performance.now() + args.timeouts.request;
   while (performance.now() < deadline) {

@@ -38,7 +38,7 @@ export async function requireUsableAddress(
 ): Promise<void> {
   if (!hasHostName(member.address)) return;
   await requireResolvable(member.address, identity.name, signal);
-  // All members passed this check when the cluster got its first host name, or when they joined afterward.
+  // Skip the check. All members passed it when the cluster got its first host name, or when they joined afterward.
   if (trust.list().some(({ address }) => hasHostName(address))) return;
   const others = trust.list().filter(({ name }) => name !== identity.name && name !== member.name);
   const call = { signal, timeoutMs: TIMEOUT_MS };

@@ -83,13 +83,13 @@ export class Membership {
     const { address: setting = address, listenAddress } = args;
     rejectSharedAddress(args.virtualAddress, [address]);
     const configured = await resolveOwnAddress(setting, { recorded: address, others: [] }, args);
-    // The member would move to the configured address at its next start.
+    // Reject another address, because the member would move to the configured one at its next start.
     if (configured !== address) {
       throw badRequest(
         `The daemon is configured with the address ${configured}, not ${address}; use that address, or change the daemon's setting`,
       );
     }
-    // Behind NAT, the name may resolve only on the other machines.
+    // Skip the check behind NAT, where the name may resolve only on the other machines.
     if (listenAddress === undefined) await requireResolvable(address, name, signal);
   }
 }

@@ -30,7 +30,7 @@ export async function transferLeadership(
     throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name }, { cause });
   });
   const leader = await leaderAfter(former, (timeout) => engine.leader(timeout), signal);
-  // A transfer is an election, which another voter can win.
+  // Verify the result, because a transfer is an election, which another voter can win.
   if (sameAddress(leader, successor.address)) return successor.name;
   throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name });
 }

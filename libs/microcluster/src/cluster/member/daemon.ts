@@ -172,7 +172,7 @@ export class Daemon implements DaemonView {
    */
   async startApplication(): Promise<void> {
     const { lifecycle, clockWatch, hookGate, databaseHooks } = this.deps;
-    // The member can be stopped or removed during each step.
+    // Check the state before each step, during which the member can be stopped or removed.
     if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
     if (lifecycle.name === 'ready') await hookGate.open();
     if (lifecycle.name !== 'ready') return;
@@ -212,7 +212,7 @@ export class Daemon implements DaemonView {
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */
   private failStart(failure: Error): void {
-    // Before that, start() itself rejects.
+    // Do nothing during the start, because start() itself rejects.
     if (!this.startFinished) return;
     const { cause } = failure;
     const stack = cause instanceof Error ? cause.stack : failure.stack;
@@ -307,7 +307,7 @@ export class Daemon implements DaemonView {
         },
         { cause },
       );
-      // A partly reset member is unusable. The next start completes the wipe.
+      // Exit, because a partly reset member is unusable. The next start completes the wipe.
       this.requestExit(failure);
       throw failure;
     }

@@ -36,7 +36,7 @@ export class TrustPropagation {
     const isTrusted = (): boolean => this.trust.byName(member.name) !== undefined;
     if (isTrusted()) return;
     await this.trust.add(member).catch((error: unknown) => {
-      // A heartbeat added it first.
+      // Ignore the error if a heartbeat has added the member first.
       if (isTrusted()) return;
       failedWith(`Failed adding local record of newly joined node "${member.name}"`)(error);
     });

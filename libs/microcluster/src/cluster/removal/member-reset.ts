@@ -39,7 +39,7 @@ export class MemberReset {
    */
   private async abandon(): Promise<void> {
     const { daemon, logger } = this.deps;
-    // A starting member detects the removal itself, and a joining member rolls back.
+    // Leave it to a starting member to detect the removal, and to a joining member to roll back.
     if (!daemon.databaseStatus().transactions) return;
     try {
       await this.once();

@@ -151,7 +151,7 @@ export class Reaper {
     const { queue, runtime, logger } = this.deps;
     const { name, address, nodeId } = suspect;
     await queue.run(async () => {
-      // The probe and the queue took time, in which it may have started a new join under the same name.
+      // Check again, because the member may have started a new join under the same name during the probe and the queue.
       if (!isStillSuspect(suspect, await this.currentRecords(signal))) return;
       logger.warn({ event: 'member-reaped', member: name, address, node: nodeId });
       if (name !== undefined) {

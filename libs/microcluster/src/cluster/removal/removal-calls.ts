@@ -45,7 +45,7 @@ export class RemovalCalls implements RemovalEffects {
 
   async reach({ name, address, isRetry }: RemovalTarget, signal: AbortSignal): Promise<void> {
     const { peers, args } = this.deps;
-    // The first attempt may have deleted the trust entry by which `Peers` refuses to contact a lost member.
+    // Read the lost members on a retry, because the first attempt may have deleted the trust entry that marks them.
     const lost = isRetry ? await readLostMembers(args.stateDir) : [];
     if (lost.some((member) => member.name === name && member.address === address)) {
       throw new Error('a recovery has declared it lost');
@@ -97,7 +97,7 @@ export class RemovalCalls implements RemovalEffects {
         failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
       );
     } else {
-      // A release's hooks must not run against the schema of an earlier release.
+      // Skip this member, because a release's hooks must not run against the schema of an earlier release.
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);

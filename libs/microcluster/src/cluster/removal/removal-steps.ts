@@ -50,7 +50,7 @@ export async function removeOtherMember(
         const reason = await run();
         if (reason !== undefined) skipped.push({ step: name, reason });
       } catch (error) {
-        // The row defines membership. Without this step, the removal would only appear to succeed.
+        // Never skip the row, which defines membership. The removal would only appear to succeed.
         if (!force || name === 'row') throw error;
         skipped.push({ step: name, reason: errorMessage(error) });
       }

@@ -88,8 +88,8 @@ export class Removal {
   private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | 'stepped-down'> {
     const { logger, daemon, consistency, runtime, identity } = this.deps;
     const { name, force, isWithdrawal = false } = request;
-    // The previous operation in the queue may have transferred leadership. The new leader could be removing this member
-    // now.
+    // Check the leader again. The previous operation may have transferred leadership to a member that is now removing
+    // this one.
     if (!isSameMember(await this.leader(request.signal), identity.address)) return 'stepped-down';
     const isWaiting = !daemon.databaseStatus().open;
     const decision = await this.decide(request);

@@ -283,7 +283,7 @@ async function repairedRows({
   schema,
   trust,
 }: RestartDeps): Promise<readonly MemberRow[]> {
-  // A commit of this member's previous process may still be in progress. It holds the write lock until it ends.
+  // Wait for the write lock, which a commit of this member's previous process may still hold.
   await records.writeEarly(async () => undefined, { idempotent: true });
   const rows = await records.readEarly(({ members }) => members.list());
   if (rows.length > 0 && !rows.some(({ certificate }) => holdsPrivateKey(certificate))) return rows;
@@ -291,7 +291,7 @@ async function repairedRows({
     const found = await members.list();
     if (found.length === 0) await refillTable(members, trust.list(), schema, currentDate());
     const all = found.length === 0 ? await members.list() : found;
-    // Earlier releases stored the certificate file verbatim, including any private key in it.
+    // Remove private keys, because earlier releases stored the certificate file verbatim.
     for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
       const key = publicKeyIdOf(row.certificate);
       if (key !== undefined) await exposedKeys.add({ key, how: 'table', member: row.name });

@@ -75,7 +75,7 @@ export class AutoUpdateLock {
       if (own === undefined || !(await this.needsUpgrade(own, rows))) return false;
       const others = rows.filter((row) => row !== own);
       const states = await mapWithLimit(others, (row) => stateOf(row, signal));
-      // No upgraded member becomes ready before the last one has restarted, so no turn would end.
+      // Take no lock in a waiting upgrade. No member becomes ready before the last has restarted, so none would release it.
       if (states.includes('waiting')) return true;
 
       const obstacles = others

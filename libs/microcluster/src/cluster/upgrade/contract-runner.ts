@@ -39,7 +39,7 @@ export class ContractRunner {
       const loop: BackgroundLoop = new BackgroundLoop({
         round: async (signal) => (await this.round(signal)) ?? void loop.stop(),
         retryDelayMs: BLOCKED_MS,
-        // An unavailable database is reported elsewhere.
+        // Log only for debugging, because an unavailable database is reported elsewhere.
         onError: (error) => deps.args.logger.debug?.({ event: 'schema-contract-postponed', error }),
       });
       this.loop = loop;
@@ -61,7 +61,7 @@ export class ContractRunner {
       await schema.applyContracts(signal);
     } catch (error) {
       signal.throwIfAborted();
-      // Each attempt holds the write lock.
+      // Back off, because each attempt holds the write lock.
       const pauseMs = this.retryDelayMs;
       this.retryDelayMs = nextRetryDelay(pauseMs);
       args.logger.error({ event: 'schema-contract-failed', error, pauseMs });

@@ -54,7 +54,7 @@ export class ReleaseHistory {
     const stored = await file.read(this.directory);
     const isKnown = stored !== undefined || isOrdinaryRestart(member, this.running, state);
     const entries = isKnown ? (stored ?? []) : previousRelease(member, state);
-    // After a rollback, the later releases are no longer earlier ones.
+    // Drop the later entries, which are no longer earlier releases after a rollback.
     const position = entries.findIndex((entry) => isDeepStrictEqual(entry, this.entry));
     this.earlier = position === -1 ? entries : entries.slice(0, position);
   }

@@ -59,7 +59,7 @@ export async function rejectReplacedMigrations(
   }
   if (checked.length === 0 || deps.args.updateTrialTimeout === 0) return;
   const failure = await compareResults(deps, state, checked, signal).catch((error: unknown) => {
-    // A migration may depend on data, which the empty database lacks.
+    // Skip the check, because a migration may depend on data that the empty database lacks.
     signal.throwIfAborted();
     deps.args.logger.warn({ event: 'schema-trial-skipped', reason: errorMessage(error) });
   });

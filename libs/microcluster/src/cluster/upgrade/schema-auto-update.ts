@@ -88,7 +88,7 @@ export class SchemaAutoUpdate {
     try {
       await runProgram(program, signal);
     } catch (error) {
-      // A member that is stopping keeps its turn. A turn that cannot be released times out.
+      // Keep the lock while this member is stopping. A lock that cannot be released times out.
       if (!signal.aborted) await lock.release(signal).catch(() => undefined);
       throw error;
     }

@@ -245,14 +245,15 @@ export class UpgradeCoordinator implements MarkedRelease {
     await this.history.load(name, state);
     await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
     if (isOrdinaryRestart(name, this, state)) {
-      // All members may start at once, and would spend most of their start waiting for the write lock.
+      // Check with a read first. All members may start at once, and would spend most of their start waiting for the
+      // write lock.
       if (await this.read((executor) => migrator.isApplied(executor), signal))
         this.publishMigrations();
       else await this.apply({ upTo: () => new Map() });
       return false;
     }
     await this.dryRun.beforeAnnouncement(name, state, hasFailed, signal);
-    // The stored release of this member may be what keeps the others with its new release waiting.
+    // If others wait only for this member's stored release, it must notify them.
     let isLast = Object.values(planUpgrade('', this, state).checks).some(
       ({ kind }) => kind === 'wait',
     );

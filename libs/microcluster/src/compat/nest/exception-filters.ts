@@ -4,7 +4,7 @@ import { requireApi, requireMethods } from '../require-api.js';
 
 export function checkExceptionFilters(config: ApplicationConfig): void {
   requireMethods(config, ['getGlobalFilters'], '@nestjs/core', 'ApplicationConfig');
-  // Adding to a copy of the list would have no effect.
+  // Verify that this is the live list, because adding to a copy would have no effect.
   const filters = config.getGlobalFilters();
   const isLiveList = Array.isArray(filters) && filters === config.getGlobalFilters();
   requireApi(isLiveList, '@nestjs/core', 'ApplicationConfig.getGlobalFilters()');
@@ -28,7 +28,7 @@ export function installFallbackFilter(
     if (inheritsUnknownErrorHandler(filter))
       filter.handleUnknownError = fallback.handleUnknownError;
   }
-  // Nest tries the filters from the end of the list.
+  // Put the fallback first, because Nest tries the filters from the end of the list.
   config.getGlobalFilters().unshift(fallback);
 }
 

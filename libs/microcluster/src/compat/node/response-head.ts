@@ -12,7 +12,7 @@ export function responseHeadOf(response: ServerResponse): string | undefined {
 /** @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if Node stores the serialized headers elsewhere */
 export function checkResponseHead(): void {
   const response = new ServerResponse(new IncomingMessage(new Socket()));
-  // Node starts a timer when it generates a Date header.
+  // Send no Date header, for which Node would start a timer.
   response.sendDate = false;
   response.writeHead(200, { Probe: 'value' });
   const isStored = responseHeadOf(response)?.includes('\r\nProbe: value\r\n') === true;

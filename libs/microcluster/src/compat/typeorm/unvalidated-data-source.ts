@@ -7,7 +7,7 @@ export class UnvalidatedDataSource extends DataSource {
     try {
       await super.buildMetadatas();
     } catch (error) {
-      // TypeORM assigns the metadata before it validates it.
+      // Ignore a validation error, because TypeORM has already assigned the metadata.
       if (this.entityMetadatas.length === 0) throw error;
     }
   }

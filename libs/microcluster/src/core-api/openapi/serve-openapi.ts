@@ -37,7 +37,7 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
     );
   }
   const adapter = adapterOfApplication(app, listeners);
-  // Documents are generated on the first request, which is too late to learn of an incompatible Nest.
+  // Check now, because documents are generated on the first request, which is too late to learn of an incompatible Nest.
   checkApplicationContainer(app);
   const documents = new Map<string, string>();
   adapter.serveJson({
@@ -45,7 +45,8 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
     rule: {
       listeners: [...listeners],
       allowUntrusted,
-      // The document contains no cluster data, and a client may be generated before the cluster exists.
+      // Serve it before initialization, because it has no cluster data, and a client may be generated before the
+      // cluster exists.
       allowedBeforeInit: true,
       allowedDuringShutdown: false,
       proxyTarget: false,

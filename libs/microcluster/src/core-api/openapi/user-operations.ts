@@ -41,7 +41,7 @@ export function userOperations(
   options: SwaggerDocumentOptions,
 ): UserOperations {
   const config = new DocumentBuilder().setOpenAPIVersion('3.1.0').build();
-  // Two listeners may serve the same path, which one document of all controllers could not express.
+  // Make one document per listener, because two listeners may serve the same path.
   const view = withControllers(app, (controller) => served.serves(controller));
   const described = SwaggerModule.createDocument(view, config, options);
   const paths: Record<string, Record<string, OpenApiOperation>> = {};

@@ -34,7 +34,7 @@ export async function findEntityMismatches(
   const tables = entities.filter(({ tableType }) => tableType !== 'view');
   return [
     ...(await mismatchesOf(tables, query)),
-    // SQLite cannot list the columns of a view whose table is missing. That must not hide the table.
+    // Ignore errors of views. SQLite cannot list the columns of a view whose table is missing, which must not hide the table.
     ...(await mismatchesOf(views, query).catch(() => [])),
   ];
 }
@@ -82,7 +82,7 @@ function compare(
       repair: ADD_MIGRATION,
     });
   }
-  // An entity with `synchronize: false` may map only the columns that the application reads.
+  // Allow unmapped columns with `synchronize: false`, because such an entity may map only those that it reads.
   if (unmapped.length > 0 && entities.some(({ synchronize }) => synchronize)) {
     found.push({
       problem: `The entity ${entity.name} cannot be inserted: it lacks the ${describeColumns(unmapped)}, which the ${table} declares as NOT NULL without a default`,

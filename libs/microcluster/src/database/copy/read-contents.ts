@@ -68,7 +68,7 @@ async function* readRecords<Rows>(
 ): AsyncGenerator<SchemaObject | Rows | TableCounter | HeaderField, void, undefined> {
   for (const object of await schemaObjects(connection, options)) {
     yield object;
-    // A virtual table keeps its rows in its shadow tables.
+    // Skip a virtual table, which keeps its rows in its shadow tables.
     if (object.type !== 'table' || isVirtualTable(object)) continue;
     yield* rowsOf(await selectWholeTable(connection, object.name, generated, options));
   }

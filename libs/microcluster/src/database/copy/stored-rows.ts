@@ -18,7 +18,7 @@ export async function ignoringChecks<T>(
     connection.run(`PRAGMA ignore_check_constraints = ${value}`, [], options);
   await set('ON');
   const result = await work().catch(async (error: unknown) => {
-    // The connection may be the cause of the error, which must not be replaced.
+    // Ignore this failure. The connection may be the cause of the original error, which must not be replaced.
     await set('OFF').catch(() => undefined);
     throw error;
   });

@@ -195,7 +195,7 @@ async function catchUp(app: DqliteApp, host: DqliteProcess, signal: AbortSignal)
   try {
     if (isVoter && !(await app.isLeader(signal))) await host.waitForCatchUp(signal);
   } catch {
-    // A member that lags can still serve.
+    // Continue, because a member that lags can still serve.
   }
 }
 

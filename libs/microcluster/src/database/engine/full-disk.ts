@@ -29,7 +29,7 @@ export function handleFullDisk(deps: FullDiskDeps): void {
   let running: Promise<void> | undefined;
   const stopFollowing = async (): Promise<void> => {
     const isLeading = await handOverLeadership(deps);
-    // Space may have been freed during the transfer.
+    // Check again, because space may have been freed during the transfer.
     if (isLeading || !isExhausted) return;
     isSuspended = true;
     host.suspend();

@@ -21,7 +21,7 @@ export function openRuntime(
   options: OpenOptions,
   onRound: OnRound,
 ): Promise<DatabaseRuntime> {
-  // The engine and its rounds, which send the heartbeats, outlive the bootstrap or join request that opens it.
+  // Use the root context, because the runtime and its heartbeats outlive the bootstrap or join request that opens it.
   return inRootContext(() => open(args, options, onRound));
 }
 

@@ -22,7 +22,7 @@ export async function readOnly(
   return {
     async run(sql, parameters, callOptions) {
       const { kind, taints } = classify(sql);
-      // SQLite allows these pragmas, but some of them change the whole database process.
+      // Reject these pragmas, although SQLite allows them, because some change the whole database process.
       if (kind === 'pragma' && taints) throw queryWrites();
       // It is set every time, because SQLite applies a pragma even after EXPLAIN.
       await connection.run('PRAGMA query_only = 1', [], callOptions);

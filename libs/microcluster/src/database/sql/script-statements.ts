@@ -41,7 +41,7 @@ export async function* scriptStatements(
     pending += chunk;
     if (pending.length < splitAt) continue;
     rejectHiddenLines(pending);
-    // The last statement may continue in the next chunk.
+    // Keep the last statement, because it may continue in the next chunk.
     yield* take(splitStatements(pending).slice(0, -1));
     if (pending.length > maxLength) {
       const start = line + countNewlines(/^[\s;]*/.exec(pending)?.[0] ?? '');

@@ -134,7 +134,7 @@ export class TokensTable {
     const reservation = await this.reservations.bySecret(secret);
     if (reservation === undefined) throw tokenNotFound();
     const holder = await this.members.byCertificate(reservation.certificate);
-    // A missing row means that the joining member was removed by a member that does not know about reservations.
+    // Reject the token if the row is missing. A member that does not know about reservations has removed the joiner.
     if (holder === undefined || holder.role !== PENDING) throw tokenNotFound();
     if (holder.certificate !== certificate) throw tokenInUse(reservation.name);
     if (isExpired(reservation, now)) throw tokenExpired();

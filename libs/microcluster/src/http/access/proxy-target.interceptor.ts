@@ -46,7 +46,7 @@ export class ProxyTargetInterceptor implements NestInterceptor {
   ) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    // Gateway messages are never forwarded individually. The connection is forwarded before the first message.
+    // Skip gateway messages. Their connection is forwarded before the first one.
     if (context.getType() !== 'http') return next.handle();
     const http = context.switchToHttp();
     const request = http.getRequest<FastifyRequest>();

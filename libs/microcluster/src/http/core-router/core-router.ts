@@ -155,7 +155,7 @@ export class CoreRouter {
         },
       };
       const result = await this.run(route, coreRequest, access);
-      // Recorded first, so that a client never has a result that the audit log lacks.
+      // Record first, so that a client never has a result that the audit log lacks.
       await access.record({ status: result instanceof RawReply ? result.status : 200 });
       if (result instanceof RawReply) await sendRaw(response, result);
       else respondWithSuccess(response, result);
@@ -195,7 +195,7 @@ export class CoreRouter {
       const params = first === undefined ? undefined : endpoint.path.match(path);
       if (first === undefined || params === undefined) continue;
       const exact = served.find((route) => route.method === method);
-      // The management server does not reveal a path by the methods that it lacks.
+      // Skip other methods on the management server, which must not reveal a path by the methods that it lacks.
       if (exact === undefined && listener === MANAGEMENT_LISTENER) continue;
       return { route: exact ?? first, hasHandler: exact !== undefined, params };
     }
@@ -258,7 +258,7 @@ async function sendRaw(response: ServerResponse, reply: RawReply): Promise<void>
     response.end(reply.body);
     return;
   }
-  // On Node 24, `pipeline` throws if its destination has already closed, and leaves the source open.
+  // Close the source here. On Node 24, `pipeline` throws if its destination has closed, and leaves the source open.
   if (response.destroyed) return void reply.body.destroy();
   try {
     await pipeline(reply.body, response);

@@ -133,7 +133,7 @@ export class RequestAccess {
     if (!this.isUnauthenticated || statusOf(error) !== 401) return error;
     const counted = authorizer?.countFailure(response.req, error) ?? error;
     if (counted === error) response.setHeader('WWW-Authenticate', 'Bearer');
-    // Each further attempt then costs the client a new connection.
+    // Close the connection, so that each further attempt costs the client a new one.
     else response.setHeader('Connection', 'close').setHeader('Retry-After', WINDOW_MS / 1_000);
     return counted;
   }

@@ -24,7 +24,7 @@ export function createClusterHttpServer(sink: RequestSink, limits: ListenerLimit
       keepAliveTimeout: limits.keepAliveTimeoutMs,
       maxHeaderSize: limits.maxHeaderBytes,
       connectionsCheckingInterval: limits.checkIntervalMs,
-      // Node's own response to a missing Host header has no body.
+      // Disable Node's check of the Host header, because its response has no body.
       requireHostHeader: false,
     },
     serveInOrder((request, response) => {

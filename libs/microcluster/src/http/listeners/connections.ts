@@ -219,7 +219,7 @@ function beginDrain(connection: Connection, deadlineMs: number): void {
   }
   for (const response of connection.responses) {
     if (!response.headersSent) response.setHeader('Connection', 'close');
-    // The client will reconnect, to another member if necessary.
+    // End an event stream. The client will reconnect, to another member if necessary.
     else if (isApplicationEventStream(response)) response.socket?.destroySoon();
   }
 }

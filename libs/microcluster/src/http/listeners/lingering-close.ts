@@ -33,7 +33,7 @@ export function lingerOnClose(request: IncomingMessage): void {
  * @param socket a socket for which Node's parser has reported an error
  */
 export function endLingering(socket: Duplex, rawResponse: string): void {
-  // The parser would report each further chunk as another error.
+  // Detach the parser, which would report each further chunk as another error.
   socket.removeAllListeners('data');
   discardInput(socket, socket);
   socket.end(rawResponse);

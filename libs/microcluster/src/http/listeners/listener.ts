@@ -77,7 +77,7 @@ export class Listener {
       isPublic,
       ...(isManagement && { onAuthorized: (request, until) => this.exempt(request, until) }),
     };
-    // The HTTP server starts an interval that checks the timeouts of its connections.
+    // Use the root context, because the HTTP server starts an interval that checks the timeouts of its connections.
     this.http = inRootContext(() =>
       isPublic
         ? createPublicHttpServer(sink.application, this.observing(sink))
@@ -123,7 +123,7 @@ export class Listener {
    * @throws the system error if the address cannot be bound
    */
   open(where: BindOptions): Promise<void> {
-    // Every connection inherits the async context in which its server began to listen.
+    // Use the root context, because every connection inherits the async context in which its server began to listen.
     return inRootContext(() => this.listen(where));
   }
 
@@ -141,7 +141,7 @@ export class Listener {
       throw error;
     }
     this.acceptor.on('error', () => {
-      // A failure to accept one connection, such as running out of file descriptors, must not affect the others.
+      // Ignore a failure to accept one connection, such as running out of file descriptors. The others are not affected.
     });
     this.identity.address = boundAddress(this.acceptor, where);
     this.isUnixSocket = typeof this.acceptor.address() === 'string';
@@ -184,7 +184,7 @@ export class Listener {
     this.acceptor.close();
     const destroyed = await this.connections.drain(drainMs);
     this.http.close();
-    // The system has released the address by the next iteration of the event loop.
+    // Wait one iteration of the event loop, by which the system has released the address.
     await nextTurn();
     return destroyed;
   }
@@ -218,7 +218,7 @@ export class Listener {
         next.dispatch(request, response);
       },
       dispatchUpgrade: (request, socket, head) => {
-        // A pipelined upgrade would take the socket away from the responses before it.
+        // Reject a pipelined upgrade, which would take the socket away from the responses before it.
         if (hasResponse(socket)) return void socket.destroy();
         this.recordActivity(this.connections.upgrade(request, socket));
         this.trackMember(socket);

@@ -23,7 +23,7 @@ export function limitPipelining(limit: number, serve: RequestListener): RequestL
       response.once('socket', () => void (queue.length -= 1));
       if (queue.length > limit) socket.destroy();
     }
-    // The parser finishes its current chunk even after the socket has been destroyed.
+    // Check the socket, because the parser finishes its current chunk even after the socket has been destroyed.
     if (!socket.destroyed) serve(request, response);
   };
 }

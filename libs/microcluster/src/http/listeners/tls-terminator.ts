@@ -85,7 +85,7 @@ export class TlsTerminator {
       raw.unshift(head);
       this.startHandshake(raw);
     } catch {
-      // A health probe, a scanner or a slow client. There is nothing for an operator to act on.
+      // Log nothing for a health probe, a scanner or a slow client, which need no action from an operator.
       raw.destroy();
     }
   }

@@ -48,7 +48,7 @@ export function envelopeFor(reply: FastifyReply, body: unknown): string {
  */
 export function sendEnvelope(reply: FastifyReply, text: string): FastifyReply {
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
-  // With a custom serializer, Fastify does not change the Content-Type.
+  // Set a serializer, so that Fastify does not change the Content-Type.
   return reply.serializer(identity).send(text);
 }
 

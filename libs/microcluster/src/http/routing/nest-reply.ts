@@ -14,7 +14,7 @@ export function isFastifyReply(response: ServerResponse | FastifyReply): respons
 
 /** The status to send in place of Nest's `status`. */
 export function replyStatus(reply: FastifyReply, status: number): number {
-  // Fastify checks the size and type of a body even if the path has no route.
+  // Respond with 404, because Fastify checks the size and type of a body even if the path has no route.
   if (reply.request.is404 && (status === 413 || status === 415)) return 404;
   return status;
 }

@@ -64,7 +64,7 @@ export class RouteGate {
     const { listener, trusted } = requestContext(request);
     const rule = routeRule ?? this.ruleOfOtherMethod(request, listener);
     if (rule === undefined) {
-      // No route matches, but middleware might respond. Untrusted callers must not reach middleware either.
+      // Reject untrusted callers even if no route matches, because middleware might respond.
       return trusted ? undefined : new MicroclusterError('NOT_FOUND', {});
     }
     const decision = decideAccess({

@@ -61,7 +61,7 @@ export async function chooseCertificate(
   const unused = (await describeIncompletePair(directory, name)) ?? nameless;
   if (unused === undefined) return { source: 'core', keyPair: core };
   if (await isPresent(path.join(directory, `${name}.crt`))) {
-    // Silently presenting a different certificate than the operator installed could go unnoticed for a long time.
+    // Fail, because presenting another certificate than the operator installed could go unnoticed for a long time.
     throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason: unused });
   }
   return { source: 'core', keyPair: core, unused };

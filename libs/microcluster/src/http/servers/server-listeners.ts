@@ -174,7 +174,7 @@ export class ServerListeners {
   }
 
   private planned(configured: ServerConfigs): ListenerAddresses {
-    // A load balancer retries any request after a refused connection, but not after a 503.
+    // Open no server on a witness. A load balancer retries any request after a refused connection, but not after a 503.
     if (this.deps.args.witness) return new Map();
     return planListeners({
       servers: this.deps.declared.all,

@@ -40,7 +40,7 @@ export class DaemonLogger extends ConsoleLogger {
       breakLength: Number.POSITIVE_INFINITY,
     });
     this.showStacks = level === 'debug';
-    // Colors inside an inspected value could not be told from the value's own escape sequences.
+    // Disable colors inside an inspected value, which could not be told from the value's own escape sequences.
     this.inspectOptions.colors = false;
   }
 

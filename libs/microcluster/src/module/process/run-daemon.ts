@@ -175,7 +175,7 @@ async function run(
       stop({ failure });
     }
   }
-  // A shutdown ends with the exit, so the caller does not continue with an application that is closing.
+  // Wait for the exit, so that the caller does not continue with an application that is closing.
   await stopping;
 }
 
@@ -255,14 +255,14 @@ async function closeAndExit(
     stopping: true,
     ...(failure !== undefined && { status: `Failed: ${failure.message}` }),
   });
-  // Closing the database cancels the statements of running timers. Their rejections must not interrupt the shutdown.
+  // Handle the rejections of timers whose statements the closing database cancels, so that the shutdown continues.
   process.on('unhandledRejection', (error) => {
     app
       ?.get<ParsedDaemonArgs>(DAEMON_ARGS)
       .logger.warn({ event: 'rejection-during-shutdown', error });
   });
   try {
-    // Before any shutdown hook, because clients of the address keep coming until it has moved.
+    // Release the address before any shutdown hook, because its clients keep coming until it has moved.
     await app?.get(VirtualAddress).release();
     // Nest's interfaces omit the parameter that its class has.
     const closable: { close(signal?: string): Promise<void> } | undefined = app;

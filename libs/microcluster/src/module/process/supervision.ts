@@ -49,7 +49,8 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
   });
   formation?.onChange(notify);
   if (args.virtualAddress === undefined) return;
-  // Any step of a start can wait for a quorum, and the service manager's timeout would then drop the address.
+  // Keep notifying during the start. Any step can wait for a quorum, and the service manager's timeout would drop the
+  // address.
   setInterval(() => state.name === 'starting' && notify(), args.timeouts.ready).unref();
 }
 

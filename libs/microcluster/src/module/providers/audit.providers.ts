@@ -47,7 +47,7 @@ export const AUDIT_PROVIDERS: Provider[] = [
   provide(
     AuditLog,
     { management: ManagementServer, trail: AuditTrail },
-    // Not the trail itself, or Nest would call its shutdown hook twice.
+    // Provide a wrapper instead of the trail itself, or Nest would call its shutdown hook twice.
     ({ management, trail }) =>
       management.isEnabled
         ? { begin: (entry) => trail.begin(entry), record: (entry) => trail.record(entry) }

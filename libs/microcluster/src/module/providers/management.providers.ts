@@ -55,7 +55,7 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     ({ args: { management, virtualAddress, logger }, modules, lifecycle, ...deps }) => {
       const settings = resolveManagement(management, declaredManagement(modules));
       const server = new ManagementServer({ ...deps, settings, virtualAddress, logger });
-      // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
+      // Refresh the certificate, because a bootstrap, a join and a reset change the member's address and `certificates/`.
       lifecycle.onTransition(({ name }) => {
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();
       });

@@ -39,7 +39,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
     ({ args: { logger, virtualAddress }, identity, listeners, runtime }) => {
       const boundAddress = () => listeners.addressOf(CORE_LISTENER);
       const monitor = new AddressMonitor({ identity, boundAddress, virtualAddress, logger });
-      // The monitor must see an IP before it is lost, also if no client probes the readiness.
+      // Check in every round, so that the monitor sees an IP before it is lost, even if no client probes the readiness.
       runtime.onRound(async () => void (await monitor.check()));
       return monitor;
     },

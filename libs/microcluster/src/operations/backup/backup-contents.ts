@@ -40,7 +40,7 @@ export async function* backupContents(
     ({ close } = opened);
     const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
     for await (const record of readContents(opened.connection, options)) {
-      // In an older backup these header fields are zero, regardless of their values in the database.
+      // Omit an older backup's header, whose fields are zero regardless of their values in the database.
       if (exact || record.kind !== 'header') yield record;
     }
   } catch (cause) {

@@ -102,7 +102,7 @@ export class BackupSchedule {
       signal,
       (limited) => this.list(limited),
     );
-    // Names have whole seconds.
+    // Round down, because names have whole seconds.
     const now = Math.floor((this.deps.now?.() ?? currentDate()).getTime() / 1_000) * 1_000;
     const schedule = { ...settings, mark };
     this.newest = newestTime(names, now, mark);
@@ -116,7 +116,7 @@ export class BackupSchedule {
     const isOverdue = now - this.dueSince >= this.takeoverMs;
     if (!isOverdue && !(await this.destination.isResponsible(signal))) return this.retryMs;
 
-    // With the same name, one member's cleanup after a failure would delete another member's backup.
+    // Add a tag. With the same name, one member's cleanup after a failure would delete another member's backup.
     const tag = this.destination.kind === 's3' ? randomBytes(3).toString('hex') : undefined;
     const name = scheduledName(new Date(now), mark, { isEncrypted: encrypt !== undefined, tag });
     this.unfinished = now;
@@ -156,7 +156,7 @@ export class BackupSchedule {
     signal: AbortSignal,
   ): Promise<void> {
     const backup = await this.deps.take(signal);
-    // The stream can fail before the storage reads it. The storage still gets the error when it does.
+    // Ignore an error that occurs before the storage reads the stream. The storage still gets it when it does.
     backup.on('error', () => undefined);
     try {
       await storage.write(name, encrypt?.(backup) ?? backup, signal);

@@ -23,7 +23,7 @@ export async function openFileDatabase(
 ): Promise<FileDatabase> {
   if (engine === 'dqlite') {
     const connection = SqliteFile.open(file, mode);
-    // Durability is unnecessary, because the file is discarded after a crash.
+    // Turn off durability, because the file is discarded after a crash.
     const settings = mode === 'write' ? ['journal_mode = OFF', 'synchronous = OFF'] : [];
     for (const setting of settings) await connection.run(`PRAGMA ${setting}`);
     return { connection, close: () => connection.release() };

@@ -28,6 +28,6 @@ function reasonOf(error: unknown, server: string): string {
   }
   if (!isClientError(error)) return message;
   if (error.status === 404) return 'This member does not support the command. Upgrade it first';
-  // The user has never seen the file that the member imports.
+  // Remove the advice about the imported file, which the user has never seen.
   return message.replace(' "PRAGMA foreign_key_check" lists those in the file.', '');
 }

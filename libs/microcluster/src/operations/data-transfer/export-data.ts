@@ -56,7 +56,7 @@ interface PlannedTable extends Selection, CopiedTable {
 export async function exportData(transfer: Transfer): Promise<CopiedTable[]> {
   const { member, engine, file } = transfer;
   await backUpTo(undefined, member, file, { timeoutMs: 0 });
-  // In the mode `read`, the embedded engine would make another copy.
+  // Use the mode `write`, because in the mode `read` the embedded engine would make another copy.
   const { connection, close } = await openFileDatabase(engine, file, 'write');
   try {
     return await new Export(transfer, connection, await schemaObjects(connection, {})).run();
@@ -241,7 +241,7 @@ class Export {
         [table.columns[at]?.isPrimary ? own : null],
       );
       if (value === null || BigInt(value) <= (await lastSequenceValue(server, counter))) continue;
-      // A rollback undoes setval() only after a RESTART in the same transaction.
+      // Restart first, because a rollback undoes setval() only after a RESTART in the same transaction.
       await server.query(`ALTER SEQUENCE ${counter} RESTART`);
       await server.query('SELECT setval($1, $2)', [counter, value]);
     }

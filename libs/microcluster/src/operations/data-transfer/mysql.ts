@@ -71,7 +71,7 @@ export async function openMysqlSnapshot(server: QueryRunner): Promise<Snapshot> 
     catalog: await readCatalog(server),
     read: (table, columns) => inBatches(readRows(server, table, columns)),
     async lastValue(table) {
-      // `information_schema` caches the counter for a day.
+      // Use SHOW CREATE TABLE, because `information_schema` caches the counter for a day.
       const [row]: [Record<string, string>] = await server.query(`SHOW CREATE TABLE ${table}`);
       const next = /^\).*? AUTO_INCREMENT=(\d+)/m.exec(row['Create Table'] ?? '')?.[1];
       return BigInt(next ?? 1) - 1n;
@@ -143,7 +143,7 @@ async function* readRows(
   const connection: MysqlConnection = await server.connect();
   const sql = `SELECT ${cells.join(', ')} FROM ${path}`;
   const stream = connection.query({ sql, rowsAsArray: true, typeCast: false }).stream();
-  // The driver does not report a lost connection to the stream.
+  // Destroy the stream after a lost connection, which the driver does not report to it.
   const fail = (error: Error): void => void stream.destroy(error);
   connection.on('error', fail);
   try {

@@ -45,7 +45,7 @@ export class PostgresSchema {
     for (const { entity, table } of this.created) {
       await this.addExpressions(entity, table);
     }
-    // A foreign key can depend on a unique index of another table.
+    // Create foreign keys last, because one can depend on a unique index of another table.
     for (const { entity, table } of this.created) {
       for (const key of entity.foreignKeys) {
         const create = (): Promise<void> =>
@@ -94,7 +94,7 @@ export class PostgresSchema {
         );
       });
     }
-    // TypeORM appends what it creates to the table's lists.
+    // Iterate over a copy, because TypeORM appends what it creates to the table's lists.
     const { checks, exclusions, indices } = table.clone();
     for (const it of checks) {
       await this.tryTo(`the check ${it.expression} of ${tableName}`, () =>
@@ -108,7 +108,7 @@ export class PostgresSchema {
       });
     }
     for (const it of indices) {
-      // A transaction cannot build an index concurrently.
+      // Build the index normally, because a transaction cannot build one concurrently.
       it.isConcurrent = false;
       await this.tryTo(`the index ${it.name} of ${tableName}`, () => server.createIndex(table, it));
     }

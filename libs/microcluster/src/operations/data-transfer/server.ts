@@ -30,7 +30,7 @@ export async function connect(
     return await new UnvalidatedDataSource({ ...optionsOf(type, url), ...shared }).initialize();
   } catch (cause) {
     const driver = type === 'postgres' ? 'pg' : 'mysql2';
-    // A host name with several addresses fails with an AggregateError, which has no message.
+    // Use the first error of an AggregateError, which has no message. A host name with several addresses fails with one.
     const reason = errorMessage(cause instanceof AggregateError ? cause.errors[0] : cause);
     throw new InvalidValueError(
       cause instanceof DriverPackageNotInstalledError
@@ -51,7 +51,7 @@ export function timeOffsetOf(type: ServerType, { searchParams }: URL): string | 
   let offset: string | undefined;
   for (const [name, value] of searchParams) {
     if (!/time_?zone|^tz$|utc/i.test(name)) continue;
-    // A plus sign in a URL means a space.
+    // Restore a plus sign, which means a space in a URL.
     const zone = value.replace(/^ /, '+').replace(/^Z$/, '+00:00');
     if (
       type !== 'mysql' ||
@@ -74,7 +74,7 @@ function optionsOf(type: ServerType, url: URL): DataSourceOptions {
     return {
       type,
       connectTimeout: CONNECT_TIMEOUT_MS,
-      // TypeORM's own parser ignores the parameters of the URL, such as `ssl`.
+      // Give the driver the whole URL, because TypeORM's own parser ignores parameters such as `ssl`.
       extra: {
         uri: url.href,
         charset: 'utf8mb4',

@@ -50,7 +50,7 @@ export interface Selection {
 export function selectSql({ name, columns }: Selection): string {
   const cells = columns.map(({ databaseName, type }, at) => {
     const cell = quoteAlways(databaseName);
-    // TypeORM's SQLite drivers store `jsonb` as a blob.
+    // Convert `jsonb` to text, because TypeORM's SQLite drivers store it as a blob.
     const text = `iif(typeof(${cell}) = 'blob', json(${cell}), ${cell})`;
     return `${type === 'jsonb' ? text : cell} AS c${at}`;
   });

@@ -6,7 +6,7 @@ import type { Finding } from './finding.js';
 export function checkBackups(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap(({ name, report }) =>
     (report.backups ?? []).flatMap(({ destination, failure, newest }): Finding[] => {
-      // Without a leader, a failed backup only repeats that problem.
+      // Report nothing without a leader, because a failed backup only repeats that problem.
       if (failure === undefined || report.leader === '') return [];
       const last = newest === undefined ? '' : ` (the newest is from ${newest.toISOString()})`;
       const settings =

@@ -55,7 +55,7 @@ function holdersOf(facts: Facts): Holder[] {
 }
 
 function validity(facts: Facts, { name: member, certificates, skewMs }: Holder): Finding[] {
-  // A wrong local clock must not lead to the advice for an expired certificate.
+  // Use the cluster's time, so that a wrong local clock does not lead to the advice for an expired certificate.
   const now = clusterTimeOf(facts).earliest;
   return certificates.flatMap((certificate): Finding[] => {
     const { name, fingerprint, not_before: from, not_after: to } = certificate;

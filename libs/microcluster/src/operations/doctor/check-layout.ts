@@ -19,7 +19,7 @@ import type { Facts, MemberFacts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
 
 export function checkLayout(facts: Facts): Finding[] {
-  // A member without a quorum knows too little about the others.
+  // Report nothing without a quorum, because this member then knows too little about the others.
   if (nodesOf(facts) === undefined || lacksQuorum(facts)) return [];
   const members = membersOf(facts).toSorted(byName);
   return [

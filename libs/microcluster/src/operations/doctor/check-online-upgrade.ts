@@ -25,7 +25,7 @@ function nextStep({ phase, members }: ReleaseState): string | undefined {
   const upgraded = members.filter(({ isBehind }) => !isBehind);
   switch (phase) {
     case 'mixed':
-      // The new release may be the reason why its members are down.
+      // Give no advice unless the new release serves, because it may be the reason why its members are down.
       if (!upgraded.some(({ activity }) => activity === 'serving')) return undefined;
       return (
         `To finish the upgrade, install the new release on ${formatList(behind)}. To roll back, install the previous ` +

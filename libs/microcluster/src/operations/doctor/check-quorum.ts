@@ -17,7 +17,7 @@ import {
 } from './fact-queries.js';
 
 export function checkQuorum(facts: Facts): Finding[] {
-  // A recovery on a machine that is merely disconnected would split the cluster.
+  // Advise no recovery on a machine that is merely disconnected, because that would split the cluster.
   if (hasLostOwnAddress(facts)) return [];
   const votes = quorumStatus(facts);
   if (votes === undefined) return withoutLeader(facts);

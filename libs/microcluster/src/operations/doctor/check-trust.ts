@@ -10,7 +10,7 @@ import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js
 
 export function checkTrust(facts: Facts): Finding[] {
   const { table } = facts;
-  // An empty table is reported elsewhere. Comparing against it would flag every trust store entry.
+  // Skip an empty table, which is reported elsewhere. Comparing against it would flag every trust store entry.
   if (table === undefined || table.length === 0) return insecurePaths(facts);
   const rows = table.map((row) => ({ ...row, fingerprint: fingerprint(row) }));
   const stores = reportersOf(facts)
@@ -44,7 +44,7 @@ function rowAgainstStore(
   const finding = { check: 'trust', member: at.name } as const;
   const fixCommand = `Run: ${microctl(facts, 'doctor --fix')}`;
   if (entry === undefined) {
-    // A joining member is added to all trust stores only at the end of its join.
+    // Skip a joining member, which is added to all trust stores only at the end of its join.
     if (row.role === 'PENDING') return [];
     const { name, address, certificate } = row;
     const isNode = nodesOf(facts)?.some((node) => sameAddress(node.address, address)) === true;

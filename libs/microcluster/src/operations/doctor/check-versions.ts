@@ -15,7 +15,7 @@ export function checkVersions(facts: Facts): Finding[] {
       ({ isBehind, activity }) => isBehind || activity === 'starting',
     );
   return [
-    // Releases differ during an upgrade, and its own checks give the advice in that case.
+    // Skip differing releases during an upgrade, whose own checks give the advice.
     ...(isUpgrading ? [] : differingReleases(members)),
     ...differing(members, {
       severity: 'critical',

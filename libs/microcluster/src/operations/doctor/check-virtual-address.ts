@@ -51,7 +51,7 @@ function wrongHolders(
   }
   return [
     {
-      // A member that did not report may be the holder.
+      // Only warn if a member did not report, because it may be the holder.
       severity: isComplete ? 'critical' : 'warning',
       problem: `No member ${isComplete ? '' : 'that responds '}holds the virtual address ${address}`,
       repair: `Check that keepalived runs on the members, and that no other machine claims the address. ${SEE_LOG}`,

@@ -117,7 +117,7 @@ export async function collectFacts(
   const unreachableFrom = await findOneWayPeers(localResponse, members, credentials, call);
   const probe = new SplitProbe(options.signal ?? new AbortController().signal);
   const otherSide = await probe.otherSide(members);
-  // Aborted requests would look like unreachable members.
+  // Throw after an abort, because aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   return {
     ...files,

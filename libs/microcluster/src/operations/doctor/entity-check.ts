@@ -25,7 +25,7 @@ export class EntityCheck {
     private readonly runtime: MemberRuntime,
     private readonly application: ApplicationDataSource,
   ) {
-    // The start does not wait for the result.
+    // Do not make the start wait for the result.
     daemon.onTransition(({ name }) => name === 'ready' && void this.log());
   }
 

@@ -149,7 +149,7 @@ export class ReportBuilder {
       ...memory,
       ...(features.length > 0 && { features }),
       ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
-      // Without a leader, every check that uses the database would only repeat that problem.
+      // Omit the findings without a leader, because every check that uses the database would only repeat that problem.
       ...(findings.length > 0 && database.leader !== '' && { findings }),
       ...(formation.length > 0 && { formation }),
       ...(settings.length > 0 && { settings }),
@@ -232,7 +232,7 @@ export class ReportBuilder {
   }
 
   private queryLimit(): AbortSignal {
-    // A query that times out closes its connection, and a busy leader would get new ones from all members.
+    // Scale the timeout. A query that times out closes its connection, and a busy leader would get new ones from all members.
     const limit = timeLimit(scaledMs(DATABASE_TIMEOUT_MS, 400, this.deps.trust.list().length));
     return anySignal(this.deps.daemon.signal, limit);
   }

@@ -84,7 +84,7 @@ export class ClusterObserver {
     const signal = anySignal(closing, timeLimit(timeoutMs));
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
-    // Results from a database that was closing may be incomplete.
+    // Discard the results of a database that was closing, which may be incomplete.
     if (signal.aborted || deps.memberStatus() !== 'open') return;
     const { view, events } = decideEvents(this.view, {
       time: deps.now(),

@@ -82,7 +82,7 @@ export class EventStreams {
       }
       sink.end();
     } catch {
-      // The client is too slow, stalled or disconnected. Only its connection needs cleaning up.
+      // Close the connection of a client that is too slow, stalled or disconnected. Nothing else needs cleaning up.
       sink.destroy();
     } finally {
       this.count -= 1;

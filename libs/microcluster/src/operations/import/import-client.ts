@@ -62,7 +62,7 @@ export async function sendDatabase(
   file: string,
   options: ImportDatabaseOptions,
 ): Promise<ImportedDatabase> {
-  // SQLite keeps the log and the journal next to the target of a link.
+  // Resolve a link, because SQLite keeps the log and the journal next to its target.
   const files = await inspect(await realpath(file).catch(() => file));
   const query = {
     ...Object.fromEntries(files.map(({ parameter, size }) => [parameter, String(size)])),
@@ -135,7 +135,7 @@ async function send(
         yield chunk;
       }
     } catch (error) {
-      // Otherwise the request would report it as a lost connection.
+      // Keep the input's error, which the request would otherwise report as a lost connection.
       if (!body.destroyed) inputError = error;
       throw error;
     }

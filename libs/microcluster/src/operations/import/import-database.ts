@@ -223,7 +223,7 @@ class DatabaseImport {
   }
 
   private advance(rows: number): void {
-    // The total does not count every shadow table.
+    // Cap the progress, because the total does not count every shadow table.
     this.done = Math.min(this.done + rows, this.total);
     this.run.onProgress?.(this.done, this.total);
   }

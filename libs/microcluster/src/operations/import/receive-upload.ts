@@ -69,7 +69,7 @@ async function* withinFreeSpace(
   const disk = { free: bavail * bsize, size: blocks * bsize };
   const reserve = reserveOf(disk, minimumFreeBytes);
   let { free } = disk;
-  // Destroying the request would also destroy the connection on which the error is sent.
+  // Do not destroy the request, which would also destroy the connection on which the error is sent.
   const chunks: AsyncIterable<Buffer> = body.iterator({ destroyOnReturn: false });
   for await (const chunk of chunks) {
     free -= chunk.length;

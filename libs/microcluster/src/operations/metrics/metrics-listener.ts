@@ -73,7 +73,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
       );
     }
     server.on('error', () => {
-      // A failure to accept one connection, for example without free file descriptors, must not affect the others.
+      // Ignore a failure to accept one connection, for example without free file descriptors. The others are not affected.
     });
     this.server = server;
     this.logger.log({ event: 'metrics-listener-opened', address: this.boundAddress });

@@ -98,6 +98,6 @@ function callSafely(listener: (durationMs: number) => void, durationMs: number):
   try {
     listener(durationMs);
   } catch {
-    // The write is committed, and its caller must not be told otherwise.
+    // Ignore the error, because the write is committed, and its caller must not be told otherwise.
   }
 }

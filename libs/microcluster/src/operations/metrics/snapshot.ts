@@ -69,7 +69,7 @@ export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnap
   const { identity, heartbeats, watch } = sources;
   const [database, certificates, disk] = await Promise.all([
     readDatabase(sources),
-    // `readyz` reports invalid certificate files. They must not prevent the other metrics from being served.
+    // Ignore invalid certificate files, which `readyz` reports, so that the other metrics are still served.
     sources.certificates().catch(() => []),
     // A full disk can keep the database from opening, and its directory does not exist before initialization.
     readSpace(sources.databasePath)
@@ -130,7 +130,7 @@ async function directorySize(directory: string): Promise<number> {
   const sizes = await Promise.all(
     entries
       .filter((entry) => entry.isFile())
-      // Snapshots and log segments can be deleted at any time.
+      // Tolerate a missing file, because snapshots and log segments can be deleted at any time.
       .map((entry) => stat(path.join(entry.parentPath, entry.name)).catch(() => undefined)),
   );
   return sizes.reduce((sum, found) => sum + (found?.size ?? 0), 0);

@@ -90,7 +90,7 @@ function clearInstruments(to: Instruments): void {
     labeled.reset();
   }
   to.engineInfo.reset();
-  // Resetting a gauge without labels would set it to 0 instead of removing it.
+  // Remove these gauges, because resetting one without labels would set it to 0.
   const { heartbeatAge, poolSize, databaseSize, databaseDisk, diskFree, diskSize } = to;
   for (const single of [heartbeatAge, poolSize, databaseSize, databaseDisk, diskFree, diskSize]) {
     single.remove({});

@@ -43,7 +43,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
       gzip: true,
       cwd: stateDir,
       strict: true,
-      // The database directory may be a link to another disk, and the backup needs its contents.
+      // Follow links, because the database directory may be a link to another disk.
       follow: true,
       filter: (entry) => isDatabaseFile(path.basename(entry)),
     },

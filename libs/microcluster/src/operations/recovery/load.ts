@@ -137,7 +137,7 @@ export function loadSteps(
       async run() {
         const file = path.join(stateDir, RECOVERY_ARCHIVE);
         if (!(await isPresent(file))) return;
-        // The operator may have copied another archive here after an interruption. That one is loaded next.
+        // Keep a different archive, which the operator may have copied here after an interruption. It is loaded next.
         if (archive !== undefined && archive !== (await digestOfContents(file))) return;
         await recordArchiveDigest(stateDir, file);
         await removeFileDurably(file);
@@ -151,7 +151,7 @@ export function loadSteps(
 async function replaceDatabase(stateDir: string, staging: string, database: string): Promise<void> {
   if (!(await isPresent(staging))) return;
   if (await isPresent(database)) {
-    // A database process that is still exiting must not write to the new files.
+    // Take the lock, so that a database process that is still exiting cannot write to the new files.
     const lock = DirectoryLock.acquire(database);
     try {
       await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {

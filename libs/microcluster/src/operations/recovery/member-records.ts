@@ -47,11 +47,11 @@ const memberList = z.array(
     id: identifier,
     address: z.string({ error: 'address must be a string' }),
     role: z.string({ error: 'role must be a string' }),
-    // YAML parses a name such as 12 as a number.
+    // Accept other scalars, because YAML parses a name such as 12 as a number.
     name: z
       .union([z.string(), z.bigint(), z.number(), z.boolean()], { error: 'name must be a string' })
       .transform(String),
-    // `cluster list --local` prints these two, and its output is valid input.
+    // Accept these two fields, because the output of `cluster list --local` is valid input.
     log_term: z.unknown().optional(),
     log_index: z.unknown().optional(),
   }),

@@ -73,7 +73,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
 
   private async diagnose(): Promise<void> {
     const startedAt = performance.now();
-    // The presence check keeps the other members from taking over.
+    // Run only the presence check, which keeps the other members from taking over.
     if (startedAt < this.restsUntil) return void (await this.survey.checkPresence(true));
     await this.status.current('background');
     const endedAt = performance.now();

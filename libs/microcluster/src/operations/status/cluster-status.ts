@@ -48,7 +48,7 @@ export class ClusterStatus {
     events: EventLog,
   ) {
     daemon.onTransition(() => this.invalidate());
-    // Libraries may publish events at any rate, and these do not change the members' state.
+    // Ignore the events of libraries, which may come at any rate and do not change the members' state.
     events.onEvent(({ type }) => type !== 'feature' && this.invalidate());
   }
 

@@ -92,7 +92,7 @@ export class MemberSurvey {
   async reach(names: readonly string[], options: RequestOptions): Promise<string[]> {
     const members = this.peers.others().filter(({ name }) => names.includes(name));
     const ask = (client: MicroclusterClient) => client.serverInfo(options);
-    // These members are probably offline, and the report that lists them has a deadline.
+    // Ask all at once, because these members are probably offline, and the report that lists them has a deadline.
     const answers = await this.peers.callEach(members, ask, { atOnce: true });
     return answers.filter((answer) => !('error' in answer)).map(({ member }) => member.name);
   }
@@ -241,7 +241,7 @@ function withoutReport({ summary }: CalledMember, error: unknown): MemberRespons
       ? { kind: 'unreachable', reason: 'The request timed out' }
       : { kind: 'no-report', version, isLate: true };
   }
-  // The advice after the semicolon would repeat the finding's repair.
+  // Drop the advice after the semicolon, which would repeat the finding's repair.
   const [reason = ''] = errorMessage(error).split('; ', 1);
   return failedResponse(error, reason);
 }

@@ -69,7 +69,7 @@ export function updateStarts(
   );
   const current = findings.map(({ id, member, check }) => {
     const known = previous[id];
-    // A start in the future is from before a correction of the clock.
+    // Discard a start in the future, which is from before a correction of the clock.
     const isValid = known !== undefined && new Date(known.since) <= facts.now;
     return [id, isValid ? known : { since: facts.now.toISOString(), member, check }] as const;
   });
@@ -122,7 +122,7 @@ function withheld({ check, summary, repair }: Finding): Pick<Finding, 'problem' 
 
 /** Covers everything that the fix does, so that an ID never stands for another action than the operator has seen. */
 export function fixId(fix: Fix): string {
-  // `microctl` may spell the state directory differently, for example through a symbolic link.
+  // Use only the file's name, because `microctl` may spell the state directory differently, for example through a link.
   return digest(
     JSON.stringify(fix.kind === 'restrict-key' ? { ...fix, path: basename(fix.path) } : fix),
   );

@@ -16,7 +16,7 @@ export class ArchiveContents {
   }
 
   addJson(file: string, value: unknown): void {
-    // Node IDs have 64 bits, which a JSON number would lose in most readers.
+    // Write 64-bit node IDs as strings, because most readers would round a JSON number.
     const replacer = (_: string, field: unknown): unknown =>
       typeof field === 'bigint' ? String(field) : field;
     this.addText(file, `${JSON.stringify(value, replacer, 2)}\n`);

@@ -75,7 +75,7 @@ async function replayEvents(client: MicroclusterClient, call: Call): Promise<unk
 }
 
 async function readMetrics(client: MicroclusterClient, call: Call): Promise<string> {
-  // A raw request's timeout covers only the response headers.
+  // Add a deadline, because a raw request's timeout covers only the response headers.
   const signal = anySignal(call.signal, timeLimit(call.timeoutMs));
   const { status, body } = await client.raw('GET', '/core/1.0/metrics', { ...call, signal });
   const chunks: Buffer[] = [];

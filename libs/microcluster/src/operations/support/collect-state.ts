@@ -60,7 +60,7 @@ async function listFiles(stateDir: string): Promise<object[]> {
   const files = ['.', ...declared, ...(await Promise.all(inFolders)).flat()]
     .toSorted()
     .map(async (name) => {
-      // The database can delete a log segment at any time.
+      // Tolerate a missing file, because the database can delete a log segment at any time.
       const status = await lstat(path.join(stateDir, name)).catch(() => undefined);
       if (status === undefined) return [];
       const { size, mode, uid, gid, mtime } = status;

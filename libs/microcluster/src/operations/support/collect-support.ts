@@ -51,7 +51,7 @@ export async function collectSupport(
     ...(facts.self === undefined ? [collectUninitialized(daemon, facts, contents, call)] : []),
     ...facts.members.map((member) => collectFrom(member, daemon, facts, contents, call)),
   ]);
-  // Aborted requests would look like unreachable members.
+  // Throw after an abort, because aborted requests would look like unreachable members.
   signal.throwIfAborted();
   contents.addJson('index.json', {
     created: facts.now,

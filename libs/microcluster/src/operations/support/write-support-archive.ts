@@ -27,7 +27,7 @@ export async function writeSupportArchive(
   file: string,
   options: CollectOptions,
 ): Promise<SupportArchive> {
-  // The final rename would replace anything at the path, even a device such as `/dev/null`.
+  // Replace only a regular file. The final rename would replace anything, even a device such as `/dev/null`.
   if ((await stat(file).catch(() => undefined))?.isFile() === false) {
     throw unwritable(file, new Error('it is not a regular file; specify a file name'));
   }

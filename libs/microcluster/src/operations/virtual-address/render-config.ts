@@ -32,7 +32,7 @@ export function renderConfig(settings: KeepalivedSettings): string {
     );
   }
   const interval = CHECK_INTERVAL_MS / 1_000;
-  // With another script_user than root, `keepalived --config-test` of version 2.2.7 terminates itself.
+  // Drop privileges with setpriv. With a script_user other than root, `keepalived --config-test` 2.2.7 terminates itself.
   const asNobody = `${setpriv} --reuid 65534 --regid 65534 --clear-groups`;
   const check = (path: string): string =>
     `script "${asNobody} ${curl} --disable --silent --fail --globoff --noproxy * --max-time ${0.9 * interval} --output /dev/null http://${probes}${path}"

@@ -57,7 +57,7 @@ export class VirtualAddress {
     this.checkedAt = performance.now();
     if (this.releasing === undefined) return daemon.isMember ? health.live() : { status: 'failed' };
     this.checksSinceRelease += 1;
-    // This response removes the address. The machine could then not even close a connection, so its client would hang.
+    // Close connections first: keepalived removes the address after this failure, and their clients would then hang.
     if (this.checksSinceRelease === FAILURES_TO_ACT && args.virtualAddress !== undefined) {
       await listeners.stopServingAt(args.virtualAddress, DRAIN_MS);
     }

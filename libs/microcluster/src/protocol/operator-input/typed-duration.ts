@@ -58,7 +58,7 @@ function invalid(text: string, reason: string): Error {
 }
 
 function reasonOf(text: string): string {
-  // A capital M is ambiguous: it could mean minutes or months.
+  // Reject capitals, because M could mean minutes or months.
   if (/\d[A-Z]/.test(text)) return 'units must be lowercase, like 2h, 30m or 10s';
   return 'write it like 10s, 1h30m, 500ms or 7d';
 }

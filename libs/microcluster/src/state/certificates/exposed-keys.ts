@@ -41,7 +41,7 @@ type Log = Pick<EventLogger, 'warn'>;
 const exposedKeysFile = new StateFile({
   entry: STATE_LAYOUT.exposedKeys,
   format: jsonFormat(recordsSchema),
-  // The next check finds every key that is still readable.
+  // Ignore a damaged file, because the next check finds every key that is still readable.
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
@@ -73,7 +73,7 @@ export async function recordReadableKeys(stateDir: string, logger: Log): Promise
       await recordKeyFile(stateDir, file, await readFile(file, 'utf8'));
     }
   } catch (error) {
-    // A failure here, such as a full disk, must not fail the startup or the request.
+    // Only warn, so that a full disk, for example, does not fail the startup or the request.
     logger.warn({ event: 'exposed-key-not-remembered', error });
   }
 }
@@ -102,8 +102,7 @@ async function recordExposedKey(
   )
     return;
   const current = await stillInUse(stateDir, records);
-  // The doctor may run as root, and must leave a file that the daemon can read. The database directory has the daemon's
-  // account as its owner.
+  // Give the file the owner of the database directory, because the doctor may run as root, and the daemon must read it.
   const { uid, gid } = await stat(path.join(stateDir, 'database')).catch(() => stat(stateDir));
   await exposedKeysFile.write(stateDir, [...current, { name, key, file }], { uid, gid });
 }

@@ -29,7 +29,7 @@ export class MemberProcess {
     this.started = new Promise((resolve, reject) => {
       this.onStarted = (failure) => (failure === undefined ? resolve() : reject(failure));
     });
-    // A caller that stops the member during startup does not await this promise.
+    // Prevent an unhandled rejection, because a caller that stops the member during startup does not await this promise.
     this.started.catch(() => undefined);
     this.child = forkMember(launch);
     const { pid } = this.child;

@@ -12,7 +12,7 @@ const PROGRAM = 'read -r _ || kill -s KILL -- "-$0"';
  */
 export function startWatchdog(group: number): () => void {
   const watchdog = spawn('/bin/sh', ['-c', PROGRAM, String(group)], {
-    // A signal to this process's group must not reach the watchdog.
+    // Detach the watchdog, so that a signal to this process's group does not reach it.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });

@@ -141,7 +141,7 @@ function decide(
   isOlder: (member: MemberRelease) => boolean,
   message: string,
 ): VersionCheck {
-  // Go members compare the role with lowercase `pending`, so a half-joined member blocks their upgrades forever.
+  // Ignore half-joined members. Go members compare the role with lowercase `pending`, so one blocks their upgrades forever.
   const settled = members.filter((member) => !isHalfJoined(member));
   const newer = settled.filter(isNewer).map((member) => member.name);
   if (newer.length > 0) return { kind: 'behind', newer, message };

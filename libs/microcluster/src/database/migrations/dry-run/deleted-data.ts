@@ -75,7 +75,7 @@ export async function measureDeletions(
     const remaining = successor && after.get(itemKey(successor));
     return Math.max(0, (before.get(itemKey(item)) ?? 0) - (remaining ?? 0));
   };
-  // The report of deleted rows covers their values.
+  // Omit the columns whose values the report of deleted rows covers.
   const isCovered = (item: SchemaItem): boolean =>
     item.type === 'column' &&
     (last(item) ? lost(item) <= lost(tableOf(item)) : !last(tableOf(item)));

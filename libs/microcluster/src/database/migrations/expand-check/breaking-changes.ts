@@ -27,7 +27,7 @@ export function breakingChanges(
   }
   changes.push(...foreignKeyChanges(before, after));
   for (const [id, old] of before.definitions) {
-    // An index affects only the speed. A unique one is also a key of its table.
+    // Skip an index, which affects only the speed. A unique one is also a key of its table.
     if (old.type === 'index') continue;
     if (before.tables.has(old.table) && !after.tables.has(old.table)) continue;
     const current = after.definitions.get(id);

@@ -37,7 +37,7 @@ function formerJunctions(
   formerName: (entity: EntityMetadata) => string,
 ): [string, EntityMetadata][] {
   const { namingStrategy: naming } = entity.dataSource;
-  // TypeORM can leave `ownerManyToManyRelations` empty.
+  // Use `manyToManyRelations`, because TypeORM can leave `ownerManyToManyRelations` empty.
   const junctions = entity.manyToManyRelations
     .filter(({ isOwning }) => isOwning)
     .flatMap((relation): [string, EntityMetadata][] => {

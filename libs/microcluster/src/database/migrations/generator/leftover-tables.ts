@@ -90,7 +90,7 @@ function referencedKey({ reference }: Clause, schema: SchemaModel): string | und
   const indexes = schema.objects
     .filter(({ table, sql }) => isSameName(table, parent.name) && sql.startsWith('CREATE UNIQUE'))
     .map(({ sql }) => following(parseSql(sql), 'ON'))
-    // A foreign key cannot refer to a partial index.
+    // Skip partial indexes, which a foreign key cannot refer to.
     .filter((nodes) => following(nodes, 'WHERE').length === 0)
     .map(([, list]) => itemsOf(list).map(([column]) => nameOf(column)));
   return [...keys('primary key'), ...keys('unique constraint'), ...indexes]

@@ -144,7 +144,7 @@ export async function describeTakenNames(
   const tables = (await storedObjects(runner)).filter(({ type }) => type === 'table');
   const isTaken = ({ tableName, columns }: EntityMetadata): boolean => {
     const table = named(tables, tableName);
-    // The framework creates some of its tables on first use.
+    // Ignore a missing `core_` table, because the framework creates some on first use.
     if (table === undefined) return !foldName(tableName).startsWith('core_');
     const stored = tableModel(table.sql).columns;
     const lacksColumn = columns.some(
@@ -184,7 +184,7 @@ function declaredTable(sql: string): TableModel {
 function declaredIndex(statement: string, table: string): DependentObject {
   const [nameNode] = following(parseSql(statement), 'INDEX');
   const name = nameOf(nameNode);
-  // SQLite stores only the comments that follow the name.
+  // Put the mark after the name, because SQLite stores only the comments that follow it.
   const marked = `${statement.slice(0, nameNode?.end)} ${ENTITY_MARK}${statement.slice(nameNode?.end)}`;
   const sql = GENERATED_NAME.test(name) ? statement : marked;
   return { type: 'index', name, table, sql, isFromEntity: true };

@@ -61,7 +61,7 @@ function distanceOf(old: TableModel, table: TableModel, otherColumns: readonly C
   }
   const renamed = added.length - unpaired.length;
   const others = dropped.length - renamed + unpaired.length;
-  // Unrelated tables also share their key, their timestamps and the columns of a base class.
+  // Compare only distinctive columns. Unrelated tables also share their key, their timestamps and a base class.
   const distinctive = without(old.columns, dropped).filter(
     ({ name, type }) =>
       !clauseOf(old, name, 'primary key') &&

@@ -32,7 +32,7 @@ export async function replayMigrations(
   runner: QueryRunner,
   release: SchemaTarget,
 ): Promise<Replay> {
-  // The new migrations will meet the schema without what these hooks add afterward.
+  // Omit these hooks, because the new migrations will meet the schema without what they add afterward.
   const features = (release.features ?? []).map((it) => ({ ...it, beforeMigrations: undefined }));
   await applyMigrations(session, { ...release, features, external: [] });
   const foreign = [...(await storedObjects(runner)), { name: runner.dataSource.metadataTableName }];

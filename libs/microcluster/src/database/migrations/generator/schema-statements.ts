@@ -78,7 +78,7 @@ function createTable({ name, columns, clauses, options }: TableModel): string {
     ...columns.map((column) => columnDefinition(column, clauses)),
     ...clauses.filter(({ owner }) => owner === undefined).map(({ sql }) => sql),
   ];
-  // TypeORM overlooks a final check unless the closing parenthesis follows it directly.
+  // Put no line break before the closing parenthesis, or TypeORM overlooks a final check.
   const list = definitions.map((it) => NEW_LINE + it).join(',');
   return `CREATE TABLE ${quoteAlways(name)} (${list}) ${options.join(', ')}`.trimEnd();
 }
@@ -136,13 +136,13 @@ function rebuildTable(from: TableModel, to: TableModel): string[] {
   const copied = to.columns
     .map((column) => column.name)
     .filter((column) => named(from.columns, column) && !clauseOf(to, column, 'expression'));
-  // A full-text index may refer to the rowids.
+  // Copy the rowids, because a full-text index may refer to them.
   const hasRowids = [from, to].every((it) => withoutRowidOption(it) === undefined);
   const rowid =
     hasRowids && (rowidColumn(to) === undefined || copied.length === 0) ? ['_rowid_'] : [];
   const targets = [...rowid, ...copied.map(quoteAlways)].join(', ');
   const values = [...rowid, ...copied.map((column) => copiedValue(from, to, column))].join(', ');
-  // Without its counter, the table would reuse the ids of deleted rows.
+  // Copy the counter, or the table would reuse the ids of deleted rows.
   const copyCounter =
     `INSERT INTO sqlite_sequence (name, seq)${NEW_LINE}` +
     `SELECT ${quoteText(name)}, seq FROM sqlite_sequence WHERE name = ${quoteText(from.name)}`;
@@ -195,7 +195,7 @@ function metadataStatements(from: SchemaModel, to: SchemaModel, table: string): 
           `INSERT INTO ${table} (${columns}, "value")${NEW_LINE}VALUES (${key}, ${quoteText(value)})`,
       ),
   ];
-  // The daemon creates the table only while an entity needs it, and this migration may outlive that entity.
+  // Create the table here. The daemon does so only while an entity needs it, and this migration may outlive that entity.
   const create =
     `CREATE TABLE IF NOT EXISTS ${table} (${NEW_LINE}"type" varchar NOT NULL, "database" varchar, ` +
     '"schema" varchar, "table" varchar, "name" varchar, "value" text)';

@@ -56,7 +56,7 @@ export function transitionSchema(
   declared: DeclaredSchema,
   obsolete: readonly DependentObject[],
 ): SchemaModel {
-  // A unique index would reject writes of the new release.
+  // Do not postpone dropping a unique index, which would reject writes of the new release.
   const isPostponed = (object: DependentObject): boolean =>
     (!object.sql.startsWith('CREATE UNIQUE') || obsolete.includes(object)) &&
     named([...target.objects, ...target.tables], object.name) === undefined;
@@ -136,7 +136,7 @@ function transitionTable(stored: TableModel, target: TableModel): TableModel {
   const withoutValue = target.columns.filter(
     ({ name }) => !clauseOf(target, name, 'default') && !clauseOf(target, name, 'expression'),
   );
-  // The new release does not supply the columns that it has dropped.
+  // Relax the required columns that the new release has dropped, because it does not supply them.
   const relaxed = dropped.filter((column) => isRequired(stored, column));
   const isPostponed = (clause: Clause): boolean => {
     if (clause.kind === 'primary key') return false;

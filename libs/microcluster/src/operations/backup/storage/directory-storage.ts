@@ -26,7 +26,7 @@ export class DirectoryStorage implements BackupStorage {
 
   async list(): Promise<StoredFile[]> {
     const files = (await readdir(this.location)).map(async (name) => {
-      // Another member may delete a file at any time.
+      // Tolerate a missing file, because another member may delete one at any time.
       const status = await stat(this.pathOf(name)).catch(() => undefined);
       return status?.isFile() === true ? [{ name, size: status.size }] : [];
     });

@@ -104,7 +104,7 @@ export class S3Client {
     const response = await this.exchange(request, await this.location.credentials(), signal);
     const { status, body } = response;
     const isSuccess = status >= 200 && status < 300;
-    // Completing an upload can fail after the server has sent the status 200.
+    // Inspect the body of a POST, because completing an upload can fail after the server has sent the status 200.
     if (isSuccess && request.method !== 'POST') return response;
     const [error] = elementsOf(body.toString(), 'Error');
     if (isSuccess && error === undefined) return response;
@@ -141,7 +141,7 @@ export class S3Client {
         method,
         headers,
         ...(body !== undefined && { body }),
-        // A redirect would send the request to a host that the operator has not named.
+        // Follow no redirect, which would send the request to a host that the operator has not named.
         redirect: 'manual',
         signal: anySignal(signal, deadline.signal),
       });

@@ -44,7 +44,7 @@ export class S3Storage implements BackupStorage {
       }
       if (textOf(xml, 'IsTruncated') !== 'true') return files;
       const token = textOf(xml, 'NextContinuationToken');
-      // A partial list lacks the newest backups, because the names sort by time.
+      // Fail instead of returning a partial list, which lacks the newest backups because the names sort by time.
       if (!token || tokens.has(token)) {
         throw this.client.failure(
           request,
@@ -93,7 +93,8 @@ export class S3Storage implements BackupStorage {
       await this.uploadParts(key, uploadId, written.record(bytes), signal);
       await written.verify(this.read(name, signal));
     } catch (error) {
-      // An unverified object must not count as the newest backup. `signal` may already be aborted.
+      // Clean up with a new signal, because `signal` may be aborted. An unverified object must not count as the newest
+      // backup.
       const cleanup = timeLimit(CLEANUP_TIMEOUT_MS);
       await this.abortUpload(key, uploadId, cleanup).catch(() => undefined);
       await this.remove(name, cleanup).catch(() => undefined);
