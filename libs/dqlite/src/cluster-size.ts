@@ -24,14 +24,14 @@ export function scaledMs(minMs: number, perMemberMs: number, members: number): n
 
 /**
  * Whether a member runs a periodic task that contacts all others. In a small cluster, all members do. In a larger one,
- * the first members by name do, once they are ready. Each further one takes over if no member on duty contacts it.
+ * the first members by name do, once they are ready. Each further one takes over if no collector contacts it.
  */
 export function isCollector(member: {
   /** Its index among all `members`, ordered by name. It waits one interval for each member before it. */
   readonly position: number;
   readonly members: number;
   readonly isReady: boolean;
-  /** For how many intervals no member on duty has contacted it. */
+  /** For how many intervals no collector has contacted it. */
   readonly silentIntervals: number;
 }): boolean {
   const { position, members, isReady, silentIntervals } = member;

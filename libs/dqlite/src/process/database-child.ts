@@ -42,7 +42,7 @@ const STDERR_DRAIN_MS = 500;
 const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS'];
 
 /**
- * The engine allocates and frees a lot of memory for each write. Without these settings, glibc returns it to the kernel
+ * The node allocates and frees a lot of memory for each write. Without these settings, glibc returns it to the kernel
  * and requests it again each time. They cost at most the trim threshold in memory. Values are in bytes, and the
  * application's environment overrides them.
  */
@@ -150,7 +150,7 @@ export class DatabaseChild {
     await this.#request(request, signal);
   }
 
-  /** Returns a socket that is connected directly to the engine. Its data bypasses the child's event loop. */
+  /** Returns a socket that is connected directly to the node. Its data bypasses the child's event loop. */
   async dial(signal: AbortSignal): Promise<Socket> {
     const { socket } = await this.#request({ type: 'dial' }, signal);
     if (socket === undefined) {

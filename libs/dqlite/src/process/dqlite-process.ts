@@ -40,7 +40,7 @@ export interface DqliteProcessOptions {
    */
   readonly lockWaitMs?: number;
   /**
-   * How long the engine may be unresponsive, or a leader may leave a committed entry unapplied, before its process is
+   * How long the node may be unresponsive, or a leader may leave a committed entry unapplied, before its process is
    * restarted, in milliseconds. Default 60,000.
    */
   readonly stallTimeoutMs?: number;
@@ -48,7 +48,7 @@ export interface DqliteProcessOptions {
 
 /** What the supervisor knows about stalls of the database process. */
 export interface StallReport {
-  /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
+  /** How long the node has been unresponsive, in milliseconds; 0 while it responds. */
   readonly unresponsiveMs: number;
   /**
    * How long the leader has left the same committed entry unapplied, in milliseconds; 0 while it makes progress. Only the

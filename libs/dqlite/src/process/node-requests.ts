@@ -1,4 +1,4 @@
-/** A minimal client for the few requests that supervision sends to an engine (dqlite-protocol.md, "Requests"). */
+/** A minimal client for the few requests that supervision sends to a node (dqlite-protocol.md, "Requests"). */
 import { finished, type Duplex } from 'node:stream';
 
 const PROTOCOL_VERSION = 1n;
@@ -19,7 +19,7 @@ export interface RaftMember {
   readonly isSpare?: boolean;
 }
 
-/** A connection to an engine. The signal passed to the constructor is the deadline for all requests. */
+/** A connection to a node. The signal passed to the constructor is the deadline for all requests. */
 export class NodeRequests {
   readonly #stream: Duplex;
   readonly #signal: AbortSignal;
@@ -37,7 +37,7 @@ export class NodeRequests {
     return { id: body.readBigUInt64LE(0), address: textAt(body, WORD).text };
   }
 
-  /** Returns the engine's Raft configuration, which is empty if the node has not been added to a cluster yet. */
+  /** Returns the node's Raft configuration, which is empty if the node has not been added to a cluster yet. */
   async members(): Promise<RaftMember[]> {
     const body = await this.#request(REQUEST.cluster, 1n, RESPONSE.servers);
     const members: RaftMember[] = [];
@@ -77,7 +77,7 @@ export class NodeRequests {
     const { type: actual, body } = await this.#response();
     if (actual === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
     if (actual !== expected)
-      throw new Error(`the engine sent an unexpected response of type ${actual}`);
+      throw new Error(`the node sent an unexpected response of type ${actual}`);
     return body;
   }
 
@@ -100,15 +100,15 @@ export class NodeRequests {
         received = Buffer.concat([received, chunk]);
         if (received.length < HEADER_BYTES) return;
         const length = received.readUInt32LE(0) * WORD;
-        if (length > MAX_BODY_BYTES) fail(new Error("the engine's response is too large"));
+        if (length > MAX_BODY_BYTES) fail(new Error("the node's response is too large"));
         if (received.length < HEADER_BYTES + length) return;
         settle();
         resolve({ type: received.readUInt8(4), body: received.subarray(HEADER_BYTES) });
       };
-      const onClose = () => fail(new Error('the engine closed the connection'));
-      const onAbort = () => fail(new Error('the engine did not respond in time'));
+      const onClose = () => fail(new Error('the node closed the connection'));
+      const onAbort = () => fail(new Error('the node did not respond in time'));
       signal.addEventListener('abort', onAbort, { once: true });
-      // The engine may have closed or half-closed the connection since the last response.
+      // The node may have closed or half-closed the connection since the last response.
       const stopWatching = finished(stream, { writable: false }, onClose);
       stream.on('data', onData);
       if (signal.aborted) onAbort();
@@ -125,7 +125,7 @@ function word(value: bigint): Buffer {
 
 function textAt(body: Buffer, offset: number): { text: string; end: number } {
   const nul = body.indexOf(0, offset);
-  if (nul < 0) throw new Error('the engine sent an unterminated string');
+  if (nul < 0) throw new Error('the node sent an unterminated string');
   const end = offset + Math.ceil((nul + 1 - offset) / WORD) * WORD;
   return { text: body.toString('utf8', offset, nul), end };
 }

@@ -81,9 +81,9 @@ it('tries the next voter if one responds to clients but receives no Raft message
     const head: Buffer | null = socket.read(TYPE_OFFSET + 1);
     if (head === null) return void socket.once('readable', () => accept(socket));
     if (head[TYPE_OFFSET] === CONNECT) return void socket.resume();
-    const engine = connect(portOf(third.address), '127.0.0.1').on('error', () => socket.destroy());
-    engine.write(head);
-    socket.pipe(engine).pipe(socket);
+    const local = connect(portOf(third.address), '127.0.0.1').on('error', () => socket.destroy());
+    local.write(head);
+    socket.pipe(local).pipe(socket);
   });
 
   await first.runner.giveUpLeadership(STILL_HUNG);

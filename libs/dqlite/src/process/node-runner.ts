@@ -28,7 +28,7 @@ import { successorsOf } from './successors.js';
 /** How long libdqlite gets to close all connections, including the time in which the clients are drained. */
 const DRAIN_MS = 2_000;
 const DRAIN_POLL_MS = 5;
-/** The timeout of requests to the local engine. A leadership transfer takes up to an election timeout. */
+/** The timeout of requests to the local node. A leadership transfer takes up to an election timeout. */
 const NODE_TIMEOUT_MS = 8_000;
 
 /** The components of a running node. */
@@ -88,13 +88,13 @@ export class NodeRunner {
     return this.#require().workarounds.catchUp.wait();
   }
 
-  /** Opens a socket to the engine that can be passed to another process. @throws DqliteError `NOT_OPEN` */
+  /** Opens a socket to the node that can be passed to another process. @throws DqliteError `NOT_OPEN` */
   connectToNode(): Socket {
     const { node } = this.#require();
     return connectAsClient(node.bindAddress);
   }
 
-  /** Opens a stream to the engine for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
+  /** Opens a stream to the node for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
   async dialLocal(signal: AbortSignal): Promise<Duplex> {
     const { node } = this.#require();
     return node.bindAddress.startsWith('@')
@@ -197,14 +197,14 @@ export class NodeRunner {
     // Disconnect the clients first, because a result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
     this.#disconnectClients(running);
     const signal = timeLimit(NODE_TIMEOUT_MS);
-    const engine = new NodeRequests(await this.dialLocal(signal), signal);
+    const connection = new NodeRequests(await this.dialLocal(signal), signal);
     try {
-      await engine.transferLeadership(id);
+      await connection.transferLeadership(id);
       return true;
     } catch {
       return false;
     } finally {
-      engine.close();
+      connection.close();
     }
   }
 

@@ -40,7 +40,7 @@ it('restarts a database process that is alive but does not respond', async () =>
 });
 
 describe('the connection of the probe', () => {
-  /** Starts a healthy engine. `disconnect` closes the engine's end of `stream`, as the dead man's switch does. */
+  /** Starts a healthy node. `disconnect` closes the node's end of `stream`, as the dead man's switch does. */
   async function startEngine() {
     const scratch = temporaryDirectory();
     const address = await freeAddress();
@@ -129,7 +129,7 @@ describe('the connection of the probe', () => {
     expect(stalls).toEqual([]);
   });
 
-  it('is a stall if the engine refuses it for the whole timeout', async () => {
+  it('is a stall if the node refuses it for the whole timeout', async () => {
     const address = await freeAddress();
     let dials = 0;
 
@@ -145,7 +145,7 @@ describe('the connection of the probe', () => {
   });
 });
 
-// No known statement stops the engine from applying, so these tests replace the function that reports it.
+// No known statement stops the node from applying, so these tests replace the function that reports it.
 describe.runIf(findLibrary().profile.isPinned)('the waiting index', () => {
   /** Starts a node. `index` is a C expression, in which `call` counts the probes from 1. */
   async function start(index: string) {

@@ -12,7 +12,7 @@ const PROBE_INTERVAL_MS = 1_000;
 export type StallCause = 'unresponsive' | 'not-applying';
 
 export interface StallWatchOptions {
-  /** Opens a connection to the engine. */
+  /** Opens a connection to the node. */
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
   /** Reads the index of the first committed entry that the leader has not applied; 0 if there is none. */
   readonly waitingIndex: (signal: AbortSignal) => Promise<bigint>;
@@ -26,7 +26,7 @@ export class StallWatch {
   readonly #options: StallWatchOptions;
   readonly #closing = new AbortController();
   #dialing: AbortController | undefined;
-  #engine: NodeRequests | undefined;
+  #connection: NodeRequests | undefined;
   #isProbing = false;
   #unresponsiveMs = 0;
   #waitingIndex = 0n;
@@ -38,7 +38,7 @@ export class StallWatch {
     this.#watch().catch(() => undefined);
   }
 
-  /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
+  /** How long the node has been unresponsive, in milliseconds; 0 while it responds. */
   get unresponsiveMs(): number {
     return this.#unresponsiveMs;
   }
@@ -51,7 +51,7 @@ export class StallWatch {
   close(): void {
     this.#closing.abort();
     this.#dialing?.abort();
-    this.#engine?.close();
+    this.#connection?.close();
   }
 
   async #watch(): Promise<void> {
@@ -73,20 +73,20 @@ export class StallWatch {
     const { signal } = this.#closing;
     this.#isProbing = true;
     try {
-      this.#engine ??= new NodeRequests(await this.#dial(), signal);
-      await this.#engine.leader();
+      this.#connection ??= new NodeRequests(await this.#dial(), signal);
+      await this.#connection.leader();
       const index = await this.#options.waitingIndex(signal);
       this.#unresponsiveMs = 0;
-      // Only a probe with a response counts, because the index of an unresponsive engine is stale.
+      // Only a probe with a response counts, because the index of an unresponsive node is stale.
       const isSameEntry = index !== 0n && index === this.#waitingIndex;
       this.#notApplyingMs = isSameEntry ? this.#notApplyingMs + intervalMs : 0;
       this.#waitingIndex = index;
     } catch {
-      // A hung engine refuses connections once its accept queue is full. Only a process that is running closes one, as
+      // A hung node refuses connections once its accept queue is full. Only a process that is running closes one, as
       // it does before a leadership transfer.
-      this.#unresponsiveMs = this.#engine === undefined ? this.#unresponsiveMs + intervalMs : 0;
-      this.#engine?.close();
-      this.#engine = undefined;
+      this.#unresponsiveMs = this.#connection === undefined ? this.#unresponsiveMs + intervalMs : 0;
+      this.#connection?.close();
+      this.#connection = undefined;
     } finally {
       this.#isProbing = false;
     }

@@ -39,8 +39,8 @@ export async function* successorsOf(
 async function weightOf(address: string, dial: PeerDial): Promise<bigint | undefined> {
   const signal = timeLimit(PROBE_MS);
   try {
-    const engine = new NodeRequests((await dial(address, signal)).stream, signal);
-    return await engine.weight().finally(() => engine.close());
+    const connection = new NodeRequests((await dial(address, signal)).stream, signal);
+    return await connection.weight().finally(() => connection.close());
   } catch {
     return undefined;
   }

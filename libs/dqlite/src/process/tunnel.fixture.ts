@@ -98,7 +98,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       expect(client.received).toBeGreaterThan(text.length);
     });
 
-    it('disconnects an untrusted client before its data reaches the engine', async () => {
+    it('disconnects an untrusted client before its data reaches the node', async () => {
       const { cluster, member } = await single();
       const untrusted = await dial(member, cluster, selfSigned('untrusted'));
 

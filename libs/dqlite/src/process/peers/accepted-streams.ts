@@ -1,5 +1,5 @@
 /**
- * Streams that the application has already accepted and authenticated. Each is piped to the engine while its peer is
+ * Streams that the application has already accepted and authenticated. Each is piped to the node while its peer is
  * trusted.
  */
 import type { Duplex } from 'node:stream';
@@ -9,7 +9,7 @@ import { fingerprintOfPem, type Fingerprint } from '../../transport/certificates
 import { Connections } from './connections.js';
 import { watchLostPeer } from './watch-lost-peer.js';
 
-/** The timeout for connecting to the engine. */
+/** The timeout for connecting to the node. */
 const DIAL_MS = 10_000;
 
 export class AcceptedStreams {
@@ -17,12 +17,12 @@ export class AcceptedStreams {
   readonly #dial: (signal: AbortSignal) => Promise<Duplex>;
   #trusted: ReadonlySet<Fingerprint> = new Set();
 
-  /** @param dial opens a stream to the engine */
+  /** @param dial opens a stream to the node */
   constructor(dial: (signal: AbortSignal) => Promise<Duplex>) {
     this.#dial = dial;
   }
 
-  /** Pipes `stream` to the engine. Closes it if its certificate is not trusted or the engine is not running. */
+  /** Pipes `stream` to the node. Closes it if its certificate is not trusted or the node is not running. */
   accept(stream: Duplex, peerCertificate: string): void {
     stream.on('error', () => stream.destroy());
     stream.pause();
@@ -49,13 +49,13 @@ export class AcceptedStreams {
   async #join(stream: Duplex, peerCertificate: string): Promise<void> {
     try {
       const fingerprint = fingerprintOfPem(peerCertificate);
-      const engine = await this.#dial(timeLimit(DIAL_MS));
+      const local = await this.#dial(timeLimit(DIAL_MS));
       if (!this.#trusted.has(fingerprint) || stream.destroyed) {
-        engine.destroy();
+        local.destroy();
         stream.destroy();
         return;
       }
-      this.#connections.join(fingerprint, stream, engine);
+      this.#connections.join(fingerprint, stream, local);
     } catch {
       stream.destroy();
     }

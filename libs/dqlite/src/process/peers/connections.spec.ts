@@ -21,31 +21,31 @@ function rowsWithPosition(done: boolean): Buffer {
   return whole;
 }
 
-it('tells the engine that a peer has ended its stream before it was joined', async () => {
+it('tells the node that a peer has ended its stream before it was joined', async () => {
   const [outside, peer] = duplexPair();
-  const [inside, engine] = duplexPair();
+  const [inside, local] = duplexPair();
   outside.end();
   await once(peer.resume(), 'end');
 
   new Connections().join('c2', peer, inside);
 
-  await expect(engine.toArray()).resolves.toEqual([]);
+  await expect(local.toArray()).resolves.toEqual([]);
 });
 
 describe('draining clients', () => {
   let connections: Connections<string>;
   let client: Duplex;
-  let engine: Duplex;
+  let local: Duplex;
 
   beforeEach(async () => {
     connections = new Connections();
     const [outside, peer] = duplexPair();
     const [inside, served] = duplexPair();
     client = outside;
-    engine = served;
+    local = served;
     connections.join('c2', peer, inside);
     client.write(Buffer.concat([VERSION, REQUEST]));
-    await once(engine, 'data');
+    await once(local, 'data');
   });
   afterEach(() => connections.closeWhere(() => true));
 
@@ -64,26 +64,26 @@ describe('draining clients', () => {
     ['the results of a pipeline', 2, [RESULT, RESULT]],
     ['all parts of a result with positions', 1, [rowsWithPosition(false), rowsWithPosition(true)]],
   ])('sends the stop notice after %s', async (_name, requests, responses) => {
-    if (requests > 1) await Promise.all([once(engine, 'data'), client.write(REQUEST)]);
+    if (requests > 1) await Promise.all([once(local, 'data'), client.write(REQUEST)]);
     const all = received();
 
     void connections.drainClients(LONG_MS);
-    for (const byte of Buffer.concat(responses)) engine.write(Buffer.of(byte));
+    for (const byte of Buffer.concat(responses)) local.write(Buffer.of(byte));
 
     expect(await all).toEqual(Buffer.concat([...responses, NOTICE]));
   });
 
-  it('passes no request to the engine after the notice, and waits until the client closes', async () => {
+  it('passes no request to the node after the notice, and waits until the client closes', async () => {
     const all = received();
-    await Promise.all([once(client, 'data'), engine.write(RESULT)]);
-    const requests = engine.pause().toArray();
+    await Promise.all([once(client, 'data'), local.write(RESULT)]);
+    const requests = local.pause().toArray();
 
     const drained = connections.drainClients(LONG_MS);
     client.write(REQUEST);
 
     expect(await all).toEqual(Buffer.concat([RESULT, NOTICE]));
     expect(connections.size).toBe(1);
-    engine.end();
+    local.end();
     client.end();
     expect(await requests).toEqual([]);
     await drained;

@@ -16,10 +16,10 @@ const POLL_MS = 5;
 
 interface ProxiedConnection<Owner> {
   readonly owner: Owner;
-  /** The peer's stream and the engine's stream. */
+  /** The peer's stream and the node's stream. */
   readonly ends: readonly [Duplex, Duplex];
   kind: ConnectionKind;
-  /** Whether the engine has responded to every request of a client. */
+  /** Whether the node has responded to every request of a client. */
   readonly isAnswered: () => boolean;
 }
 
@@ -44,18 +44,18 @@ export class Connections<Owner> {
     return this.#connections.size;
   }
 
-  /** Pipes a peer's stream and the engine's stream to each other until either closes. */
-  join(owner: Owner, peer: Duplex, engine: Duplex): void {
-    const ends = [peer, engine] as const;
+  /** Pipes a peer's stream and the node's stream to each other until either closes. */
+  join(owner: Owner, peer: Duplex, local: Duplex): void {
+    const ends = [peer, local] as const;
     if (this.#isDraining) return ends.forEach((end) => end.destroy());
-    const isAnswered = disconnectWhenIdle(peer, engine);
+    const isAnswered = disconnectWhenIdle(peer, local);
     const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', isAnswered };
     this.#connections.add(connection);
     watchKind(peer, (kind, raft) => {
       connection.kind = kind;
       if (raft !== undefined) this.#raftWatch?.began(peer, raft.peer, raft.received);
     });
-    void splice(peer, engine).then(() => this.#forget(connection));
+    void splice(peer, local).then(() => this.#forget(connection));
   }
 
   /** Closes the connections that match `shouldClose`. */
@@ -91,13 +91,13 @@ export class Connections<Owner> {
  * A request may already be on its way. If the connection only closed, the client could not know whether that request
  * was committed.
  */
-function sendStopNotice({ ends: [peer, engine], isAnswered }: ProxiedConnection<unknown>): void {
+function sendStopNotice({ ends: [peer, local], isAnswered }: ProxiedConnection<unknown>): void {
   const sendIfAnswered = (): void => {
     if (!peer.writable || !isAnswered()) return;
     // Discard later requests, but read until the client closes. Unread data would cause a reset, which can lose the notice.
     peer.removeAllListeners('data').resume().end(encodeStopNotice());
   };
   // This listener runs after those that count and forward the response.
-  engine.on('data', sendIfAnswered);
+  local.on('data', sendIfAnswered);
   sendIfAnswered();
 }

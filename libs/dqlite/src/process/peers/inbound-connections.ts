@@ -1,6 +1,6 @@
 /**
  * Handles raw TCP sockets that offered the dqlite ALPN name: terminates TLS, checks trust, and pipes them to the
- * engine.
+ * node.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -114,8 +114,8 @@ export class InboundConnections {
       return;
     }
     try {
-      const engine = connectAsPeer(this.#node.bindAddress());
-      this.connections.join(fingerprintOf(certificate), secure, engine);
+      const local = connectAsPeer(this.#node.bindAddress());
+      this.connections.join(fingerprintOf(certificate), secure, local);
     } catch {
       // Close the connection while the node is starting or stopping. The peer will reconnect.
       secure.destroy();

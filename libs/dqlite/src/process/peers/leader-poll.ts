@@ -1,5 +1,5 @@
 /**
- * The leader poll: one database process asks another which leader it is in contact with. The engine cannot be asked
+ * The leader poll: one database process asks another which leader it is in contact with. The node cannot be asked
  * instead, because it keeps reporting a silent leader for a whole election timeout.
  *
  * The ALPN name is the request. The response is a node ID, or 0 (protocol.md, "Database tunnel").

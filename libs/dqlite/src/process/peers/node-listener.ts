@@ -16,7 +16,7 @@ const SOCKET_OPTIONS = {
   allowHalfOpen: true,
 };
 
-/** Accepts connections on the node's address and passes their bytes to the engine. */
+/** Accepts connections on the node's address and passes their bytes to the node. */
 export class NodeListener {
   readonly connections: Connections<undefined>;
   readonly #server: Server;

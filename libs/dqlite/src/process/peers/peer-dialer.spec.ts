@@ -33,7 +33,7 @@ const ended = (socket: Socket) =>
 
 let server: Server;
 let dialer: PeerDialer;
-let engine: Socket;
+let local: Socket;
 
 async function listen(port = 0): Promise<number> {
   server = createServer({ allowHalfOpen: true });
@@ -58,41 +58,41 @@ beforeEach(async () => {
     stream: await dialTcp(address, signal),
     fingerprint: undefined,
   }));
-  engine = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
+  local = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
 });
 
 afterEach(() => {
-  engine.destroy();
+  local.destroy();
   dialer.close();
   server.close();
 });
 
 it('reconnects after a connection closes, and repeats the preamble', async () => {
   const [one, two, three] = [grantedVote(1n, false), grantedVote(2n, true), grantedVote(3n, false)];
-  engine.write(Buffer.concat([SELF, one]));
+  local.write(Buffer.concat([SELF, one]));
   const first = await accept();
   expect(await received(first, SELF.length + 1)).toEqual(Buffer.concat([SELF, one]));
   first.end();
   await once(first.resume(), 'close');
 
-  engine.write(two);
+  local.write(two);
   const second = await accept();
   const both = received(second, SELF.length + 2 * two.length);
-  engine.write(three);
+  local.write(three);
 
   expect(await both).toEqual(Buffer.concat([SELF, two, three]));
 });
 
 it('drops the rest of a message whose beginning was lost', async () => {
   const long = appendEntries(100_000);
-  engine.write(Buffer.concat([SELF, long.subarray(0, 50_000)]));
+  local.write(Buffer.concat([SELF, long.subarray(0, 50_000)]));
   const first = await accept();
   await received(first, 50_000);
   first.destroy();
   await once(first, 'close');
 
   const vote = grantedVote(4n, false);
-  engine.write(Buffer.concat([long.subarray(50_000), vote]));
+  local.write(Buffer.concat([long.subarray(50_000), vote]));
 
   expect(await received(await accept(), SELF.length + 1)).toEqual(Buffer.concat([SELF, vote]));
 });
@@ -101,18 +101,18 @@ it('drops messages to an offline peer, and connects as soon as it is online', as
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
-  engine.write(Buffer.concat([SELF, appendEntries(80)]));
-  engine.write(appendEntries(4_000));
+  local.write(Buffer.concat([SELF, appendEntries(80)]));
+  local.write(appendEntries(4_000));
   await listen(port);
 
   const vote = grantedVote(4n, false);
-  const writing = setInterval(() => engine.write(vote), 5);
+  const writing = setInterval(() => local.write(vote), 5);
   const peer = await accept();
   clearInterval(writing);
 
   const sent = await received(peer, SELF.length + vote.length);
   expect(sent.subarray(0, SELF.length)).toEqual(SELF);
-  expect(engine.destroyed).toBe(false);
+  expect(local.destroyed).toBe(false);
 });
 
 it.each([
@@ -121,12 +121,12 @@ it.each([
     Buffer.concat([words(INSTALL_SNAPSHOT, 64, 3, 80, 3, 5, 8, 0, 80, 0), Buffer.alloc(80)]),
   ],
   ['a very large entry', appendEntries(17 * 1024 * 1024)],
-])('disconnects the engine after dropping %s', async (_what, message) => {
+])('disconnects the node after dropping %s', async (_what, message) => {
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
-  const closed = ended(engine);
-  engine.write(Buffer.concat([SELF, message]));
+  const closed = ended(local);
+  local.write(Buffer.concat([SELF, message]));
 
   await closed;
   // From now on, a failed dial is reported immediately.

@@ -39,7 +39,7 @@ export class PeerDialer {
     const [theirs, ours] = connectedPair();
     const link = new PeerLink({
       address,
-      engine: socketFromDescriptor(ours),
+      local: socketFromDescriptor(ours),
       dial: () => this.#dial(address, anySignal(this.#closing.signal, timeLimit(DIAL_MS))),
       isLost: this.#lost.has(address),
       onAppend: (header) => this.onAppend?.(header),

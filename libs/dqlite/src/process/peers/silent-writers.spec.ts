@@ -62,7 +62,7 @@ describe('a silent client of another member', () => {
     silent.close();
   });
 
-  /** Retries a write. The engine rolls back a transaction shortly after its client has disconnected. */
+  /** Retries a write. The node rolls back a transaction shortly after its client has disconnected. */
   async function writes(): Promise<void> {
     while (!(await writer.exec('INSERT INTO t VALUES (0)').catch(() => undefined))) await turn();
   }

@@ -40,11 +40,11 @@ const IDLE_TIMEOUTS: Partial<Record<Transaction, number>> = {
 };
 
 /**
- * Monitors `client`, which is piped to `engine`, until the connection closes. Consumes nothing.
+ * Monitors `client`, which is piped to `local`, until the connection closes. Consumes nothing.
  *
  * @returns a function that tells whether every complete request has its complete response
  */
-export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolean {
+export function disconnectWhenIdle(client: Duplex, local: Duplex): () => boolean {
   let transaction: Transaction = 'none';
   /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
   const outstanding: Buffer[] = [];
@@ -63,18 +63,18 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolea
     const seen = activity;
     // Check after the pending I/O, because a request may be waiting in the socket if this process was paused.
     setImmediate(() => {
-      if (activity !== seen || engine.destroyed) return;
-      // The engine is paused when the client does not read its response.
-      const isNodeWorking = outstanding.length > 0 && !engine.isPaused();
+      if (activity !== seen || local.destroyed) return;
+      // The node is paused when the client does not read its response.
+      const isNodeWorking = outstanding.length > 0 && !local.isPaused();
       if (isNodeWorking) restartTimer();
-      else engine.destroy();
+      else local.destroy();
     });
   };
   const requests = new MessageScanner({ skip: WORD, headBytes: HEAD_BYTES }, (head) => {
     needsConfirmation = false;
     if (head[4] !== CONNECT_REQUEST) return void outstanding.push(head);
     client.off('data', onRequest);
-    engine.off('data', onResponse);
+    local.off('data', onResponse);
   });
   const responses = new MessageScanner(
     { skip: 0, headBytes: FLAGS_OFFSET + 1 },
@@ -97,7 +97,7 @@ export function disconnectWhenIdle(client: Duplex, engine: Duplex): () => boolea
     restartTimer();
   };
   client.on('data', onRequest);
-  engine.on('data', onResponse).once('close', () => {
+  local.on('data', onResponse).once('close', () => {
     client.off('data', onRequest);
     clearTimeout(timer);
   });

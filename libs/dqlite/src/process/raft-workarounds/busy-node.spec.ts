@@ -10,7 +10,7 @@ const SILENT = {
 };
 
 it.each([
-  ['the engine is busy', { isBusy: true }],
+  ['the node is busy', { isBusy: true }],
   ['a large message is in transit', { transferIdleMs: 10 }],
   ['a large message has been in transit for minutes', { transferIdleMs: 10, silentMs: 200_000 }],
 ])('sends a heartbeat while %s', (_, facts) => {
@@ -19,8 +19,8 @@ it.each([
 
 it.each([
   ['libdqlite sends its own', { isBusy: true, silentMs: 300 }],
-  ['the engine is blocked', {}],
-  ['the engine has been busy for a minute', { isBusy: true, silentMs: 60_000 }],
+  ['the node is blocked', {}],
+  ['the node has been busy for a minute', { isBusy: true, silentMs: 60_000 }],
   ['a message has stalled', { transferIdleMs: 3_000 }],
   [
     'a message has stalled for a minute',

@@ -18,9 +18,9 @@ import { readView, type LocalNode } from './local-node.js';
 /** In units of the network latency: libdqlite sends a heartbeat every 1.5, and the election timeout is 15. */
 const SILENCE_LATENCIES = 4;
 const ELECTION_LATENCIES = 15;
-/** How long heartbeats are sent for a busy engine. An engine that spins blocks the cluster for this long. */
+/** How long heartbeats are sent for a busy node. A node that spins blocks the cluster for this long. */
 const LONGEST_BUSY_MS = 60_000;
-/** An engine that uses a smaller share of one CPU is blocked rather than busy. */
+/** A node that uses a smaller share of one CPU is blocked rather than busy. */
 const LEAST_CPU_SHARE = 0.02;
 
 /** The inputs that decide whether a peer gets a synthetic message now. */
@@ -30,7 +30,7 @@ export interface ContactFacts {
   readonly silentMs: number;
   /** Milliseconds since the last bytes of an unfinished message went to the peer; `undefined` between messages. */
   readonly transferIdleMs: number | undefined;
-  /** Whether the engine uses the CPU and does not respond. */
+  /** Whether the node uses the CPU and does not respond. */
   readonly isBusy: boolean;
   /** Whether anything has arrived from the peer within an election timeout. */
   readonly isPeerInContact: boolean;
@@ -51,7 +51,7 @@ export class BusyNodeMonitor {
   readonly #latencyMs: number;
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
-  /** When the outstanding probe was sent to the engine, from `performance.now()`. */
+  /** When the outstanding probe was sent to the node, from `performance.now()`. */
   #probedAt: number | undefined;
   #cpu = { at: 0, microseconds: 0 };
 

@@ -6,9 +6,9 @@ import { preamble, type RaftPeer } from './raft-messages.js';
 
 export interface LocalNode extends RaftPeer {
   readonly directory: string;
-  /** Opens a client connection to the engine. */
+  /** Opens a client connection to the node. */
   readonly connectToNode: (signal: AbortSignal) => Promise<Duplex>;
-  /** Opens a peer connection to the engine. */
+  /** Opens a peer connection to the node. */
   readonly connectAsPeer: () => Duplex;
   readonly dial: PeerDial;
   /**
@@ -17,27 +17,27 @@ export interface LocalNode extends RaftPeer {
   readonly pollLeader: (address: string, signal: AbortSignal) => Promise<bigint>;
 }
 
-/** An engine's view of its cluster. */
+/** A node's view of its cluster. */
 export interface NodeView {
-  /** The ID is 0 and the address is empty if the engine knows no leader. */
+  /** The ID is 0 and the address is empty if the node knows no leader. */
   readonly leader: RaftPeer;
   readonly members: readonly RaftMember[];
 }
 
-/** Reads an engine's view over a client connection, and closes the connection. */
+/** Reads a node's view over a client connection, and closes the connection. */
 export async function readView(stream: Duplex, signal: AbortSignal): Promise<NodeView> {
-  const engine = new NodeRequests(stream, signal);
+  const connection = new NodeRequests(stream, signal);
   try {
-    return { leader: await engine.leader(), members: await engine.members() };
+    return { leader: await connection.leader(), members: await connection.members() };
   } finally {
-    engine.close();
+    connection.close();
   }
 }
 
-/** Sends a Raft message to the local engine in the name of `peer`. */
+/** Sends a Raft message to the local node in the name of `peer`. */
 export function injectMessage(peer: RaftPeer, { connectAsPeer }: LocalNode, message: Buffer): void {
-  const engine = connectAsPeer();
-  engine.on('error', () => engine.destroy());
-  engine.end(Buffer.concat([preamble(peer), message]));
-  engine.resume();
+  const connection = connectAsPeer();
+  connection.on('error', () => connection.destroy());
+  connection.end(Buffer.concat([preamble(peer), message]));
+  connection.resume();
 }

@@ -1,7 +1,7 @@
 /**
  * Starts an election as soon as a majority of the voters has lost the leader, instead of after an election timeout.
  *
- * The election begins with a synthetic TimeoutNow to the local engine, which skips Raft's pre-vote. The poll of the
+ * The election begins with a synthetic TimeoutNow to the local node, which skips Raft's pre-vote. The poll of the
  * other voters replaces that pre-vote: a voter that alone cannot reach the leader must not raise the term.
  */
 import type { Duplex } from 'node:stream';
@@ -29,12 +29,12 @@ const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 250;
 /** By this time, Raft has started an election by itself. */
 const GIVE_UP_MS = 10_000;
-/** Timeout of a request to an engine. A voter that is polled makes two of them. */
+/** Timeout of a request to a node. A voter that is polled makes two of them. */
 const RESPONSE_MS = 1_000;
 /** The dial errors that indicate that the leader's daemon or database process has exited. */
 const REFUSED_CODES = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
-/** The result of probing the leader. `leads` includes an engine that is too busy to respond. */
+/** The result of probing the leader. `leads` includes a node that is too busy to respond. */
 export type Probe = 'leads' | 'resigned' | 'refused' | 'unreachable';
 
 /** What one voter knows about its leader. */
@@ -75,7 +75,7 @@ export class LeaderMonitor {
   /**
    * Responds to another voter's poll with the ID of the leader, or 0 if this node has lost it.
    *
-   * @throws Error if the engine does not respond
+   * @throws Error if the node does not respond
    */
   async activeLeader(): Promise<bigint> {
     const { leader } = await this.#readNodeView();
@@ -130,7 +130,7 @@ export class LeaderMonitor {
       if (!this.#hasLost(leader, probe)) return;
       const now = await readVote(directory);
       if (waitedMs >= (turn - defeatsSince(first, before, now)) * TURN_MS) {
-        // The engine ignores the message while an entry is not on its disk yet, so it may take several attempts.
+        // The node ignores the message while an entry is not on its disk yet, so it may take several attempts.
         if (await this.#isLostByMajority(leader, members)) await this.#campaign(leader, now.term);
         else pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
       }
@@ -190,7 +190,7 @@ export class LeaderMonitor {
     return agreeing > voters / 2;
   }
 
-  /** The engine ignores this message unless it still follows `leader` in `term`. */
+  /** The node ignores this message unless it still follows `leader` in `term`. */
   async #campaign(leader: RaftPeer, term: bigint): Promise<void> {
     const last = await describeLastEntry(this.#node.directory, skimSegment);
     if (last !== undefined) injectMessage(leader, this.#node, timeoutNow(term, last));

@@ -10,21 +10,21 @@ afterEach(() => {
 
 it('does not redial for each message that was queued while a dial timed out', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
-  const engine = new PassThrough();
+  const local = new PassThrough();
   let dials = 0;
   const dial = async () => {
     dials += 1;
     vi.advanceTimersByTime(5_000);
     throw new Error('the dial timed out');
   };
-  const link = new PeerLink({ address: '127.0.0.1:1', engine, dial, isLost: false });
+  const link = new PeerLink({ address: '127.0.0.1:1', local, dial, isLost: false });
   const send = async (count: number) => {
     for (let term = 1n; term <= count; term += 1n) {
-      engine.write(grantedVote(term, false));
+      local.write(grantedVote(term, false));
       await turn();
     }
   };
-  engine.write(preamble({ id: 7n, address: '127.0.0.1:9001' }));
+  local.write(preamble({ id: 7n, address: '127.0.0.1:9001' }));
   await send(20);
   expect(dials).toBe(1);
 

@@ -29,7 +29,7 @@ export interface PeerLinkDeps {
   /** The peer's address in the Raft configuration. */
   readonly address: string;
   /** Our end of libdqlite's connection. */
-  readonly engine: Duplex;
+  readonly local: Duplex;
   readonly dial: () => Promise<PeerConnection>;
   /** Whether the peer has been offline for a long time. If so, a failed dial is reported to libdqlite immediately. */
   readonly isLost: boolean;
@@ -56,12 +56,12 @@ export class PeerLink {
   #hasSnapshot = false;
 
   constructor(deps: PeerLinkDeps) {
-    const { engine, dial, isLost } = deps;
+    const { local, dial, isLost } = deps;
     this.#deps = deps;
     this.#heartbeats = new SyntheticHeartbeats(dial);
     this.#isLost = isLost;
     this.ended = new Promise((resolve) => {
-      engine.once('close', () => {
+      local.once('close', () => {
         this.#heartbeats.reset();
         const stream = this.#peer?.stream;
         if (stream === undefined) {
@@ -73,9 +73,9 @@ export class PeerLink {
         stream.end(() => stream.destroy());
       });
     });
-    engine.on('error', () => engine.destroy());
-    engine.on('end', () => engine.destroy());
-    engine.on('data', (chunk: Buffer) => this.#receive(chunk));
+    local.on('error', () => local.destroy());
+    local.on('end', () => local.destroy());
+    local.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
   get address(): string {
@@ -115,20 +115,20 @@ export class PeerLink {
   }
 
   close(): void {
-    this.#deps.engine.destroy();
+    this.#deps.local.destroy();
     this.#peer?.stream.destroy();
   }
 
   #receive(chunk: Buffer): void {
-    const { engine } = this.#deps;
+    const { local } = this.#deps;
     const { preamble, isUnknownFormat } = this.#messages;
     this.#lastChunkAt = performance.now();
     const [start] = this.#messages.read(chunk);
     if (this.#peer !== undefined) {
       this.#hasSnapshot ||= this.#messages.isSnapshot;
-      if (!this.#peer.stream.write(chunk)) engine.pause();
+      if (!this.#peer.stream.write(chunk)) local.pause();
     } else if (isUnknownFormat) {
-      engine.destroy();
+      local.destroy();
     } else if (start !== undefined) {
       this.#lostBytes = 0;
       if (performance.now() < this.#pauseEnd) this.#drop(chunk.length - start);
@@ -143,8 +143,8 @@ export class PeerLink {
 
   /** @param messages - the first bytes for the peer */
   async #open(messages: Buffer): Promise<void> {
-    const { engine, dial } = this.#deps;
-    engine.pause();
+    const { local, dial } = this.#deps;
+    local.pause();
     const startedAt = performance.now();
     try {
       const peer = await dial();
@@ -155,11 +155,11 @@ export class PeerLink {
       this.#pauseEnd = now + Math.min(now - startedAt, LONGEST_PAUSE_MS);
       this.#drop(messages.length);
     }
-    engine.resume();
+    local.resume();
   }
 
   #attach(peer: PeerConnection): void {
-    const { engine } = this.#deps;
+    const { local } = this.#deps;
     const { stream } = peer;
     // Forget the recorded messages, which never reached the peer.
     this.#heartbeats.reset();
@@ -171,20 +171,20 @@ export class PeerLink {
       if (this.#peer !== peer) return;
       this.#peer = undefined;
       this.#heartbeats.reset();
-      if (this.#hasSnapshot) engine.destroy();
-      else engine.resume();
+      if (this.#hasSnapshot) local.destroy();
+      else local.resume();
     };
     stream.on('error', onClosed).on('end', onClosed).on('close', onClosed);
-    stream.on('drain', () => engine.resume());
+    stream.on('drain', () => local.resume());
     // Discard the input, because Raft's responses arrive on another connection.
     stream.resume();
-    if (engine.destroyed) stream.destroy();
+    if (local.destroyed) stream.destroy();
   }
 
   #drop(bytes: number): void {
     this.#lostBytes += bytes;
     if (!this.#isLost && !this.#messages.isSnapshot && this.#lostBytes <= MAX_LOST_BYTES) return;
     this.#isLost = true;
-    this.#deps.engine.destroy();
+    this.#deps.local.destroy();
   }
 }

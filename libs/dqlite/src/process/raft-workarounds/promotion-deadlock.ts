@@ -7,7 +7,7 @@
  *
  * Nothing can have been committed without the first voter, and no other node can have been elected. Its log is
  * therefore complete, and the missing vote is safe. Once the second node confirms that it does not know of its
- * promotion, this process sends that vote to the local engine in the second node's name.
+ * promotion, this process sends that vote to the local node in the second node's name.
  */
 import { anySignal } from '../../any-signal.js';
 import { readVote } from '../../native/raft-vote.js';
@@ -24,7 +24,7 @@ const POLL_MS = 2_000;
  * In election timeouts. A patched non-voter forgets its leader within two, and a candidate asks again within two more.
  */
 const REAL_VOTE_TIMEOUTS = 5;
-/** The timeout of a request to an engine. */
+/** The timeout of a request to a node. */
 const RESPONSE_MS = 1_000;
 /**
  * How long to take part in elections after the other node's confirmation, and the polling interval during that time.
@@ -45,11 +45,11 @@ export class PromotionDeadlockResolver {
     this.#realVoteMs = REAL_VOTE_TIMEOUTS * ELECTION_TIMEOUT * latencyMs;
   }
 
-  /** Checks periodically. While there is a leader, a check costs only a request to the local engine. */
+  /** Checks periodically. While there is a leader, a check costs only a request to the local node. */
   async watch(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      // If the engine does not respond, the next check retries.
+      // If the node does not respond, the next check retries.
       await sleep(POLL_MS, { signal, ref: false })
         .then(() => this.#check())
         .catch(() => undefined);

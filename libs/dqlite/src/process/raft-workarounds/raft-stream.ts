@@ -1,5 +1,5 @@
 /**
- * Finds the message boundaries in the stream that an engine sends to a peer: a connection preamble, followed by any
+ * Finds the message boundaries in the stream that a node sends to a peer: a connection preamble, followed by any
  * number of messages in libraft's format.
  *
  * A message consists of its type, the size of its header, the header, and a payload whose size the header gives.

@@ -14,7 +14,7 @@ import { LeaderMonitor } from './lost-leader.js';
 import { readView, type LocalNode } from './local-node.js';
 import { PromotionDeadlockResolver } from './promotion-deadlock.js';
 
-/** The timeout for reading the members to greet. The engine replays its log first. */
+/** The timeout for reading the members to greet. The node replays its log first. */
 const NODE_TIMEOUT_MS = 8_000;
 
 export class RaftWorkarounds {

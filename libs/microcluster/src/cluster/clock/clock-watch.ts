@@ -163,12 +163,12 @@ export class ClockWatch {
   private async resign(signal: AbortSignal): Promise<void> {
     if (this.successors().length === 0) return;
     this.transferredAt = performance.now();
-    const engine = this.deps.runtime.opened;
+    const database = this.deps.runtime.opened;
     const timeout = anySignal(signal, timeLimit(TRANSFER_MS));
     // Skip a witness, because it would transfer leadership back.
-    const layout = await engine.layout(timeout);
+    const layout = await database.layout(timeout);
     const successor = this.successors().find(({ address }) => !isWitnessAt(layout, address));
-    if (successor !== undefined) await engine.transferLeadership(timeout, successor.id);
+    if (successor !== undefined) await database.transferLeadership(timeout, successor.id);
   }
 
   private successors(): NodeInfo[] {

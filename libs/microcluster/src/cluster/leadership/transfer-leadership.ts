@@ -16,34 +16,34 @@ import { decideSuccessor, type Candidate } from './decide-successor.js';
  * @returns the name of the new leader
  */
 export async function transferLeadership(
-  engine: DatabaseRuntime,
+  database: DatabaseRuntime,
   trusted: readonly TrustedMember[],
   name: string | undefined,
   signal: AbortSignal,
 ): Promise<string> {
-  if (engine.name === 'sqlite') throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
-  const members = await candidatesOf(engine, trusted, signal);
+  if (database.name === 'sqlite') throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
+  const members = await candidatesOf(database, trusted, signal);
   const successor = decideSuccessor(members, name);
   const former = members.find(({ isLeader }) => isLeader)?.address ?? '';
-  await engine.transferLeadership(signal, successor.id).catch((cause: unknown) => {
+  await database.transferLeadership(signal, successor.id).catch((cause: unknown) => {
     if (!isDqliteError(cause, 'MEMBERSHIP')) throw cause;
     throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name }, { cause });
   });
-  const leader = await leaderAfter(former, (timeout) => engine.leader(timeout), signal);
+  const leader = await leaderAfter(former, (timeout) => database.leader(timeout), signal);
   // Verify the result, because a transfer is an election, which another voter can win.
   if (sameAddress(leader, successor.address)) return successor.name;
   throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name });
 }
 
 async function candidatesOf(
-  engine: DatabaseRuntime,
+  database: DatabaseRuntime,
   trusted: readonly TrustedMember[],
   signal: AbortSignal,
 ): Promise<Candidate[]> {
   // The probes can take seconds, so read the leader after them.
-  const unavailable = await engine.unavailableMembers(signal);
-  const layout = await engine.layout(signal);
-  const { leader = '', members } = await engine.view(signal);
+  const unavailable = await database.unavailableMembers(signal);
+  const layout = await database.layout(signal);
+  const { leader = '', members } = await database.view(signal);
   return members.map(({ id, address, role }) => ({
     id,
     address,

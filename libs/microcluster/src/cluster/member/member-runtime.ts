@@ -1,4 +1,4 @@
-/** The runtime resources of an initialized member: its network listener, its engine and its data source. */
+/** The runtime resources of an initialized member: its network listener, its database and its data source. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
@@ -45,7 +45,7 @@ export interface RuntimeDeps {
 
 /** Opens and closes, in the right order, everything that exists only while this machine is a member. */
 export class MemberRuntime {
-  private engine: DatabaseRuntime | undefined;
+  private database: DatabaseRuntime | undefined;
   private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
   private readonly removalListeners = new Set<() => void>();
@@ -58,15 +58,15 @@ export class MemberRuntime {
   }
 
   /**
-   * The open engine.
+   * The open database.
    *
    * @throws MicroclusterError `NOT_INITIALISED` if there is none
    */
   get opened(): DatabaseRuntime {
-    if (this.engine === undefined) {
+    if (this.database === undefined) {
       throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
-    return this.engine;
+    return this.database;
   }
 
   /** The engine whose transactions the metrics count. @throws MicroclusterError `NOT_INITIALISED` until it is ready */
@@ -85,19 +85,19 @@ export class MemberRuntime {
   }
 
   get isOpen(): boolean {
-    return this.engine !== undefined;
+    return this.database !== undefined;
   }
 
-  /** Passes a peer's inbound socket to the engine, or closes it if there is no engine. */
+  /** Passes a peer's inbound socket to the database, or closes it if there is no database. */
   private acceptRaw(socket: Socket, head: Buffer): void {
-    if (this.engine === undefined) {
+    if (this.database === undefined) {
       socket.destroy();
     } else {
-      this.engine.acceptRaw(socket, head);
+      this.database.acceptRaw(socket, head);
     }
   }
 
-  /** The listeners open before the engine, because peers must be able to reach the node while it looks for a leader. */
+  /** The listeners open before the database, because peers must be able to reach the node while it looks for a leader. */
   async openListener(): Promise<void> {
     const { cluster } = this.deps.identity;
     await this.deps.listeners.openTls({
@@ -110,12 +110,12 @@ export class MemberRuntime {
     await this.deps.servers.openAsMember();
   }
 
-  /** Starts the engine according to `plan`, and connects the data source to it. */
+  /** Starts the database according to `plan`, and connects the data source to it. */
   async openDatabase(plan: OpenPlan, signal: AbortSignal): Promise<void> {
     const config = await this.deps.state.readDaemonConfig();
     const failureDomain = config?.['failure-domain'] ?? this.deps.args.failureDomain;
     const trust = this.tunnelTrust();
-    const engine = await openRuntime(
+    const database = await openRuntime(
       { ...this.deps.args, failureDomain },
       {
         plan,
@@ -128,23 +128,24 @@ export class MemberRuntime {
         signal,
       },
       async (round) => {
-        if (this.engine !== undefined && this.deps.dataSource.isInitialized) {
+        if (this.database !== undefined && this.deps.dataSource.isInitialized) {
           await Promise.all([...this.roundListeners].map((listener) => listener(round)));
         }
       },
     );
-    this.engine = engine;
+    this.database = database;
     this.activeDomain = failureDomain;
-    engine.onRemoved(() => {
-      if (this.engine !== engine) return;
+    database.onRemoved(() => {
+      if (this.database !== database) return;
       for (const listener of this.removalListeners) listener();
     });
     this.unfollowTrust = this.deps.trust.onChange(() => {
       this.pushTrust();
     });
-    if (!isDeepStrictEqual(trust, this.tunnelTrust())) await engine.updateTrust(this.tunnelTrust());
-    await engine.ready(signal);
-    this.deps.slot.set(engine.sql);
+    if (!isDeepStrictEqual(trust, this.tunnelTrust()))
+      await database.updateTrust(this.tunnelTrust());
+    await database.ready(signal);
+    this.deps.slot.set(database.sql);
     // The previous leader may be down, so the first statement gets the whole ready timeout.
     const callOptions = { signal, deadlineMs: this.deps.args.timeouts.ready };
     await this.deps.dataSource.withOptions(callOptions, () => this.deps.dataSource.initialize());
@@ -176,7 +177,7 @@ export class MemberRuntime {
   /** Transfers leadership and the voter role to other members, if there are any. A failure is only logged. */
   async handOver(): Promise<void> {
     const timeout = timeLimit(this.deps.args.timeouts.handover);
-    await this.engine?.handover(timeout).catch((error: unknown) => {
+    await this.database?.handover(timeout).catch((error: unknown) => {
       this.deps.logger.warn({ event: 'handover-failed', error });
     });
   }
@@ -199,8 +200,8 @@ export class MemberRuntime {
 
   /** Closes what {@link openDatabase} opened. Idempotent. */
   async closeDatabase(): Promise<void> {
-    const engine = this.engine;
-    this.engine = undefined;
+    const database = this.database;
+    this.database = undefined;
     this.unfollowTrust?.();
     this.unfollowTrust = undefined;
     await this.deps.application.shutDown();
@@ -208,7 +209,7 @@ export class MemberRuntime {
       await this.deps.dataSource.destroy();
     }
     this.deps.slot.set(undefined);
-    await engine?.close();
+    await database?.close();
   }
 
   /** Closes everything without draining, because a request in flight may have caused the reset. Idempotent. */
@@ -217,10 +218,10 @@ export class MemberRuntime {
     await this.closeDatabase();
   }
 
-  /** Gives the engine the current keys and trusted members, and disconnects peers that are no longer trusted. */
+  /** Gives the database the current keys and trusted members, and disconnects peers that are no longer trusted. */
   async refreshTrust(): Promise<void> {
     this.deps.trust.connections.closeUntrusted();
-    await this.engine?.updateTrust(this.tunnelTrust());
+    await this.database?.updateTrust(this.tunnelTrust());
   }
 
   /** Runs {@link refreshTrust} in the background. */

@@ -1,6 +1,6 @@
 /**
- * Decides when a member may run its update program. In an online upgrade, members take turns to keep the quorum. A turn
- * outlasts the program, which may only trigger the restart. It ends when the member has restarted or the program fails.
+ * Decides when a member may run its update program. In an online upgrade, one member at a time holds this lock, to keep
+ * the quorum. The program may only trigger the restart, so the lock is held until that restart, or until it fails.
  */
 import { randomUUID } from 'node:crypto';
 import { performance } from '@microcluster/dqlite/internal/timers';

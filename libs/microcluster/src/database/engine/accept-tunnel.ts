@@ -17,17 +17,20 @@ export interface GrantedTunnel {
 }
 
 /** Connects the tunnel to the engine. The tunnel closes when the engine closes or the peer is no longer trusted. */
-export async function acceptTunnel(engine: DatabaseRuntime, tunnel: GrantedTunnel): Promise<void> {
+export async function acceptTunnel(
+  database: DatabaseRuntime,
+  tunnel: GrantedTunnel,
+): Promise<void> {
   const { socket, head, peerCertificate } = tunnel;
   if (head.length > 0) {
     socket.unshift(head);
   }
   if (peerCertificate !== undefined) {
-    engine.acceptStream(socket, peerCertificate);
+    database.acceptStream(socket, peerCertificate);
     return;
   }
   try {
-    splice(socket, await engine.dialLocal(timeLimit(DIAL_TIMEOUT_MS)));
+    splice(socket, await database.dialLocal(timeLimit(DIAL_TIMEOUT_MS)));
   } catch (error) {
     socket.destroy();
     throw error;

@@ -2,12 +2,12 @@
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 export interface UpdateLock {
-  /** Distinguishes the turns of one member. */
+  /** Distinguishes the acquisitions of one member. */
   readonly id: string;
   readonly member: string;
 }
 
-/** The first turn creates the table. It is not part of any schema version. Call each method in a transaction. */
+/** The first acquisition creates the table. It is not part of any schema version. Call each method in a transaction. */
 export class UpdateLockTable {
   constructor(private readonly executor: SqlExecutor) {}
 
@@ -20,7 +20,7 @@ export class UpdateLockTable {
     return row && { id: String(row['id']), member: String(row['member']) };
   }
 
-  /** Stores `next` unless the turn has changed since the caller read `expected`. Idempotent. */
+  /** Stores `next` unless the lock has changed since the caller read `expected`. Idempotent. */
   async replace(expected: UpdateLock | undefined, next: UpdateLock): Promise<boolean> {
     const current = await this.read();
     if (current?.id !== expected?.id) return current?.id === next.id;
@@ -35,7 +35,7 @@ export class UpdateLockTable {
     return true;
   }
 
-  /** Ends the turn if `member` has it. */
+  /** Releases the lock if `member` holds it. */
   async release(member: string): Promise<void> {
     if ((await this.read())?.member !== member) return;
     await this.executor.execute('DELETE FROM core_update_turn');

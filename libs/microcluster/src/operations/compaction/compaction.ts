@@ -46,15 +46,15 @@ type Member = CompactionMember & { readonly address: string };
  * @throws MicroclusterError `CANNOT_COMPACT` or `NO_ROOM_TO_COMPACT`, before anything has changed
  */
 export async function compact(deps: CompactionDeps, signal: AbortSignal): Promise<CompactionReply> {
-  const engine = deps.runtime.opened;
-  if (engine.compact === undefined) {
+  const database = deps.runtime.opened;
+  if (database.compact === undefined) {
     throw cannotCompact('this member uses the embedded engine; move it to dqlite first');
   }
   const members = await survey(deps, signal);
-  const before = await readDatabaseSize(engine.sql, { signal });
+  const before = await readDatabaseSize(database.sql, { signal });
   requireCompactable(before.total - before.free, members);
-  const index = await engine.compact(signal);
-  const after = await readDatabaseSize(engine.sql, { signal });
+  const index = await database.compact(signal);
+  const after = await readDatabaseSize(database.sql, { signal });
   const timeout = timeLimit(RELEASE_TIMEOUT_MS);
   const released = await Promise.all(
     members.map((member) => hasReleased(deps, member, index, signal, timeout)),
@@ -85,9 +85,9 @@ export async function localStorage({
 }
 
 async function survey(deps: CompactionDeps, signal: AbortSignal): Promise<Member[]> {
-  const engine = deps.runtime.opened;
+  const database = deps.runtime.opened;
   const members = await Promise.all(
-    (await engine.members(signal)).map(async ({ address, role }) => ({
+    (await database.members(signal)).map(async ({ address, role }) => ({
       name: deps.trust.list().find((it) => sameAddress(it.address, address))?.name ?? address,
       address,
       role,
@@ -95,7 +95,9 @@ async function survey(deps: CompactionDeps, signal: AbortSignal): Promise<Member
     })),
   );
   if (members.every(({ storage }) => storage !== 'unknown')) return members;
-  const offline = new Set((await engine.unavailableMembers(signal)).map(({ address }) => address));
+  const offline = new Set(
+    (await database.unavailableMembers(signal)).map(({ address }) => address),
+  );
   return members.map((member) =>
     member.storage === 'unknown' && offline.has(member.address)
       ? { ...member, storage: 'offline' }

@@ -1,4 +1,4 @@
-/** A member's presence: the few values that show whether its last report is still valid. It needs no leader. */
+/** A member's summary: the few values that show whether its last report is still valid. It needs no leader. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
@@ -51,7 +51,7 @@ export async function askLocalNode(
   }
 }
 
-/** Requests a member's presence. For a member without that endpoint, it is derived from `GET /core/1.0`. */
+/** Requests a member's summary. For a member without that endpoint, it is derived from `GET /core/1.0`. */
 export async function fetchSummary(
   client: MicroclusterClient,
   options: RequestOptions,

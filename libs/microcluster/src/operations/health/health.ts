@@ -37,7 +37,10 @@ export interface HealthDeps {
   readonly timeoutMs: number;
 }
 
-type RuntimeCall<T> = (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>;
+type RuntimeCall<T> = (
+  database: HealthDeps['runtime']['opened'],
+  signal: AbortSignal,
+) => Promise<T>;
 
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
 export class Health {
@@ -76,8 +79,8 @@ export class Health {
   }
 
   private async checkWaiting(): Promise<HealthReport> {
-    const unavailable = await this.withinTimeout(async (engine, signal) =>
-      (await engine.unavailableMembers(signal)).map(({ address }) => address),
+    const unavailable = await this.withinTimeout(async (database, signal) =>
+      (await database.unavailableMembers(signal)).map(({ address }) => address),
     );
     return healthReport(
       decideWaiting({ database: this.deps.daemon.databaseStatus(), unavailable }),
@@ -113,7 +116,7 @@ export class Health {
   }
 
   private leader(): Promise<Outcome<string>> {
-    return this.probe(async (engine, signal) => (await engine.leader(signal)) ?? '');
+    return this.probe(async (database, signal) => (await database.leader(signal)) ?? '');
   }
 
   private query(): Promise<Outcome<number>> {

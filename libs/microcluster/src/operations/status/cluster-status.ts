@@ -116,7 +116,7 @@ function signatureOf({ rows, members }: PresenceCheck): string {
 
 /** A diagnosis that found no leader although a node follows one was made during an election, or was too slow. */
 function isSettled(facts: Facts, { members }: PresenceCheck): boolean {
-  // A contract migration ends the possibility of a rollback, and changes no member's presence.
+  // A contract migration ends the possibility of a rollback, and changes no member's summary.
   if (
     releaseStateOf(facts)?.phase === 'contract-pending' &&
     members.every(({ summary }) => summary)

@@ -51,7 +51,7 @@ export interface PresenceCheck {
   readonly self: Endpoint | undefined;
   /** The member table. Without a leader, it has the rows that this process read last, if any. */
   readonly rows: readonly MemberRow[] | undefined;
-  /** `presence` is absent if the member does not respond. */
+  /** `summary` is absent if the member does not respond. */
   readonly members: readonly CalledMember[];
 }
 
@@ -75,7 +75,7 @@ export class MemberSurvey {
     this.split = new SplitProbe(daemon.signal, args);
   }
 
-  /** This member's presence. */
+  /** This member's summary. */
   async summary(): Promise<MemberSummary> {
     const { args, daemon, runtime } = this;
     const held = this.virtualAddress.status?.held;
@@ -98,7 +98,7 @@ export class MemberSurvey {
   }
 
   /**
-   * Reads the member table, and asks every trusted member for its presence.
+   * Reads the member table, and asks every trusted member for its summary.
    *
    * @param isBackground tells the members that they need not diagnose the cluster themselves
    * @throws MicroclusterError 503 at the beginning of a start or a join, until the daemon has its member's identity

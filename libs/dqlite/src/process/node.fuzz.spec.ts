@@ -116,7 +116,7 @@ async function send(address: string, bytes: Buffer): Promise<void> {
     socket.write(bytes);
     await once(socket, 'close', { signal: timeLimit(LINGER_MS) });
   } catch {
-    // The engine may close the connection, crash, or wait for more input.
+    // The node may close the connection, crash, or wait for more input.
   } finally {
     socket.destroy();
   }
