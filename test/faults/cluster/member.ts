@@ -110,7 +110,7 @@ export class Member {
       FAULT_HOOK_LOG: this.hookLog,
       FAULT_EXECUTION_LOG: this.executionLog,
       // Measure the production default, not the lower value that speeds up other tests.
-      MICROCLUSTER_NETWORK_LATENCY: '200ms',
+      MICROCLUSTER_NETWORK_LATENCY: '',
     };
     return new Daemon({ ...this.options, env });
   }
