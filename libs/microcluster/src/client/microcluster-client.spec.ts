@@ -585,6 +585,7 @@ describe('the entry point of the client', () => {
       'internal/dialing',
       'internal/any-signal',
       'internal/root-context',
+      'internal/thrown',
       'internal/timers',
       'time-limit',
     ]) {

@@ -141,7 +141,7 @@ describe('a connection', () => {
 
     await expect(first).rejects.toMatchObject({ code: 'TIMEOUT' });
     await expect(second).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
-    expect(server.requests()).toBe(1);
+    await expect.poll(() => server.requests()).toBe(1);
   });
 
   it('drops a canceled request from the queue and sends the others', async () => {
