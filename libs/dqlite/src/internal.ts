@@ -3,70 +3,26 @@
  * release. Applications import from `@microcluster/dqlite`.
  */
 export {
-  HEADER_BYTES,
-  MAX_NARROW_PARAMETERS,
-  PROTOCOL_VERSION,
-  WORD,
-  encodeHandshake,
-  encodeRequest,
-  parseFailure,
-  DEFAULT_MAX_BODY_BYTES,
-  FrameDecoder,
-  MalformedMessage,
-  type Request,
-  type Response,
-  type RowsPart,
-  type ServerEntry,
-  type TupleSchema,
-} from './wire/index.js';
-export {
-  checkDatabaseName,
   LeaderConnector,
-  type LeaderConnectorOptions,
   splitStatements,
   type StatementText,
   sqlTokens,
   type SqlToken,
   classify,
   classifyAll,
-  type Statement,
-  type StatementKind,
-  type SchemaGeneration,
 } from './client/index.js';
 export {
   DirectoryLock,
-  CORRUPTION_ADVICE,
   sendUnixDatagram,
   duplicateDescriptor,
   inspectListener,
   setCloseOnExec,
-  DqliteNode,
-  type DqliteNodeOptions,
-  type DqliteNodeState,
-  ENGINE_PACKAGE,
   BOOTSTRAP_ID,
   generateNodeId,
   isRaftFile,
   SqliteFile,
-  type SqliteFileOptions,
-  type SqliteFileResult,
 } from './native/index.js';
-export {
-  ClientHelloReader,
-  MAX_CLIENT_HELLO_BYTES,
-  type ClientHello,
-  readClientHello,
-  type ReadClientHelloOptions,
-  routeTo,
-  splice,
-  DQLITE_ALPN,
-  UPGRADE_ACCEPTED,
-  UPGRADE_PATH,
-  UPGRADE_PROTOCOL,
-  UPGRADE_VERSION,
-  UPGRADE_VERSION_HEADER,
-  upgradeRequest,
-} from './transport/index.js';
+export { readClientHello, routeTo, splice, DQLITE_ALPN } from './transport/index.js';
 export {
   NodeDirectory,
   hasEntriesMissingFrom,
@@ -75,18 +31,13 @@ export {
   decideAdjust,
   decideAssume,
   decideRemoval,
-  decideSuccession,
   decideTransfer,
   type MemberState,
-  type RemovalStep,
-  type RoleStep,
-  type RoleTargets,
 } from './app/index.js';
 export {
   ForwardingConnection,
   ForwardingEngine,
   observeEngine,
-  type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
 export * from './client/sql/create-table.js';

@@ -6,7 +6,6 @@ export { duplicateDescriptor, inspectListener, setCloseOnExec } from './descript
 export { DqliteNode, type DqliteNodeOptions, type DqliteNodeState } from './dqlite-node.js';
 export { findLibrary, type LoadedLibrary } from './library.js';
 export type { LibraryProfile } from './library-profile.js';
-export { ENGINE_PACKAGE } from './pinned-engine.js';
 export { BOOTSTRAP_ID, generateNodeId } from './node-id.js';
 export { isRaftFile } from './raft-files.js';
 export { SqliteFile, type SqliteFileOptions, type SqliteFileResult } from './sqlite-file.js';
