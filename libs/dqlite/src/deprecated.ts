@@ -96,14 +96,22 @@ export {
   MAX_CLIENT_HELLO_BYTES,
   /** @deprecated Internal to the Microcluster packages. */
   type ClientHello,
+} from './transport/client-hello.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   readClientHello,
   /** @deprecated Internal to the Microcluster packages. */
   type ReadClientHelloOptions,
+} from './transport/read-client-hello.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   routeTo,
+} from './transport/route.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   splice,
+} from './transport/splice.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   DQLITE_ALPN,
   /** @deprecated Internal to the Microcluster packages. */
@@ -118,10 +126,12 @@ export {
   UPGRADE_VERSION_HEADER,
   /** @deprecated Internal to the Microcluster packages. */
   upgradeRequest,
-} from './transport/index.js';
+} from './transport/upgrade.js';
 export {
   /** @deprecated Internal to the Microcluster packages. */
   NodeDirectory,
+} from './app/files/index.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   decideAdjust,
   /** @deprecated Internal to the Microcluster packages. */
@@ -140,16 +150,18 @@ export {
   type RoleStep,
   /** @deprecated Internal to the Microcluster packages. */
   type RoleTargets,
-} from './app/index.js';
+} from './app/roles/index.js';
 export {
   /** @deprecated Internal to the Microcluster packages. */
   ForwardingConnection,
   /** @deprecated Internal to the Microcluster packages. */
   ForwardingEngine,
+} from './engine/forwarding-engine.js';
+export {
   /** @deprecated Internal to the Microcluster packages. */
   observeEngine,
   /** @deprecated Internal to the Microcluster packages. */
   type ObservedTransaction,
   /** @deprecated Internal to the Microcluster packages. */
   type TransactionObserver,
-} from './engine/index.js';
+} from './engine/observe-engine.js';

@@ -53,57 +53,44 @@ export {
   type ExecResult,
 } from './client/index.js';
 export { findLibrary, type LoadedLibrary, type LibraryProfile } from './native/index.js';
-export { dialTcp, dialTls, dialTunnel, type TlsDialOptions } from './transport/index.js';
+export { dialTcp, dialTls, dialTunnel, type TlsDialOptions } from './transport/dial.js';
 export {
   DqliteProcess,
   type DqliteProcessOptions,
   type StallReport,
-  InProcessNode,
-  type ParentWatch,
-} from './process/index.js';
-export {
-  DqliteApp,
-  type LogPosition,
-  describeLastEntry,
-  comparePositions,
-  type AppStatus,
-  type AppWaitOptions,
-  type AppEvent,
-  type AppRound,
-  type DqliteAppOptions,
-  adoptRecovered,
-  rewriteMembership,
-  type Adoption,
-  type MembershipRewrite,
-  type RecoveryPoint,
-} from './app/index.js';
-export {
-  type SqlAcquireOptions,
-  type SqlCallOptions,
-  type SqlConnection,
-  type SqlEngine,
-  type SqlEngineStats,
-  type SqlExecutor,
-  type SqlResult,
-  type SqlRow,
-  type SqlRunOptions,
-  type TransactionMode,
-  SqliteEngine,
-  type SqliteEngineOptions,
-  DqliteEngine,
-  type DqliteEngineOptions,
-} from './engine/index.js';
-export {
-  DqliteDataSource,
-  type DqliteDataSourceOptions,
-  type RetryCallOptions,
-  withSqlOptions,
-  type PortedFrom,
-  type BatchResult,
-  type BatchResults,
-  type BatchSelectBuilder,
-  type BatchSqlResult,
-  type BatchStatement,
-  type BatchWriteBuilder,
-} from './typeorm/index.js';
+} from './process/dqlite-process.js';
+export { InProcessNode } from './process/in-process-node.js';
+export type { ParentWatch } from './process/messages.js';
+export { DqliteApp, type AppStatus, type AppWaitOptions } from './app/app.js';
+export { type LogPosition, describeLastEntry, comparePositions } from './native/last-entry.js';
+export type { AppEvent, AppRound, DqliteAppOptions } from './app/options.js';
+export { adoptRecovered, type Adoption } from './app/recovery/adoption.js';
+export { rewriteMembership, type MembershipRewrite } from './app/recovery/membership-rewrite.js';
+export type { RecoveryPoint } from './app/recovery/log-history.js';
+export type {
+  SqlAcquireOptions,
+  SqlCallOptions,
+  SqlConnection,
+  SqlEngine,
+  SqlEngineStats,
+  SqlExecutor,
+  SqlResult,
+  SqlRow,
+  SqlRunOptions,
+  TransactionMode,
+} from './engine/engine.js';
+export { SqliteEngine, type SqliteEngineOptions } from './engine/sqlite/sqlite-engine.js';
+export { DqliteEngine, type DqliteEngineOptions } from './engine/dqlite-engine.js';
+export { DqliteDataSource, type DqliteDataSourceOptions } from './typeorm/data-source.js';
+export type { RetryCallOptions } from './typeorm/retry-calls.js';
+export { withSqlOptions } from './typeorm/query-options.js';
+export type { PortedFrom } from './typeorm/ported/ported-from.js';
+export type {
+  BatchResult,
+  BatchResults,
+  BatchSelectBuilder,
+  BatchSqlResult,
+  BatchStatement,
+  BatchWriteBuilder,
+} from './typeorm/batch-types.js';
 export * from './deprecated.js';

@@ -22,31 +22,33 @@ export {
   isRaftFile,
   SqliteFile,
 } from './native/index.js';
-export { readClientHello, routeTo, splice, DQLITE_ALPN } from './transport/index.js';
+export { readClientHello } from './transport/read-client-hello.js';
+export { routeTo } from './transport/route.js';
+export { splice } from './transport/splice.js';
+export { DQLITE_ALPN } from './transport/upgrade.js';
+export { NodeDirectory } from './app/files/index.js';
 export {
-  NodeDirectory,
   hasEntriesMissingFrom,
   readLogHistory,
   type LogHistory,
+} from './app/recovery/log-history.js';
+export {
   decideAdjust,
   decideAssume,
   decideRemoval,
   decideTransfer,
   type MemberState,
-} from './app/index.js';
-export {
-  ForwardingConnection,
-  ForwardingEngine,
-  observeEngine,
-  type TransactionObserver,
-} from './engine/index.js';
+  SMALLEST_REPLICATED_CLUSTER,
+  voterCountFor,
+} from './app/roles/index.js';
+export { ForwardingConnection, ForwardingEngine } from './engine/forwarding-engine.js';
+export { observeEngine, type TransactionObserver } from './engine/observe-engine.js';
 export * from './client/sql/create-table.js';
 export * from './client/sql/sql-names.js';
 export * from './client/sql/sql-tree.js';
 export { statementHead } from './client/sql/statement-head.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
-export { SMALLEST_REPLICATED_CLUSTER, voterCountFor } from './app/roles/index.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';

@@ -1,10 +1,11 @@
 /** Test support: clusters of real members, each with its node in a separate process. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { freeAddress, temporaryDirectory } from '../native/node.fixture.js';
-import { DqliteProcess } from '../process/index.js';
+import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
-import { dialTcp } from '../transport/index.js';
-import { DqliteApp, type AppEvent, type DqliteAppOptions } from './index.js';
+import { dialTcp } from '../transport/dial.js';
+import { DqliteApp } from './app.js';
+import type { AppEvent, DqliteAppOptions } from './options.js';
 
 /** Low, so that an election takes about 0.5 s. */
 const LATENCY_MS = 30;

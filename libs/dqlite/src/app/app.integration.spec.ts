@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
 import { DqliteConnection } from '../client/index.js';
-import { DqliteProcess } from '../process/index.js';
+import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { REQUEST_TYPE } from '../wire/constants.js';
 import { eventually, rolesOf, TestCluster } from './app.fixture.js';
-import type { AppRound } from './index.js';
+import type { AppRound } from './options.js';
 
 /** Whether a request promotes a node to voter. The request type is at byte 4, and the role follows the node id. */
 const isPromotion = (request: Buffer): boolean =>

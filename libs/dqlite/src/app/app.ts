@@ -20,7 +20,7 @@ import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './o
 import { retryTransient } from './retry-transient.js';
 import { Prober } from './probe.js';
 import { Readiness } from './readiness.js';
-import { resumeAdoption } from './recovery/index.js';
+import { resumeAdoption } from './recovery/adoption.js';
 import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';

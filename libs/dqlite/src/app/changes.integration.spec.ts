@@ -6,9 +6,9 @@ import { describe, expect, it } from 'vitest';
 import { DqliteClient, DqliteConnection } from '../client/index.js';
 import { isDqliteError } from '../errors/index.js';
 import { freeAddress } from '../native/node.fixture.js';
-import { DqliteProcess } from '../process/index.js';
+import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 
 const codeOf = (error: unknown): string => (isDqliteError(error) ? error.code : String(error));

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
 import { LeaderConnector } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { TestCluster } from './app.fixture.js';
 import { withLeaderSession } from './leader-session.js';
 import { Prober } from './probe.js';

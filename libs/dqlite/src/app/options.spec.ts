@@ -1,7 +1,7 @@
 /** Options that are out of range are rejected before anything starts. */
 import { describe, expect, it } from 'vitest';
-import { InProcessNode } from '../process/index.js';
-import { dialTcp } from '../transport/index.js';
+import { InProcessNode } from '../process/in-process-node.js';
+import { dialTcp } from '../transport/dial.js';
 import { resolveOptions, type DqliteAppOptions } from './options.js';
 
 const given: DqliteAppOptions = {

@@ -1,6 +1,6 @@
 /** Tests which members count as online, with a real node and a network that drops some connections. */
 import { describe, expect, it } from 'vitest';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import type { Dial, NodeInfo } from '../values.js';
 import { TestCluster } from './app.fixture.js';
 import { Prober } from './probe.js';

@@ -1,6 +1,6 @@
 /** Tests the leader's role adjustment in a cluster whose spares it probes in turns. */
 import { expect, it } from 'vitest';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 
 const OPTIONS = { standBys: 1, networkLatencyMs: 1_000, adjustIntervalMs: 300 };

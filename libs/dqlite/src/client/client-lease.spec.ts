@@ -1,6 +1,6 @@
 /** Concurrent statements on a lease, against a fake server that records its requests. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { readRequest, response, wireValue } from '../wire/server-side.fixture.js';
 import { DqliteClient, type ClientLease } from './index.js';
 import { scriptedServer, type ScriptedServer } from './scripted-server.fixture.js';

@@ -1,6 +1,6 @@
 /** Quiescing clients for a leadership transfer, on real nodes. */
 import { afterEach, expect, it } from 'vitest';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { LeaderConnector } from './index.js';
 import { STEADY, startCluster, type TestCluster } from './node.fixture.js';
 

@@ -1,6 +1,6 @@
 /** A proxy between a client and its nodes. It can drop a COMMIT, drop its response, or delay the response. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import type { Dial } from '../values.js';
 
 /** Which message of the next COMMIT to drop. */

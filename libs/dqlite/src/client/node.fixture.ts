@@ -7,7 +7,7 @@ import {
   type DqliteNodeOptions,
 } from '../native/index.js';
 import { eventually, freeAddress, tcpNode, temporaryDirectory } from '../native/node.fixture.js';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
 import {
   DqliteClient,

@@ -1,6 +1,6 @@
 /** A fake server, for responses that a real node cannot be made to send. */
 import { createServer, type Socket, type AddressInfo } from 'node:net';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { DqliteConnection } from './index.js';
 
 export interface ScriptedServer extends AsyncDisposable {

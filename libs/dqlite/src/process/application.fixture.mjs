@@ -1,7 +1,7 @@
 /**
  * An application that starts a node with the options that the test sends, and then idles until it is killed or frozen.
  */
-import { DqliteProcess } from '../../dist/process/index.js';
+import { DqliteProcess } from '../../dist/process/dqlite-process.js';
 
 process.once('message', async ({ options, process: processOptions }) => {
   try {

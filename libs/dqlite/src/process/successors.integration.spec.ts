@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { eventually, rolesOf, TestCluster } from '../app/app.fixture.js';
-import { dialTcp } from '../transport/index.js';
+import { dialTcp } from '../transport/dial.js';
 import { successorsOf } from './successors.js';
 
 it('offers a witness last as the successor of a hung leader', async () => {

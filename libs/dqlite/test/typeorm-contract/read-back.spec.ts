@@ -1,7 +1,8 @@
 /** Contract: after a write, the entity has the values that the database stored. */
 import { type EntitySchemaOptions, EntitySchema, type Repository } from 'typeorm';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ForwardingEngine, type SqlResult } from '../../src/engine/index.js';
+import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
+import type { SqlResult } from '../../src/engine/engine.js';
 import type { SqlParameter } from '../../src/values.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';

@@ -5,19 +5,15 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
 import { listRaftFiles, segmentsOf } from '../../native/raft-files.js';
-import { DqliteProcess } from '../../process/index.js';
+import { DqliteProcess } from '../../process/dqlite-process.js';
 import { timeLimit } from '../../time-limit.js';
 import type { NodeInfo } from '../../values.js';
 import { eventually, TestCluster, type TestMember } from '../app.fixture.js';
 import { skimSegment } from '../../native/segment.js';
-import {
-  adoptRecovered,
-  comparePositions,
-  describeLastEntry,
-  hasEntriesMissingFrom,
-  readLogHistory,
-  rewriteMembership,
-} from './index.js';
+import { adoptRecovered } from './adoption.js';
+import { comparePositions, describeLastEntry } from '../../native/last-entry.js';
+import { hasEntriesMissingFrom, readLogHistory } from './log-history.js';
+import { rewriteMembership } from './membership-rewrite.js';
 
 const codeOf = (error: unknown): string => (isDqliteError(error) ? error.code : String(error));
 

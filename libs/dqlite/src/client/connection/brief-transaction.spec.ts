@@ -1,6 +1,6 @@
 /** Transactions that the client opens implicitly, on a real node and with injected disconnects. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { Dial } from '../../values.js';
 import type { DqliteClient } from '../index.js';
 import { startCluster, STEADY, type TestCluster } from '../node.fixture.js';

@@ -1,6 +1,6 @@
 /** A client with more callers than connections, on a real node. */
 import { expect, it, vi } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { Dial } from '../../values.js';
 import { Deadline } from '../deadline.js';
 import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';

@@ -1,7 +1,7 @@
 /** The client on three nodes, during leader changes and node failures. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import { LeaderConnector } from '../index.js';
 import { startCluster, type TestCluster } from '../node.fixture.js';
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
 import { freeAddress, temporaryDirectory } from '../../native/node.fixture.js';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { NodeInfo } from '../../values.js';
 import { DqliteClient, DqliteConnection, LeaderConnector } from '../index.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { NodeRole } from '../../values.js';
 import { response } from '../../wire/server-side.fixture.js';
 import { scriptedServer } from '../scripted-server.fixture.js';

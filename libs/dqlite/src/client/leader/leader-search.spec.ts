@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import { response } from '../../wire/server-side.fixture.js';
 import { Deadline } from '../deadline.js';
 import { scriptedServer } from '../scripted-server.fixture.js';

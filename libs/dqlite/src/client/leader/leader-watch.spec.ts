@@ -1,7 +1,7 @@
 /** Clients of a hung leader, whose sockets stay open but deliver no data. */
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { Dial } from '../../values.js';
 import { LeaderConnector, type DqliteClient } from '../index.js';
 import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';

@@ -1,7 +1,7 @@
 /** Tests which lost connections count against a read. */
 import type { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
+import { dialTcp } from '../../transport/dial.js';
 import type { Dial } from '../../values.js';
 import { startCluster } from '../node.fixture.js';
 

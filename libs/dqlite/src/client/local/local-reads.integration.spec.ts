@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestCluster, type TestMember } from '../../app/app.fixture.js';
-import type { DqliteAppOptions } from '../../app/index.js';
+import type { DqliteAppOptions } from '../../app/options.js';
 import { DqliteError } from '../../errors/index.js';
 import { findLibrary } from '../../native/library.js';
 import type { ClientLease, DqliteClient, StatementOptions } from '../index.js';

@@ -1,7 +1,7 @@
 /** SQLite's pragmas are the oracle for everything that they report. */
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { SqliteEngine } from '../../engine/index.js';
+import { SqliteEngine } from '../../engine/sqlite/sqlite-engine.js';
 import { parseCreateTable } from './create-table.js';
 import { nameOf, parseSql, textOf, unwrap } from './sql-tree.js';
 
