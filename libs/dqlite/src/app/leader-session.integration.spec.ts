@@ -5,7 +5,7 @@ import { LeaderConnector } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/dial.js';
 import { TestCluster } from './app.fixture.js';
-import { withLeaderSession } from './leader-session.js';
+import { callLeader, type LeaderSession } from './leader-session.js';
 import { Prober } from './probe.js';
 
 it('treats a change that was already made as successful, and does not try the next candidate', async () => {
@@ -15,9 +15,9 @@ it('treats a change that was already made as successful, and does not try the ne
   });
   const servers = cluster.members.map(({ address }) => ({ address, role: 'voter' as const }));
   const connector = new LeaderConnector({ dial: dialTcp, servers: () => servers });
-  const wait = { signal: timeLimit(60_000), searchTimeoutMs: 60_000 };
+  const context = { connector, prober: new Prober(dialTcp) };
 
-  await withLeaderSession({ connector, prober: new Prober(dialTcp), ...wait }, async (session) => {
+  const changeTwice = async (session: LeaderSession): Promise<void> => {
     const { leader, members } = await session.states();
     const candidates = members.filter(({ id }) => id !== leader.id);
     const step = { role: 'spare', candidates, reason: 'it stops' } as const;
@@ -29,7 +29,8 @@ it('treats a change that was already made as successful, and does not try the ne
     expect((await session.view())?.members.map(({ role }) => role)).toEqual(['voter', 'voter']);
 
     await expect(session.assign(demoted.id, 'voter')).rejects.toMatchObject({ code: 'MEMBERSHIP' });
-  });
+  };
+  await callLeader(context, timeLimit(60_000), changeTwice, 60_000);
 });
 
 it('reads the member list over one connection, which follows the leader and closes with the app', async () => {

@@ -18,20 +18,17 @@ export interface ClusterView {
   readonly members: readonly NodeInfo[];
 }
 
-export interface LeaderSessionOptions {
-  readonly connector: LeaderConnector;
-  readonly prober: Prober;
-  readonly signal: AbortSignal;
-  /** Timeout of leader discovery. */
-  readonly searchTimeoutMs: number;
-}
-
-/** Runs `work` on a connection to the leader. Rejects with NO_LEADER if there is no leader. */
-export async function withLeaderSession<T>(
-  options: LeaderSessionOptions,
+/**
+ * Runs `work` on a connection to the leader. Rejects with NO_LEADER if there is no leader.
+ *
+ * @param searchTimeoutMs the timeout of leader discovery
+ */
+export async function callLeader<T>(
+  { connector, prober }: { readonly connector: LeaderConnector; readonly prober: Prober },
+  signal: AbortSignal,
   work: (session: LeaderSession) => Promise<T>,
+  searchTimeoutMs = 30_000,
 ): Promise<T> {
-  const { connector, signal, prober, searchTimeoutMs } = options;
   const connection = await connector.connect({ signal, deadlineMs: searchTimeoutMs });
   const session = new LeaderSession(connection, prober, signal);
   try {

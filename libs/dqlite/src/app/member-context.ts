@@ -3,7 +3,7 @@ import type { LeaderConnector } from '../client/index.js';
 import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
-import { withLeaderSession, type LeaderSession } from './leader-session.js';
+import type { LeaderSession } from './leader-session.js';
 import type { MemberStore } from './member-store.js';
 import type { AppEvent, ResolvedOptions } from './options.js';
 import type { Prober } from './probe.js';
@@ -29,16 +29,6 @@ export interface MemberContext {
   readonly holdClients: (signal: AbortSignal) => Promise<() => Promise<void>>;
 }
 
-/** Calls {@link withLeaderSession} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
-export function callLeader<T>(
-  { connector, prober }: MemberContext,
-  signal: AbortSignal,
-  work: (session: LeaderSession) => Promise<T>,
-  searchTimeoutMs = 30_000,
-): Promise<T> {
-  return withLeaderSession({ connector, prober, signal, searchTimeoutMs }, work);
-}
-
 /** The target number of members in each role. */
 export async function targetsFor(
   { options }: MemberContext,
@@ -55,13 +45,8 @@ export async function takeStep(
   session: LeaderSession,
   step: RoleStep,
 ): Promise<MemberState> {
-  const { id, address } = await session.take(step);
+  const member = await session.take(step);
+  const { id, address } = member;
   emit({ type: 'role-changed', id, address, role: step.role, reason: step.reason });
-  return { ...requireCandidate(step, id), role: step.role };
-}
-
-function requireCandidate(step: RoleStep, id: bigint): MemberState {
-  const found = step.candidates.find((candidate) => candidate.id === id);
-  if (found === undefined) throw new Error(`node ${id} is not a candidate of the step`);
-  return found;
+  return { ...member, role: step.role };
 }

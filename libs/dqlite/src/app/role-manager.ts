@@ -5,9 +5,9 @@ import { isDqliteError } from '../errors/index.js';
 import { isSmallCluster } from '../cluster-size.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
-import type { ClusterView, LeaderSession } from './leader-session.js';
+import { callLeader, type ClusterView, type LeaderSession } from './leader-session.js';
 import { declareWeight } from './local-node.js';
-import { callLeader, takeStep, targetsFor, type MemberContext } from './member-context.js';
+import { takeStep, targetsFor, type MemberContext } from './member-context.js';
 import {
   decideAdjust,
   decideAssume,

@@ -4,8 +4,8 @@ import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep } from '../timers.js';
 import type { NodeInfo } from '../values.js';
-import type { LeaderSession } from './leader-session.js';
-import { callLeader, type MemberContext } from './member-context.js';
+import { callLeader, type LeaderSession } from './leader-session.js';
+import type { MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
 import { decideTransfer, type MemberState } from './roles/index.js';
 

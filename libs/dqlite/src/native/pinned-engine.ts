@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /** The package with the engine for this platform. */
-export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
+const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 
 const LOCATIONS = [
   { owner: ENGINE_PACKAGE, folder: 'lib' },
