@@ -129,9 +129,33 @@ export class SqliteEngine implements SqlEngine {
 
   async acquire(options: SqlAcquireOptions = {}): Promise<SqliteConnection> {
     const database = this.opened();
-    return options.write
-      ? this.leaseWriter(database, options)
-      : this.leaseReader(database, options);
+    const { writeLock } = database;
+    const isWriter = Boolean(options.write);
+    const slots = options.internal ? database.internalSlots : database.slots;
+    const lock = isWriter ? writeLock : slots;
+    await lock.acquire(new Deadline(options, this.deadlineMs));
+    try {
+      const handle = isWriter
+        ? (database.writer ??= await this.openHandle(database))
+        : (database.idle.pop() ?? (await this.openHandle(database)));
+      database.inUse.add(handle);
+      return new SqliteConnection({
+        handle,
+        writeLock,
+        holdsWriteLock: isWriter,
+        returnToPool: async (broken) => {
+          database.inUse.delete(handle);
+          if (broken) {
+            if (isWriter) database.writer = undefined;
+            await closeHandle(database, handle);
+          } else if (!isWriter) database.idle.push(handle);
+          lock.release();
+        },
+      });
+    } catch (error) {
+      lock.release();
+      throw error;
+    }
   }
 
   async close(): Promise<void> {
@@ -149,59 +173,6 @@ export class SqliteEngine implements SqlEngine {
     await Promise.allSettled(database.opening);
     await Promise.all([...database.handles].map((handle) => closeHandle(database, handle)));
     if (database.temporary) await rm(database.temporary, { recursive: true, force: true });
-  }
-
-  private async leaseReader(
-    database: OpenDatabase,
-    options: SqlAcquireOptions,
-  ): Promise<SqliteConnection> {
-    const slots = options.internal ? database.internalSlots : database.slots;
-    await slots.acquire(new Deadline(options, this.deadlineMs));
-    try {
-      const handle = database.idle.pop() ?? (await this.openHandle(database));
-      database.inUse.add(handle);
-      return new SqliteConnection({
-        handle,
-        writeLock: database.writeLock,
-        holdsWriteLock: false,
-        returnToPool: async (broken) => {
-          database.inUse.delete(handle);
-          if (broken) await closeHandle(database, handle);
-          else database.idle.push(handle);
-          slots.release();
-        },
-      });
-    } catch (error) {
-      slots.release();
-      throw error;
-    }
-  }
-
-  private async leaseWriter(
-    database: OpenDatabase,
-    options: SqlAcquireOptions,
-  ): Promise<SqliteConnection> {
-    await database.writeLock.acquire(new Deadline(options, this.deadlineMs));
-    try {
-      const handle = (database.writer ??= await this.openHandle(database));
-      database.inUse.add(handle);
-      return new SqliteConnection({
-        handle,
-        writeLock: database.writeLock,
-        holdsWriteLock: true,
-        returnToPool: async (broken) => {
-          database.inUse.delete(handle);
-          if (broken) {
-            database.writer = undefined;
-            await closeHandle(database, handle);
-          }
-          database.writeLock.release();
-        },
-      });
-    } catch (error) {
-      database.writeLock.release();
-      throw error;
-    }
   }
 
   /** @throws DqliteError `ABORTED` when the database was closed in the meantime */
