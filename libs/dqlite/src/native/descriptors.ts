@@ -11,15 +11,18 @@ const ADDRESS_BYTES = 128;
  * @returns undefined if the descriptor is not a listening socket
  */
 export function inspectListener(fd: number): string | undefined {
-  const c = libc();
-  const value = new Int32Array(1);
-  const size = new Uint32Array([4]);
-  const status = c.getsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ACCEPTCONN, value, size);
-  if (status !== 0 || value[0] !== 1) return undefined;
+  if (!isListening(fd)) return undefined;
   const address = Buffer.alloc(ADDRESS_BYTES);
   const length = new Uint32Array([address.length]);
-  if (c.getsockname(fd, address, length) !== 0) return undefined;
+  if (libc().getsockname(fd, address, length) !== 0) return undefined;
   return formatSocketAddress(address, length[0] ?? 0);
+}
+
+export function isListening(fd: number): boolean {
+  const value = new Int32Array(1);
+  const size = new Uint32Array([4]);
+  const status = libc().getsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ACCEPTCONN, value, size);
+  return status === 0 && value[0] === 1;
 }
 
 /** Sets close-on-exec, so that child processes do not inherit the descriptor. */

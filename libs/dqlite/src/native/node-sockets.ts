@@ -3,6 +3,7 @@
  * not set, and its accepted connections must be closed before it stops (dqlite-protocol.md, rule 13).
  */
 import { readdirSync, readlinkSync } from 'node:fs';
+import { isListening } from './descriptors.js';
 import { koffi } from './koffi.js';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, ipv4SocketAddress, parseHostAndPort } from './socket-address.js';
@@ -81,13 +82,6 @@ function localAddress(fd: number): Buffer | undefined {
   if (libc().getsockname(fd, address, length) !== 0) return undefined;
   const isIpv4 = address.readUInt16LE(0) === LINUX.AF_INET;
   return address.subarray(0, isIpv4 ? 8 : length[0]);
-}
-
-function isListening(fd: number): boolean {
-  const value = new Int32Array(1);
-  const length = new Uint32Array([4]);
-  libc().getsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ACCEPTCONN, value, length);
-  return value[0] === 1;
 }
 
 function isSocket(fd: number): boolean {

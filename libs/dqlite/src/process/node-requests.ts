@@ -1,11 +1,13 @@
 /** A minimal client for the few requests that supervision sends to a node (dqlite-protocol.md, "Requests"). */
 import { finished, type Duplex } from 'node:stream';
+import {
+  HEADER_BYTES,
+  PROTOCOL_VERSION,
+  REQUEST_TYPE,
+  RESPONSE_TYPE,
+  WORD,
+} from '../wire/constants.js';
 
-const PROTOCOL_VERSION = 1n;
-const REQUEST = { leader: 0, cluster: 16, transfer: 17, describe: 18 } as const;
-const RESPONSE = { failure: 0, server: 1, servers: 3, empty: 8, metadata: 10 } as const;
-const HEADER_BYTES = 8;
-const WORD = 8;
 const VOTER = 0n;
 const SPARE = 2n;
 /** Far more than the member list of any cluster. */
@@ -33,13 +35,13 @@ export class NodeRequests {
 
   /** Returns the leader that this node knows. The ID is 0 and the address is empty if it knows none. */
   async leader(): Promise<{ readonly id: bigint; readonly address: string }> {
-    const body = await this.#request(REQUEST.leader, 0n, RESPONSE.server);
+    const body = await this.#request(REQUEST_TYPE.leader, 0n, RESPONSE_TYPE.server);
     return { id: body.readBigUInt64LE(0), address: textAt(body, WORD).text };
   }
 
   /** Returns the node's Raft configuration, which is empty if the node has not been added to a cluster yet. */
   async members(): Promise<RaftMember[]> {
-    const body = await this.#request(REQUEST.cluster, 1n, RESPONSE.servers);
+    const body = await this.#request(REQUEST_TYPE.cluster, 1n, RESPONSE_TYPE.servers);
     const members: RaftMember[] = [];
     let offset = WORD;
     for (let left = body.readBigUInt64LE(0); left > 0n; left -= 1n) {
@@ -53,7 +55,9 @@ export class NodeRequests {
   }
 
   async weight(): Promise<bigint> {
-    return (await this.#request(REQUEST.describe, 0n, RESPONSE.metadata)).readBigUInt64LE(WORD);
+    return (await this.#request(REQUEST_TYPE.describe, 0n, RESPONSE_TYPE.metadata)).readBigUInt64LE(
+      WORD,
+    );
   }
 
   /**
@@ -62,7 +66,7 @@ export class NodeRequests {
    * @throws Error if the transfer fails
    */
   async transferLeadership(id: bigint): Promise<void> {
-    await this.#request(REQUEST.transfer, id, RESPONSE.empty);
+    await this.#request(REQUEST_TYPE.transfer, id, RESPONSE_TYPE.empty);
   }
 
   close(): void {
@@ -75,7 +79,7 @@ export class NodeRequests {
     header[4] = type;
     this.#stream.write(Buffer.concat([header, word(argument)]));
     const { type: actual, body } = await this.#response();
-    if (actual === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
+    if (actual === RESPONSE_TYPE.failure) throw new Error(textAt(body, WORD).text);
     if (actual !== expected)
       throw new Error(`the node sent an unexpected response of type ${actual}`);
     return body;

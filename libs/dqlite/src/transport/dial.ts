@@ -34,7 +34,7 @@ export interface TlsDialOptions {
   readonly signal: AbortSignal;
 }
 
-const SOCKET_OPTIONS = {
+export const SOCKET_OPTIONS = {
   noDelay: true,
   keepAlive: true,
   keepAliveInitialDelay: 3_000,

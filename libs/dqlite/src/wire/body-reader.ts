@@ -10,7 +10,7 @@ const TWO_TO_32 = 0x1_0000_0000;
 const SAFE_HIGH_MIN = -0x20_0000;
 const SAFE_HIGH_MAX = 0x1f_ffff;
 
-/** RoleManager `bytes` up to a whole number of words. */
+/** Rounds `bytes` up to a whole number of words. */
 export function padded(bytes: number): number {
   return Math.ceil(bytes / WORD) * WORD;
 }

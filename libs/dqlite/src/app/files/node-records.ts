@@ -2,10 +2,8 @@
 import { stringify } from 'yaml';
 import { DqliteError } from '../../errors/index.js';
 import { parseYaml } from '../../parse-yaml.js';
-import type { NodeInfo, NodeRole } from '../../values.js';
-
-/** The roles, indexed by their number in the files and the wire protocol. */
-const ROLES: readonly NodeRole[] = ['voter', 'stand-by', 'spare'];
+import type { NodeInfo } from '../../values.js';
+import { ROLES } from '../../wire/constants.js';
 
 const MAX_ID = 2n ** 64n - 1n;
 /** A loose check for any kind of address. It limits the length and the characters, because errors quote the address. */

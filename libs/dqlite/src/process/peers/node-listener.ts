@@ -4,17 +4,11 @@ import { createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { DqliteError } from '../../errors/index.js';
 import { parseHostAndPort } from '../../native/socket-address.js';
 import type { TlsIdentity } from '../../node-host.js';
+import { SOCKET_OPTIONS } from '../../transport/dial.js';
 import { Connections } from './connections.js';
 import { connectAsPeer } from './node-port.js';
 import type { GatedNode } from './inbound-connections.js';
 import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
-
-const SOCKET_OPTIONS = {
-  noDelay: true,
-  keepAlive: true,
-  keepAliveInitialDelay: 3_000,
-  allowHalfOpen: true,
-};
 
 /** Accepts connections on the node's address and passes their bytes to the node. */
 export class NodeListener {
