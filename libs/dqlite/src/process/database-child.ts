@@ -22,9 +22,7 @@ interface Result {
   readonly index?: bigint;
 }
 
-interface Pending {
-  readonly settle: (outcome: Error | Result) => void;
-}
+type Settle = (outcome: Error | Result) => void;
 
 type Request = Extract<ToChild, { readonly request: number }>;
 /** A request that has no ID yet. */
@@ -66,7 +64,7 @@ export class DatabaseChild {
    */
   readonly exited: Promise<DqliteError>;
   readonly #process: ChildProcess;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, Settle>();
   readonly #sockets = new SocketQueue((...next) => this.#sendSocket(...next));
   /**
    * Sockets in the queue of the IPC channel. Node detaches a socket's handle when it sends it, so the handle is kept too.
@@ -92,7 +90,7 @@ export class DatabaseChild {
     this.exited = new Promise((resolve) => {
       const onEnd = (reason: string) => {
         const error = new DqliteError('NODE_CRASHED', { reason }, { cause: this.#output.frames });
-        for (const pending of this.#pending.values()) pending.settle(error);
+        for (const settle of this.#pending.values()) settle(error);
         this.#sockets.clear();
         for (const [socket, handle] of this.#queuedSockets) {
           socket.destroy();
@@ -207,22 +205,20 @@ export class DatabaseChild {
       const request = this.#nextRequest++;
       const onAbort = () => {
         const what = `The request '${message.type}' to the database process`;
-        pending.settle(new DqliteError('ABORTED', { what }, { cause: signal.reason }));
+        settle(new DqliteError('ABORTED', { what }, { cause: signal.reason }));
       };
-      const pending: Pending = {
-        settle: (outcome) => {
-          this.#pending.delete(request);
-          signal.removeEventListener('abort', onAbort);
-          if (outcome instanceof Error) reject(outcome);
-          else resolve(outcome);
-        },
+      const settle: Settle = (outcome) => {
+        this.#pending.delete(request);
+        signal.removeEventListener('abort', onAbort);
+        if (outcome instanceof Error) reject(outcome);
+        else resolve(outcome);
       };
-      this.#pending.set(request, pending);
+      this.#pending.set(request, settle);
       signal.addEventListener('abort', onAbort, { once: true });
       if (signal.aborted) {
         onAbort();
       } else if (!this.#send({ ...message, request })) {
-        pending.settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
+        settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
       }
     });
   }
@@ -258,14 +254,14 @@ export class DatabaseChild {
       this.#library = profileOf(message.library);
       return;
     }
-    const pending = this.#pending.get(message.request);
-    if (pending === undefined) {
+    const settle = this.#pending.get(message.request);
+    if (settle === undefined) {
       // The request was aborted in the meantime.
       socket?.destroy();
     } else if (message.type === 'waiting-index') {
-      pending.settle({ index: message.index });
+      settle({ index: message.index });
     } else {
-      pending.settle(message.type === 'failed' ? deserializeError(message) : { socket });
+      settle(message.type === 'failed' ? deserializeError(message) : { socket });
     }
   }
 

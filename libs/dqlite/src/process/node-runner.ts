@@ -57,12 +57,7 @@ export class NodeRunner {
 
   /** @throws DqliteError from {@link checkSocketApi}, {@link DqliteNode.create} or {@link DqliteNode.start}; leaks nothing */
   async start(options: NodeStartOptions): Promise<void> {
-    if (this.#running !== undefined) {
-      throw new DqliteError('NODE_STATE', {
-        action: 'start it',
-        state: this.#running.node.state,
-      });
-    }
+    this.#requireIdle('start it');
     checkSocketApi();
     this.#isDraining = false;
     const running = this.#assemble(options);
@@ -141,12 +136,7 @@ export class NodeRunner {
 
   /** Rewrites the Raft configuration in a directory that no node uses. @throws DqliteError */
   recover(directory: string, members: readonly NodeInfo[]): void {
-    if (this.#running !== undefined) {
-      throw new DqliteError('NODE_STATE', {
-        action: 'recover',
-        state: this.#running.node.state,
-      });
-    }
+    this.#requireIdle('recover');
     const node = DqliteNode.create({
       id: 1n,
       address: '1',
@@ -283,6 +273,11 @@ export class NodeRunner {
       await running.listener?.close();
       if (this.#running === running) this.#running = undefined;
     }
+  }
+
+  #requireIdle(action: string): void {
+    if (this.#running === undefined) return;
+    throw new DqliteError('NODE_STATE', { action, state: this.#running.node.state });
   }
 
   #require(): Running {

@@ -33,20 +33,16 @@ export interface GatedNode {
 export class InboundConnections {
   /** The owner of a connection is the fingerprint of the peer's certificate. */
   readonly connections: Connections<string>;
+  /** The trust list for new connections. Replacing it does not affect existing ones. */
+  trust: Trust;
   readonly #node: GatedNode;
   readonly #handshakes = new Set<TLSSocket>();
-  #trust: Trust;
   #isOpen = true;
 
   constructor(trust: Trust, node: GatedNode) {
     this.connections = new Connections(node.raftWatch);
-    this.#trust = trust;
+    this.trust = trust;
     this.#node = node;
-  }
-
-  /** Sets the trust list for new connections. Existing connections are not affected. */
-  set trust(trust: Trust) {
-    this.#trust = trust;
   }
 
   /** @param head the bytes that were already read from the socket */
@@ -63,7 +59,7 @@ export class InboundConnections {
     if (head.length > 0) socket.unshift(head);
     const secure = new TLSSocket(socket, {
       isServer: true,
-      secureContext: contextOf(this.#trust.source.serving),
+      secureContext: contextOf(this.trust.source.serving),
       requestCert: true,
       // The certificate is verified by fingerprint below, never by chain.
       rejectUnauthorized: false,
@@ -104,7 +100,7 @@ export class InboundConnections {
       this.#isOpen &&
       typeof secure.alpnProtocol === 'string' &&
       certificate !== undefined &&
-      this.#trust.accepts(certificate);
+      this.trust.accepts(certificate);
     if (!isAdmitted) {
       secure.destroy();
       return;
