@@ -109,7 +109,7 @@ function encodedType(
   return encoded;
 }
 
-/** RoleManager arithmetic on decimals to the scale of its result. */
+/** Rounds arithmetic on decimals to the scale of its result. */
 export function roundArithmetic(value: Nodes, scope: Scope, editor: StatementEditor): void {
   const scale = isArithmetic(value) ? resolve(value, scope).type?.declaration.scale : undefined;
   if (scale) editor.replace(value, exactDecimalSql(editor.editedTextOf(value), scale));

@@ -18,7 +18,7 @@ export function parseDecimal(text = ''): Decimal | undefined {
   return rescale({ units: BigInt(`${sign}${whole}${fraction}`), scale }, Math.max(scale, 0));
 }
 
-/** RoleManager half away from zero, as PostgreSQL and MySQL do. */
+/** Rounds half away from zero, as PostgreSQL and MySQL do. */
 export function rescale({ units, scale: from }: Decimal, scale: number): Decimal {
   const factor = 10n ** BigInt(Math.abs(scale - from));
   if (scale >= from) return { units: units * factor, scale };

@@ -123,7 +123,7 @@ function isTableName(nodes: Nodes, at: number): boolean {
 }
 
 /**
- * RoleManager the decimal that a float stands for. SQLite rounds the binary value, in which 10.50 * 1.19 is below 12.495.
+ * Rounds the decimal that a float stands for. SQLite rounds the binary value, in which 10.50 * 1.19 is below 12.495.
  * Two steps first remove the error of floating-point arithmetic: eight more places do so for a small value, and the
  * 15 digits of its text for a large one. The half of a unit is then exact. The last cast removes the error of the division.
  */

@@ -130,7 +130,7 @@ export function decimalType(column: Declaration): ValueType {
 }
 
 /**
- * RoleManager twice: to 15 digits, which removes the error of floating-point arithmetic, and then to the scale. That error
+ * Rounds twice: to 15 digits, which removes the error of floating-point arithmetic, and then to the scale. That error
  * is relative to the operands, so the digits are counted on the larger of the old and the new value. The last step
  * divides two exact integers, and therefore yields the same float as `encode()`.
  */
