@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium, launchChromium } from '../../scripts/browser.mjs';
-import { run } from '../../scripts/setup/run.mjs';
+import { run } from '../../libs/engine/support/run.mjs';
 import { copyPages, OUTPUT, PAGES } from '../../scripts/site/pages.mjs';
 import { Sandbox } from '../docs/sandbox.js';
 import { TOOLS_ARE_REQUIRED } from '../support/ci-tool.js';
