@@ -1,6 +1,10 @@
 /** The confirmation prompt for irreversible changes. */
 import type { Settings } from './settings.js';
 
+export interface YesFlag {
+  readonly yes?: boolean;
+}
+
 /**
  * Prompts for confirmation. Does nothing if there is no terminal or `--yes` was given.
  *

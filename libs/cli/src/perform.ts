@@ -33,6 +33,12 @@ export type Perform = (
   options?: PerformOptions,
 ) => Promise<void>;
 
+/** Creates an action that imports a command's function, and calls it with the settings, the arguments and the flags. */
+export type Lazy = (
+  load: () => Promise<(settings: Settings, ...args: never[]) => Promise<void>>,
+  options?: PerformOptions,
+) => (this: Command) => Promise<void>;
+
 export class CommandRun {
   code = 0;
 
@@ -74,6 +80,14 @@ export class CommandRun {
     } finally {
       timeout.stop();
     }
+  };
+
+  readonly lazy: Lazy = (load, options) => {
+    const { perform } = this;
+    return function () {
+      const args = [...this.processedArgs, this.opts()] as never[];
+      return perform(this, async (settings) => (await load())(settings, ...args), options);
+    };
   };
 
   private async settings(command: Command, needs: Needs): Promise<Settings> {

@@ -62,7 +62,13 @@ export async function run(
   const targets = new TargetResolver(environment);
   const command = new CommandRun(targets, terminal, signal);
   const program = createProgram(application, name, terminal, flagsOfAdded(application, argv));
-  const definitions = { name, perform: command.perform, environment, withProgramName };
+  const definitions = {
+    name,
+    perform: command.perform,
+    lazy: command.lazy,
+    environment,
+    withProgramName,
+  };
   defineCommands(program, definitions, terminal, argv, application.commands);
   let isDebugging = false;
   program.hook('preAction', (_, action) => {
@@ -94,9 +100,14 @@ export async function run(
 /** The built-in commands, from which `npm run docs` generates `docs/microctl.md`. */
 export function builtInCommands(terminal: Terminal): Command {
   const program = createProgram({}, NAME, terminal, []);
-  const { perform } = new CommandRun(new TargetResolver({}), terminal, AbortSignal.abort());
+  const { perform, lazy } = new CommandRun(new TargetResolver({}), terminal, AbortSignal.abort());
   const withProgramName = programNameRewriter(NAME, {});
-  defineCommands(program, { name: NAME, perform, environment: {}, withProgramName }, terminal, []);
+  defineCommands(
+    program,
+    { name: NAME, perform, lazy, environment: {}, withProgramName },
+    terminal,
+    [],
+  );
   return program;
 }
 

@@ -6,7 +6,7 @@ import {
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
-import { assertFormat, render } from '../output/render.js';
+import { assertFormat, render, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { parseScopes, recordPath, timeCell } from './access.js';
 import { parseLifetime } from './tokens.js';
@@ -14,7 +14,7 @@ import { parseLifetime } from './tokens.js';
 const NANOSECONDS_PER_SECOND = 1_000_000_000n;
 
 /** The flags of `api-tokens create`. */
-export interface CreateApiTokenOptions {
+interface CreateApiTokenOptions {
   readonly scopes: string;
   readonly expireAfter?: string;
 }
@@ -49,7 +49,7 @@ function lifetimeSeconds(text: string): number {
   return Number((parseLifetime(text) + NANOSECONDS_PER_SECOND - 1n) / NANOSECONDS_PER_SECOND);
 }
 
-export async function listApiTokens(settings: Settings, format: string): Promise<void> {
+export async function listApiTokens(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('GET', API_TOKENS_PATH),

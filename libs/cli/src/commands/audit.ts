@@ -23,7 +23,7 @@ const pageSchema = auditPageSchema.extend({
 type Page = z.infer<typeof pageSchema>;
 
 /** The flags of the command. */
-export interface AuditOptions {
+interface AuditOptions {
   readonly format: string;
   readonly limit: string;
   readonly actor?: string;

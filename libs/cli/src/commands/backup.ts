@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import type { RestorePreview } from '@microcluster/nest/client';
 import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { escapeControls, visible } from '@microcluster/nest/operator-input';
-import { confirm } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -15,7 +15,7 @@ const selfSchema = rawFields(serverSchema, ['name', 'address']);
 export async function backUp(
   settings: Settings,
   file = defaultName(new Date()),
-  isConfirmed = false,
+  { yes: isConfirmed = false }: YesFlag,
 ): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   if (file === '-')
@@ -35,15 +35,11 @@ export async function backUp(
   terminal.out(`${file}\n`);
 }
 
-export interface RestoreFlags extends SourceFlags {
-  readonly yes?: boolean;
-}
-
 /** Verifies a backup, prompts for confirmation, and restores it. */
 export async function restore(
   settings: Settings,
   named: string | undefined,
-  flags: RestoreFlags,
+  flags: SourceFlags & YesFlag,
 ): Promise<void> {
   const { terminal, timeoutMs } = settings;
   const isConfirmed = flags.yes === true;

@@ -35,7 +35,7 @@ const NO_LIST =
   'The standard input is empty; name the lost members with --lost, or pipe in an edited copy of the output of "cluster list --local --format yaml"';
 
 /** The flags of the command. */
-export interface EditOptions {
+interface EditOptions {
   /** Skips the confirmation prompt. */
   readonly yes?: boolean;
   /** The names of permanently lost members. If set, the member list is not edited by hand. */

@@ -4,7 +4,7 @@ import { localAppOf } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-export interface LoadFlags {
+interface LoadFlags {
   /** Load the archive even if this member has data that it lacks. */
   readonly discardNewerData?: boolean;
 }

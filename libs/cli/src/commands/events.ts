@@ -5,7 +5,7 @@ import { withDaemon } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
 import type { Settings } from '../settings.js';
 
-export interface EventsOptions {
+interface EventsOptions {
   readonly format: string;
   readonly after?: string;
 }

@@ -1,5 +1,5 @@
 /** `microctl formation`: the two decisions that formation leaves to an operator. */
-import { confirm } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { withDaemon } from '../connection.js';
 import type { Settings } from '../settings.js';
 
@@ -11,7 +11,10 @@ export async function admit(settings: Settings, name: string): Promise<void> {
 }
 
 /** Makes the machine forget its promise and its former cluster. Prints nothing on success. */
-export async function reset(settings: Settings, isConfirmed: boolean): Promise<void> {
+export async function reset(
+  settings: Settings,
+  { yes: isConfirmed = false }: YesFlag,
+): Promise<void> {
   if (!isConfirmed && !settings.terminal.isInteractive) {
     throw new Error(
       'Cannot prompt for confirmation without a terminal. Pass --yes to let this machine form or join a different cluster',

@@ -7,7 +7,7 @@ import type { Settings } from '../settings.js';
 import { joinToken, type TokenOptions } from './join-token.js';
 
 /** The flags of the command. */
-export interface InitOptions extends TokenOptions {
+interface InitOptions extends TokenOptions {
   readonly bootstrap?: boolean;
   /** `key=value` pairs that are passed to the hooks. */
   readonly config: readonly string[];

@@ -5,7 +5,7 @@ import {
   SESSIONS_PATH,
 } from '@microcluster/nest/internal/protocol';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
-import { assertFormat, render } from '../output/render.js';
+import { assertFormat, render, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { recordPath, timeCell } from './access.js';
 
@@ -15,7 +15,7 @@ const sessionsSchema = sessionSchema.omit({ kind: true }).array();
 const NOT_REPLICATED =
   'Warning: the database is unavailable. The session has ended on this member, but a member that is cut off accepts it until it reconnects\n';
 
-export async function listSessions(settings: Settings, format: string): Promise<void> {
+export async function listSessions(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('GET', SESSIONS_PATH),

@@ -32,7 +32,7 @@ const WHOLE_CLUSTER =
 export async function sql(
   settings: Settings,
   query: string,
-  options: { readonly transaction?: boolean } = {},
+  options: { readonly transaction?: boolean },
 ): Promise<void> {
   const transaction = options.transaction === true;
   const input = query === '-' ? await readSqlInput(settings) : query;

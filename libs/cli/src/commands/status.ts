@@ -2,13 +2,13 @@
 import type { Overview } from '@microcluster/nest/client';
 import { withCurrentDaemon } from '../connection.js';
 import { detailLines, type Detail } from '../output/detail-lines.js';
-import { assertFormat, render } from '../output/render.js';
+import { assertFormat, render, type FormatFlag } from '../output/render.js';
 import { roleLabel } from '../output/role-label.js';
 import type { Settings } from '../settings.js';
 
 const PATH = '/core/1.0/overview';
 
-export async function showStatus(settings: Settings, format: string): Promise<void> {
+export async function showStatus(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const { terminal } = settings;
   const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));

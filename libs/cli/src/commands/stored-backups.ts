@@ -25,7 +25,7 @@ interface S3Flags {
   readonly credentialsFile?: string;
 }
 
-export interface ListFlags extends S3Flags {
+interface ListFlags extends S3Flags {
   readonly format: string;
 }
 

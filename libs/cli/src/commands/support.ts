@@ -1,7 +1,7 @@
 /** `microctl support`: writes an archive that describes the cluster and contains no secrets. */
 import { existsSync } from 'node:fs';
 import { visible } from '@microcluster/nest/operator-input';
-import { confirm } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { localAppOf } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -10,7 +10,7 @@ import type { Settings } from '../settings.js';
 export async function support(
   settings: Settings,
   file: string,
-  isConfirmed: boolean,
+  { yes: isConfirmed = false }: YesFlag,
 ): Promise<void> {
   const { terminal, signal } = settings;
   if (file === '-' || file === '') throw new Error('Pass a file name, such as support.tar.gz');

@@ -5,13 +5,13 @@ import { z } from 'zod';
 import { parseResponse, withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
 import { goTime } from '../output/go-time.js';
-import { assertFormat, render } from '../output/render.js';
+import { assertFormat, render, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 const tokenRecord = rawFields(tokenRecordSchema, ['name', 'token', 'expires_at']);
 
 /** The flags of `tokens add`. */
-export interface AddTokenOptions {
+interface AddTokenOptions {
   readonly expireAfter: string;
   readonly anyName?: boolean;
 }
@@ -34,7 +34,7 @@ export async function addToken(
 }
 
 /** Prints the tokens that are still valid. */
-export async function listTokens(settings: Settings, format: string): Promise<void> {
+export async function listTokens(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const response = await withDaemon(settings, (daemon) =>
     daemon.request('GET', '/core/control/tokens'),

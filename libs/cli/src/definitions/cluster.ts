@@ -1,9 +1,6 @@
 /** The commands that create a cluster and change its membership. */
 import type { Command } from 'commander';
 import { commaList, groupOf, isTimeoutGiven, leaf } from '../command-line.js';
-import type { EditOptions } from '../commands/cluster-edit.js';
-import type { LoadFlags } from '../commands/cluster-load.js';
-import type { InitOptions } from '../commands/init.js';
 import type { RemoveOptions } from '../commands/remove.js';
 import type { Settings } from '../settings.js';
 import { needsFor, withAddress, FORMATS, type Definitions } from './definitions.js';
@@ -14,7 +11,7 @@ interface ListOptions {
   readonly watch?: boolean;
 }
 
-export function defineInit(program: Command, { name, perform }: Definitions): void {
+export function defineInit(program: Command, { name, lazy }: Definitions): void {
   leaf(program, 'init <name> <address>', 'Bootstrap a new cluster or join an existing one', '5m')
     .option('--bootstrap', 'bootstrap a new cluster')
     .option(
@@ -31,19 +28,15 @@ export function defineInit(program: Command, { name, perform }: Definitions): vo
         'On a terminal, init prompts for the token if you pass none. Every user of the\n' +
         'machine can read a token that is passed as an argument.',
     )
-    .action((name: string, address: string, options: InitOptions, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { init } = await import('../commands/init.js');
-          return init(settings, name, address, options);
-        },
-        { needs: 'state-directory' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/init.js')).init, { needs: 'state-directory' }),
     );
 }
 
-export function defineCluster(program: Command, { perform, withProgramName }: Definitions): void {
+export function defineCluster(
+  program: Command,
+  { lazy, perform, withProgramName }: Definitions,
+): void {
   const cluster = groupOf(
     program.command('cluster').description('List, remove and recover members'),
   );
@@ -93,15 +86,10 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
         '\n\nFirst run the doctor on another machine. If the other members still run behind a network fault, this command' +
         '\ncreates a second cluster. Both accept writes, and their data cannot be merged.',
     )
-    .action((options: EditOptions, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { editCluster } = await import('../commands/cluster-edit.js');
-          return editCluster(settings, options);
-        },
-        { needs: 'state-directory' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/cluster-edit.js')).editCluster, {
+        needs: 'state-directory',
+      }),
     );
   leaf(cluster, 'load', 'Load the recovery archive of another member', '0')
     .option('--discard-newer-data', 'load it even if this member has data that the archive lacks')
@@ -110,15 +98,10 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
       '\nCopy recovery_db.tar.gz into the state directory first. The daemon must be stopped.' +
         '\nA daemon also loads the archive at startup, but never discards newer data.',
     )
-    .action((flags: LoadFlags, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { loadArchive } = await import('../commands/cluster-load.js');
-          return loadArchive(settings, flags);
-        },
-        { needs: 'state-directory' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/cluster-load.js')).loadArchive, {
+        needs: 'state-directory',
+      }),
     );
   leaf(cluster, 'remove <name>', 'Remove a member from the cluster', '5m')
     .option('-f, --force', 'remove it even if it is unreachable or a hook fails')
@@ -133,11 +116,8 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
     );
   leaf(cluster, 'transfer-leadership [name]', 'Make another voter the leader', '1m')
     .addHelpText('after', '\nWithout a name, the daemon chooses a voter that is online.')
-    .action((name: string | undefined, _options: unknown, command: Command) =>
-      perform(command, async (settings) => {
-        const { transferLeadership } = await import('../commands/transfer-leadership.js');
-        return transferLeadership(settings, name);
-      }),
+    .action(
+      lazy(async () => (await import('../commands/transfer-leadership.js')).transferLeadership),
     );
 }
 

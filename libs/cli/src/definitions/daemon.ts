@@ -2,7 +2,6 @@
 import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { DoctorOptions } from '../commands/doctor.js';
-import type { EventsOptions } from '../commands/events.js';
 import { needsFor, withAddress, FORMATS, type Definitions } from './definitions.js';
 
 const EVENT_FORMATS = 'lines|json';
@@ -24,36 +23,24 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
     );
 }
 
-export function defineStatus(program: Command, { perform }: Definitions): void {
+export function defineStatus(program: Command, { lazy }: Definitions): void {
   leaf(program, 'status', "Show the members' releases and the state of an upgrade", '30s')
     .option('-f, --format <format>', FORMATS, 'table')
-    .action((options: { readonly format: string }, command: Command) =>
-      perform(command, async (settings) => {
-        const { showStatus } = await import('../commands/status.js');
-        return showStatus(settings, options.format);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/status.js')).showStatus));
 }
 
-export function defineEvents(program: Command, { perform }: Definitions): void {
+export function defineEvents(program: Command, { lazy }: Definitions): void {
   leaf(program, 'events', 'Stream the cluster events that this member observes', '0')
     .option('-f, --format <format>', EVENT_FORMATS, 'lines')
     .option('--after <id>', 'resume after the event with this ID (see --format json)')
-    .action((options: EventsOptions, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { showEvents } = await import('../commands/events.js');
-          return showEvents(settings, options);
-        },
-        { onTimeout: 'end' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/events.js')).showEvents, { onTimeout: 'end' }),
     );
 }
 
 export function defineMaintenance(
   program: Command,
-  { perform, withProgramName }: Definitions,
+  { lazy, perform, withProgramName }: Definitions,
 ): void {
   leaf(program, 'doctor', 'Diagnose the cluster and suggest repairs', '30s')
     .option('-f, --format <format>', FORMATS, 'table')
@@ -71,27 +58,15 @@ export function defineMaintenance(
     );
 
   leaf(program, 'shutdown', 'Shut down the daemon gracefully', '2m').action(
-    (_options: unknown, command: Command) =>
-      perform(command, async (settings) => {
-        const { shutdown } = await import('../commands/shutdown.js');
-        return shutdown(settings);
-      }),
+    lazy(async () => (await import('../commands/shutdown.js')).shutdown),
   );
 
   leaf(program, 'waitready', 'Wait until the daemon is ready', '0').action(
-    (_options: unknown, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { waitReady } = await import('../commands/waitready.js');
-          return waitReady(settings);
-        },
-        { onTimeout: 'own' },
-      ),
+    lazy(async () => (await import('../commands/waitready.js')).waitReady, { onTimeout: 'own' }),
   );
 }
 
-export function defineSupport(program: Command, { perform }: Definitions): void {
+export function defineSupport(program: Command, { lazy }: Definitions): void {
   leaf(
     program,
     'support <file>',
@@ -104,14 +79,9 @@ export function defineSupport(program: Command, { perform }: Definitions): void 
       "\nThe tar.gz archive has the doctor's findings, and the events, metrics and versions of all members.\n" +
         'Its index.json says what could not be collected.',
     )
-    .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { support } = await import('../commands/support.js');
-          return support(settings, file, options.yes === true);
-        },
-        { needs: 'state-directory' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/support.js')).support, {
+        needs: 'state-directory',
+      }),
     );
 }

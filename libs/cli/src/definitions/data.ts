@@ -1,11 +1,10 @@
 /** The commands that read and write the data. */
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
-import type { RestoreFlags } from '../commands/backup.js';
-import type { ListFlags, SourceFlags } from '../commands/stored-backups.js';
+import type { SourceFlags } from '../commands/stored-backups.js';
 import { FORMATS, type Definitions } from './definitions.js';
 
-export function defineData(program: Command, { perform }: Definitions): void {
+export function defineData(program: Command, { lazy }: Definitions): void {
   leaf(program, 'sql <query>', 'Run SQL on the database of the cluster', '30s')
     .option('--transaction', 'run all statements in one transaction')
     .addHelpText(
@@ -13,12 +12,7 @@ export function defineData(program: Command, { perform }: Definitions): void {
       '\nThe query may be ".dump" or ".schema" (print the database as SQL), or "-" (read standard input).\n' +
         'Input above 4 MiB is streamed, has no default timeout, and prints only a summary.',
     )
-    .action((query: string, options: { readonly transaction?: boolean }, command: Command) =>
-      perform(command, async (settings) => {
-        const { sql } = await import('../commands/sql.js');
-        return sql(settings, query, options);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/sql.js')).sql));
 
   leaf(program, 'backup [file]', 'Write a backup of the database to a file', '0')
     .option('-y, --yes', 'overwrite an existing backup without prompting')
@@ -26,37 +20,22 @@ export function defineData(program: Command, { perform }: Definitions): void {
       'after',
       '\nThe cluster keeps accepting writes. If the daemon is stopped, the backup is created from its files.',
     )
-    .action((file: string | undefined, options: { readonly yes?: boolean }, command: Command) =>
-      perform(command, async (settings) => {
-        const { backUp } = await import('../commands/backup.js');
-        return backUp(settings, file, options.yes === true);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/backup.js')).backUp));
   withSourceOptions(
     leaf(program, 'restore [backup]', 'Replace the data of the cluster with a backup', '0'),
   )
     .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
-    .action((source: string | undefined, options: RestoreFlags, command: Command) =>
-      perform(command, async (settings) => {
-        const { restore } = await import('../commands/backup.js');
-        return restore(settings, source, options);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/backup.js')).restore));
 }
 
-export function defineDatabase(program: Command, { perform }: Definitions): void {
+export function defineDatabase(program: Command, { lazy }: Definitions): void {
   const database = groupOf(program.command('database').description('Maintain the database'));
   leaf(database, 'compact', 'Release the memory and disk space of deleted data on all members', '0')
     .addHelpText('after', '\nWrites wait while the remaining data is copied. Reads continue.')
-    .action((_options: unknown, command: Command) =>
-      perform(command, async (settings) => {
-        const { compact } = await import('../commands/compact.js');
-        return compact(settings);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/compact.js')).compact));
 }
 
-export function defineBackups(program: Command, { perform }: Definitions): void {
+export function defineBackups(program: Command, { lazy }: Definitions): void {
   const backups = groupOf(program.command('backups').description('List and verify stored backups'));
   withS3Options(
     leaf(backups, 'list [location]', 'List the scheduled backups in a directory or in S3', '0'),
@@ -66,27 +45,13 @@ export function defineBackups(program: Command, { perform }: Definitions): void 
       'after',
       '\nThe location is a directory or s3://BUCKET/PREFIX. Default: the destinations of the daemon.',
     )
-    .action((location: string | undefined, options: ListFlags, command: Command) =>
-      perform(
-        command,
-        async (settings) => {
-          const { list } = await import('../commands/stored-backups.js');
-          return list(settings, location, options);
-        },
-        { needs: 'nothing' },
-      ),
+    .action(
+      lazy(async () => (await import('../commands/stored-backups.js')).list, { needs: 'nothing' }),
     );
   withSourceOptions(
     leaf(backups, 'verify [backup]', 'Check that a backup is intact and can be decrypted', '0'),
-  ).action((source: string | undefined, options: SourceFlags, command: Command) =>
-    perform(
-      command,
-      async (settings) => {
-        const { verify } = await import('../commands/stored-backups.js');
-        return verify(settings, source, options);
-      },
-      { needs: 'nothing' },
-    ),
+  ).action(
+    lazy(async () => (await import('../commands/stored-backups.js')).verify, { needs: 'nothing' }),
   );
 }
 
@@ -112,7 +77,7 @@ function withS3Options(command: Command): Command {
     .option('--credentials-file <file>', 'AWS credentials file, instead of AWS_ACCESS_KEY_ID');
 }
 
-export function defineImport(program: Command, { perform }: Definitions): void {
+export function defineImport(program: Command, { lazy }: Definitions): void {
   leaf(program, 'import <file>', 'Copy a SQLite database into the cluster', '0')
     .option('--replace', 'delete the existing rows of the imported tables')
     .option(
@@ -124,15 +89,5 @@ export function defineImport(program: Command, { perform }: Definitions): void {
       'after',
       '\nImports all rows or none. Columns are matched by name, and missing tables are created.',
     )
-    .action(
-      (
-        file: string,
-        options: { readonly replace?: boolean; readonly exclude?: string[] },
-        command: Command,
-      ) =>
-        perform(command, async (settings) => {
-          const { importDatabase } = await import('../commands/import.js');
-          return importDatabase(settings, file, options);
-        }),
-    );
+    .action(lazy(async () => (await import('../commands/import.js')).importDatabase));
 }

@@ -1,6 +1,6 @@
 /** Types and helpers that the command definitions share. */
 import type { RewriteProgramName } from '../program-name.js';
-import type { Perform } from '../perform.js';
+import type { Lazy, Perform } from '../perform.js';
 import type { Settings } from '../settings.js';
 import type { Environment, Needs } from '../target.js';
 
@@ -9,6 +9,7 @@ export interface Definitions {
   /** The program name. */
   readonly name: string;
   readonly perform: Perform;
+  readonly lazy: Lazy;
   readonly environment: Environment;
   readonly withProgramName: RewriteProgramName;
 }

@@ -19,7 +19,7 @@ export function defineSecret(program: Command, terminal: Terminal): void {
     });
 }
 
-export function defineFormation(program: Command, { perform }: Definitions): void {
+export function defineFormation(program: Command, { lazy }: Definitions): void {
   const formation = groupOf(
     program.command('formation').description('Manage machines that join with the secret'),
   );
@@ -28,18 +28,8 @@ export function defineFormation(program: Command, { perform }: Definitions): voi
     'admit <name>',
     'Let a removed member join again; run it on a member',
     '30s',
-  ).action((name: string, _options: unknown, command: Command) =>
-    perform(command, async (settings) => {
-      const { admit } = await import('../commands/formation.js');
-      return admit(settings, name);
-    }),
-  );
+  ).action(lazy(async () => (await import('../commands/formation.js')).admit));
   leaf(formation, 'reset', 'Let this machine form or join a different cluster', '30s')
     .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
-    .action((options: { readonly yes?: boolean }, command: Command) =>
-      perform(command, async (settings) => {
-        const { reset } = await import('../commands/formation.js');
-        return reset(settings, options.yes === true);
-      }),
-    );
+    .action(lazy(async () => (await import('../commands/formation.js')).reset));
 }

@@ -5,6 +5,10 @@ import { compactTable, csv, gridTable } from './table.js';
 const FORMATS = ['table', 'json', 'yaml', 'csv', 'compact'] as const;
 export type Format = (typeof FORMATS)[number];
 
+export interface FormatFlag {
+  readonly format: string;
+}
+
 export interface Listing {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
