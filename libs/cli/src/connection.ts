@@ -25,14 +25,14 @@ export interface RequestOptions {
   readonly onAge?: (seconds: number) => void;
 }
 
-export type FollowOptions = FollowEventsOptions;
+type RequestArguments = Parameters<Connection['request']>;
 
 /** Sends requests to one daemon. */
 export interface Connection {
   /** Returns the unvalidated `metadata` of the response. */
   request(method: Method, path: string, options?: RequestOptions): Promise<unknown>;
   /** Streams cluster events. The request timeout does not apply to the open stream. */
-  events(options: FollowOptions): AsyncGenerator<StreamedEvent, void, void>;
+  events(options: FollowEventsOptions): AsyncGenerator<StreamedEvent, void, void>;
 }
 
 /** Returns the client for the management server of `--url`, or for the state directory. */
@@ -115,13 +115,18 @@ export async function withDaemon<T>(
   );
 }
 
-/** Like {@link withDaemon}, for endpoints that Go members and earlier releases do not have. */
-export async function withCurrentDaemon<T>(
+/** Sends one request. See {@link withDaemon}. */
+export function request(settings: Settings, ...args: RequestArguments): Promise<unknown> {
+  return withDaemon(settings, (daemon) => daemon.request(...args));
+}
+
+/** Like {@link request}, for endpoints that Go members and earlier releases do not have. */
+export async function requestCurrent(
   settings: Settings,
-  work: (connection: Connection) => Promise<T>,
-): Promise<T> {
+  ...args: RequestArguments
+): Promise<unknown> {
   const { isClientError } = await import('@microcluster/nest/client');
-  return withDaemon(settings, work).catch((error: unknown) => {
+  return request(settings, ...args).catch((error: unknown) => {
     const isUnknownPath =
       isClientError(error) && error.status === 404 && error.message === 'not found';
     // Report the original error with `--url`, where a wrong port or path is the likelier cause.

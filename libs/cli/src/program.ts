@@ -207,7 +207,7 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
   if (added.help !== undefined) command.addHelpText('after', `\n${added.help}`);
   command.action(() =>
     perform(command, async (settings) => {
-      const { withDaemon } = await import('./connection.js');
+      const { request } = await import('./connection.js');
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,
@@ -220,7 +220,7 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
         },
         args: command.args,
         options,
-        request: (...args) => withDaemon(settings, (daemon) => daemon.request(...args)),
+        request: (...args) => request(settings, ...args),
       });
     }),
   );

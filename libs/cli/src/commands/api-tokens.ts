@@ -5,8 +5,8 @@ import {
   createdApiTokenSchema,
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
-import { assertFormat, render, type FormatFlag } from '../output/render.js';
+import { parseResponse, requestCurrent } from '../connection.js';
+import { assertFormat, printListing, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { parseScopes, recordPath, timeCell } from './access.js';
 import { parseLifetime } from './tokens.js';
@@ -30,9 +30,7 @@ export async function createApiToken(
     scopes: parseScopes(scopes),
     ...(expireAfter !== undefined && { expires_in_seconds: lifetimeSeconds(expireAfter) }),
   };
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('POST', API_TOKENS_PATH, { body }),
-  );
+  const response = await requestCurrent(settings, 'POST', API_TOKENS_PATH, { body });
   const { token, expires_at, warning } = parseResponse(
     createdApiTokenSchema,
     'the new API token',
@@ -51,29 +49,23 @@ function lifetimeSeconds(text: string): number {
 
 export async function listApiTokens(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('GET', API_TOKENS_PATH),
-  );
+  const response = await requestCurrent(settings, 'GET', API_TOKENS_PATH);
   const tokens = parseResponse(apiTokenSchema.array(), 'the list of API tokens', response);
-  settings.terminal.out(
-    await render(format, {
-      header: ['NAME', 'SCOPES', 'CREATED AT', 'CREATED BY', 'EXPIRES AT', 'LAST USED AT'],
-      rows: tokens.map((token) => [
-        token.name,
-        token.scopes.join(','),
-        timeCell(token.created_at),
-        token.created_by,
-        timeCell(token.expires_at, 'never'),
-        timeCell(token.last_used_at, 'never'),
-      ]),
-      objects: response,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['NAME', 'SCOPES', 'CREATED AT', 'CREATED BY', 'EXPIRES AT', 'LAST USED AT'],
+    rows: tokens.map((token) => [
+      token.name,
+      token.scopes.join(','),
+      timeCell(token.created_at),
+      token.created_by,
+      timeCell(token.expires_at, 'never'),
+      timeCell(token.last_used_at, 'never'),
+    ]),
+    objects: response,
+  });
 }
 
 /** Prints nothing on success. */
 export async function revokeApiToken(settings: Settings, name: string): Promise<void> {
-  await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('DELETE', recordPath(API_TOKENS_PATH, name)),
-  );
+  await requestCurrent(settings, 'DELETE', recordPath(API_TOKENS_PATH, name));
 }

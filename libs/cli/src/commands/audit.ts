@@ -7,8 +7,8 @@ import {
 } from '@microcluster/nest/internal/protocol';
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
-import { assertFormat, render } from '../output/render.js';
+import { parseResponse, requestCurrent } from '../connection.js';
+import { assertFormat, printListing } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
 import { timeCell } from './access.js';
@@ -37,23 +37,21 @@ export async function showAuditLog(
   if (!/^[1-9]\d*$/.test(limit))
     throw new Error(`Invalid limit ${quoted(limit)}: pass a positive whole number`);
   const { entries, complete } = await readEntries(settings, Number(limit), actor);
-  settings.terminal.out(
-    await render(format, {
-      header: ['TIME', 'MEMBER', 'ACTOR', 'KIND', 'ACTION', 'TARGET', 'OUTCOME', 'DETAIL'],
-      rows: entries.map(({ detail, ...entry }) => [
-        timeCell(entry.time),
-        entry.member,
-        entry.actor,
-        entry.kind,
-        entry.action,
-        entry.target ?? '',
-        entry.outcome,
-        format === 'table' ? wrap(detail ?? '', DETAIL_WIDTH) : (detail ?? ''),
-      ]),
-      objects: entries,
-      isSorted: true,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['TIME', 'MEMBER', 'ACTOR', 'KIND', 'ACTION', 'TARGET', 'OUTCOME', 'DETAIL'],
+    rows: entries.map(({ detail, ...entry }) => [
+      timeCell(entry.time),
+      entry.member,
+      entry.actor,
+      entry.kind,
+      entry.action,
+      entry.target ?? '',
+      entry.outcome,
+      format === 'table' ? wrap(detail ?? '', DETAIL_WIDTH) : (detail ?? ''),
+    ]),
+    objects: entries,
+    isSorted: true,
+  });
   if (!complete)
     settings.terminal.err(
       "Warning: the database is unavailable, so only this member's recent entries are shown\n",
@@ -75,9 +73,7 @@ async function readEntries(
       ...(actor !== undefined && { actor }),
       ...(before !== null && { before }),
     };
-    const response = await withCurrentDaemon(settings, (daemon) =>
-      daemon.request('GET', AUDIT_PATH, { query }),
-    );
+    const response = await requestCurrent(settings, 'GET', AUDIT_PATH, { query });
     const page = parseResponse(pageSchema, 'the audit log', response);
     entries.push(...page.entries);
     complete &&= page.complete;

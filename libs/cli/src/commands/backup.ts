@@ -4,7 +4,7 @@ import type { RestorePreview } from '@microcluster/nest/client';
 import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { escapeControls, visible } from '@microcluster/nest/operator-input';
 import { confirm, type YesFlag } from '../confirm.js';
-import { appOf, parseResponse, withDaemon } from '../connection.js';
+import { appOf, parseResponse, request } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 import { describeBackup, selectBackup, type SourceFlags } from './stored-backups.js';
@@ -80,7 +80,7 @@ function describePreview({ droppedTables }: RestorePreview): string {
 
 /** Names the cluster in the prompt, in case the user is in the wrong terminal window. */
 async function confirmRestore(settings: Settings): Promise<void> {
-  const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
+  const response = await request(settings, 'GET', '/core/1.0');
   const { name, address } = parseResponse(selfSchema, 'GET /core/1.0', response);
   const question = `Replace all data of the cluster of ${name} at ${address} with this backup?`;
   await confirm(settings, question, false);

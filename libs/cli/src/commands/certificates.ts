@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { rotationReplySchema } from '@microcluster/nest/internal/protocol';
 import { decodeKeyFile } from '@microcluster/nest/operator-input';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, request } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -22,12 +22,10 @@ export async function setCertificate(
   name: string,
   files?: KeyPairFiles,
 ): Promise<void> {
-  const request =
+  const options =
     files === undefined ? { query: { generate: '1' } } : { body: await wireOf(files) };
   const response = await withProgress(settings, 'Rotating the certificate on all members', () =>
-    withDaemon(settings, (daemon) =>
-      daemon.request('PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, request),
-    ),
+    request(settings, 'PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, options),
   );
   const { members = {} } = parseResponse(rotationReplySchema, 'the new certificate', response);
   for (const [member, reason] of Object.entries(members)) {
@@ -50,9 +48,7 @@ export async function setCertificate(
 export async function renewCertificate(settings: Settings, files?: KeyPairFiles): Promise<void> {
   const body = files === undefined ? undefined : await wireOf(files);
   await withProgress(settings, 'Rotating the certificate of this member', () =>
-    withDaemon(settings, (daemon) =>
-      daemon.request('POST', '/core/control/certificate', body === undefined ? {} : { body }),
-    ),
+    request(settings, 'POST', '/core/control/certificate', body === undefined ? {} : { body }),
   );
   settings.terminal.out('Replaced the certificate of this member.\n');
 }

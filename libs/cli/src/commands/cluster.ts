@@ -4,7 +4,7 @@ import { clusterMemberSchema, rawFields } from '@microcluster/nest/internal/prot
 import type { z } from 'zod';
 import { localAppOf, parseResponse, withDaemon, type Connection } from '../connection.js';
 import { describeError } from '../errors.js';
-import { assertFormat, render, type Format } from '../output/render.js';
+import { assertFormat, printListing, type Format } from '../output/render.js';
 import { roleLabel } from '../output/role-label.js';
 import type { Settings } from '../settings.js';
 
@@ -34,21 +34,18 @@ export async function printMembers(
   daemon: Connection,
   format: Format,
 ): Promise<void> {
-  const { terminal } = settings;
   const response = await daemon.request('GET', '/core/1.0/cluster', {
     onAge: (seconds) =>
-      terminal.err(
+      settings.terminal.err(
         `Warning: this member cannot reach a leader, and may itself be cut off; the names and roles are ${seconds} s old\n`,
       ),
   });
   const members = parseResponse(member.array().nullable(), 'the list of members', response) ?? [];
-  terminal.out(
-    await render(format, {
-      header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],
-      rows: members.map((m) => [m.name, m.address, roleLabel(m), fingerprint(m), m.status]),
-      objects: format === 'yaml' ? members.map(nestIdentity) : response,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],
+    rows: members.map((m) => [m.name, m.address, roleLabel(m), fingerprint(m), m.status]),
+    objects: format === 'yaml' ? members.map(nestIdentity) : response,
+  });
 }
 
 /** Prints the members as this machine's files list them, and the log position of this member. Needs no daemon. */
@@ -61,18 +58,16 @@ export async function listLocalMembers(settings: Settings, format: string): Prom
     settings.terminal.err(`Warning: the log position is unknown. ${describeError(error)}\n`);
     return undefined;
   });
-  settings.terminal.out(
-    await render(format, {
-      header: ['ID', 'NAME', 'ADDRESS', 'ROLE', 'LOG TERM', 'LOG INDEX'],
-      rows: members.map((m) => {
-        const position = m.id === own?.id ? [String(own.term), String(own.index)] : ['', ''];
-        return [String(m.id), m.name, m.address, m.role, ...position];
-      }),
-      objects: members.map((m) =>
-        m.id === own?.id ? { ...m, log_term: own.term, log_index: own.index } : m,
-      ),
+  await printListing(settings, format, {
+    header: ['ID', 'NAME', 'ADDRESS', 'ROLE', 'LOG TERM', 'LOG INDEX'],
+    rows: members.map((m) => {
+      const position = m.id === own?.id ? [String(own.term), String(own.index)] : ['', ''];
+      return [String(m.id), m.name, m.address, m.role, ...position];
     }),
-  );
+    objects: members.map((m) =>
+      m.id === own?.id ? { ...m, log_term: own.term, log_index: own.index } : m,
+    ),
+  });
 }
 
 function fingerprint(m: Member): string {

@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 import { LOGIN_LINKS_PATH, loginLinkSchema } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
+import { parseResponse, requestCurrent } from '../connection.js';
 import type { Settings } from '../settings.js';
 import type { Environment } from '../target.js';
 import { parseScopes, timeCell } from './access.js';
@@ -21,9 +21,9 @@ export async function printLoginLink(
 ): Promise<void> {
   const name = options.name ?? loginName(environment);
   const scopes = parseScopes(options.scopes);
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('POST', LOGIN_LINKS_PATH, { body: { name, scopes } }),
-  );
+  const response = await requestCurrent(settings, 'POST', LOGIN_LINKS_PATH, {
+    body: { name, scopes },
+  });
   const { url, expires_at, fingerprint } = parseResponse(
     loginLinkSchema,
     'the login link',

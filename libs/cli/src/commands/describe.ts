@@ -1,7 +1,7 @@
 /** `microctl describe`: shows a member's identity and configuration. */
 import { daemonConfigSchema, rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { parseResponse, withDaemon, type Connection } from '../connection.js';
-import { render } from '../output/render.js';
+import { printListing } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 /** The fields are in output order. */
@@ -19,7 +19,7 @@ export async function describeMember(settings: Settings, format: string): Promis
     if (!info.ready) return info;
     return { ...info, ...(await configurationOf(daemon)) };
   });
-  settings.terminal.out(await render(format, { header: [], rows: [], objects: description }));
+  await printListing(settings, format, { header: [], rows: [], objects: description });
 }
 
 async function configurationOf(daemon: Connection): Promise<object> {

@@ -6,7 +6,7 @@ import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
 import { detailLines } from '../output/detail-lines.js';
-import { assertFormat, render, type Format } from '../output/render.js';
+import { assertFormat, printListing, type Format } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -100,29 +100,27 @@ function printContext(
 }
 
 async function print(
-  { terminal }: Settings,
+  settings: Settings,
   format: Format,
   { findings, members }: Diagnosis<unknown>,
 ): Promise<void> {
   if (findings.length === 0 && (format === 'table' || format === 'compact')) {
-    terminal.out(`Nothing is wrong with ${pluralize(members, 'member')}.\n`);
+    settings.terminal.out(`Nothing is wrong with ${pluralize(members, 'member')}.\n`);
     return;
   }
   const isTable = format === 'table';
-  terminal.out(
-    await render(format, {
-      header: ['SEVERITY', 'CHECK', 'MEMBER', 'FINDING', 'REPAIR'],
-      rows: findings.map((finding) => [
-        finding.severity,
-        finding.check,
-        finding.member,
-        isTable ? wrap(finding.problem, FINDING_WIDTH) : finding.problem,
-        finding.repair,
-      ]),
-      objects: findings.map(withoutFix),
-      isSorted: true,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['SEVERITY', 'CHECK', 'MEMBER', 'FINDING', 'REPAIR'],
+    rows: findings.map((finding) => [
+      finding.severity,
+      finding.check,
+      finding.member,
+      isTable ? wrap(finding.problem, FINDING_WIDTH) : finding.problem,
+      finding.repair,
+    ]),
+    objects: findings.map(withoutFix),
+    isSorted: true,
+  });
 }
 
 /** The printed form of a finding. `fixable` says whether `--fix` repairs it. */

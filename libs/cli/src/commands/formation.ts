@@ -1,13 +1,11 @@
 /** `microctl formation`: the two decisions that formation leaves to an operator. */
 import { confirm, type YesFlag } from '../confirm.js';
-import { withDaemon } from '../connection.js';
+import { request } from '../connection.js';
 import type { Settings } from '../settings.js';
 
 /** Lets the removed member `name` join with the secret again. Prints nothing on success. */
 export async function admit(settings: Settings, name: string): Promise<void> {
-  await withDaemon(settings, (daemon) =>
-    daemon.request('PUT', `/core/control/formation/admissions/${encodeURIComponent(name)}`),
-  );
+  await request(settings, 'PUT', `/core/control/formation/admissions/${encodeURIComponent(name)}`);
 }
 
 /** Makes the machine forget its promise and its former cluster. Prints nothing on success. */
@@ -25,5 +23,5 @@ export async function reset(
     'If the previous cluster still exists, the founders may then form a second one. Reset this machine?',
     isConfirmed,
   );
-  await withDaemon(settings, (daemon) => daemon.request('DELETE', '/core/control/formation'));
+  await request(settings, 'DELETE', '/core/control/formation');
 }

@@ -1,6 +1,6 @@
 /** `microctl init`: bootstraps or joins a cluster. */
 import { assertAddress } from '../address.js';
-import { appOf, withDaemon } from '../connection.js';
+import { appOf, request } from '../connection.js';
 import { describeError } from '../errors.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -30,12 +30,9 @@ export async function init(
   const body = { bootstrap, config, join_token: token, address, name };
   const label = bootstrap ? 'Bootstrapping the cluster' : 'Joining the cluster';
   const watch = async () => databaseStatus(settings);
-  await withProgress(
-    settings,
-    label,
-    () => withDaemon(settings, (daemon) => daemon.request('POST', '/core/control', { body })),
-    { watch },
-  );
+  await withProgress(settings, label, () => request(settings, 'POST', '/core/control', { body }), {
+    watch,
+  });
 }
 
 /** The daemon's reason why it cannot list members yet, or an empty string once it can. */

@@ -8,8 +8,8 @@ import {
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
-import { parseResponse, withDaemon } from '../connection.js';
-import { assertFormat, render } from '../output/render.js';
+import { parseResponse, request } from '../connection.js';
+import { assertFormat, printListing } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 export interface LibraryCall {
@@ -24,7 +24,7 @@ export interface LibraryCall {
 /** A Go daemon or an earlier release has no such commands. */
 export async function listLibraryCommands(settings: Settings): Promise<CommandGroup[]> {
   try {
-    const groups = await withDaemon(settings, (daemon) => daemon.request('GET', COMMANDS_PATH));
+    const groups = await request(settings, 'GET', COMMANDS_PATH);
     return parseResponse(commandGroupsSchema, 'the list of commands', groups);
   } catch (error) {
     if (isClientError(error) && error.status === 404) return [];
@@ -39,9 +39,9 @@ export async function runLibraryCommand(
 ): Promise<void> {
   assertFormat(format);
   if (question !== undefined) await confirm(settings, question, yes);
-  const response = await withDaemon(settings, (daemon) =>
-    daemon.request('POST', `${COMMANDS_PATH}/${group}/${name}`, { body: { args, options } }),
-  );
+  const response = await request(settings, 'POST', `${COMMANDS_PATH}/${group}/${name}`, {
+    body: { args, options },
+  });
   const { message, rows } = parseResponse(commandResultSchema, `${group} ${name}`, response);
   if (message !== undefined) settings.terminal.out(`${visible(message)}\n`);
   if (rows === undefined) return;
@@ -53,7 +53,7 @@ export async function runLibraryCommand(
     objects: rows,
     isSorted: true,
   };
-  settings.terminal.out(await render(format, listing));
+  await printListing(settings, format, listing);
 }
 
 function cellOf(value: unknown): string {

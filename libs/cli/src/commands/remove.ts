@@ -5,7 +5,7 @@ import { shellWord } from '@microcluster/nest/operator-input';
 import { assertAddress } from '../address.js';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
-import { appOf, parseResponse, withDaemon } from '../connection.js';
+import { appOf, parseResponse, request } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -49,9 +49,7 @@ export async function removeMember(
   };
   const isOwn = await isMember(settings, name);
   const response = await withProgress(settings, `Removing ${name}`, () =>
-    withDaemon(settings, (daemon) =>
-      daemon.request('DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
-    ),
+    request(settings, 'DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
   );
   const { skipped = [] } = parseResponse(removalReplySchema, 'the removal', response);
   for (const { step, reason } of skipped) {

@@ -4,8 +4,8 @@ import {
   sessionSchema,
   SESSIONS_PATH,
 } from '@microcluster/nest/internal/protocol';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
-import { assertFormat, render, type FormatFlag } from '../output/render.js';
+import { parseResponse, requestCurrent } from '../connection.js';
+import { assertFormat, printListing, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { recordPath, timeCell } from './access.js';
 
@@ -17,30 +17,24 @@ const NOT_REPLICATED =
 
 export async function listSessions(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('GET', SESSIONS_PATH),
-  );
+  const response = await requestCurrent(settings, 'GET', SESSIONS_PATH);
   const sessions = parseResponse(sessionsSchema, 'the list of sessions', response);
-  settings.terminal.out(
-    await render(format, {
-      header: ['NAME', 'ID', 'SCOPES', 'MEMBER', 'EXPIRES AT'],
-      rows: sessions.map(({ id, name, granted, member, expires_at }) => [
-        name,
-        id ?? '',
-        granted.join(','),
-        member,
-        timeCell(expires_at),
-      ]),
-      objects: response,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['NAME', 'ID', 'SCOPES', 'MEMBER', 'EXPIRES AT'],
+    rows: sessions.map(({ id, name, granted, member, expires_at }) => [
+      name,
+      id ?? '',
+      granted.join(','),
+      member,
+      timeCell(expires_at),
+    ]),
+    objects: response,
+  });
 }
 
 /** Prints nothing on success. */
 export async function revokeSession(settings: Settings, id: string): Promise<void> {
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('DELETE', recordPath(SESSIONS_PATH, id)),
-  );
+  const response = await requestCurrent(settings, 'DELETE', recordPath(SESSIONS_PATH, id));
   const { replicated } = parseResponse(sessionRevocationSchema, 'the revocation', response);
   if (!replicated) settings.terminal.err(NOT_REPLICATED);
 }

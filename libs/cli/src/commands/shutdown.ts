@@ -1,11 +1,11 @@
 /** `microctl shutdown`: stops the daemon. */
-import { withDaemon } from '../connection.js';
+import { request } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
 /** Shuts the daemon down. Prints nothing on success. */
 export async function shutdown(settings: Settings): Promise<void> {
   await withProgress(settings, 'Stopping the daemon', () =>
-    withDaemon(settings, (daemon) => daemon.request('POST', '/core/control/shutdown')),
+    request(settings, 'POST', '/core/control/shutdown'),
   );
 }

@@ -1,6 +1,6 @@
 /** `microctl status`: shows the members, the leader, the virtual address, and the state of an upgrade. */
 import type { Overview } from '@microcluster/nest/client';
-import { withCurrentDaemon } from '../connection.js';
+import { requestCurrent } from '../connection.js';
 import { detailLines, type Detail } from '../output/detail-lines.js';
 import { assertFormat, render, type FormatFlag } from '../output/render.js';
 import { roleLabel } from '../output/role-label.js';
@@ -11,7 +11,7 @@ const PATH = '/core/1.0/overview';
 export async function showStatus(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const { terminal } = settings;
-  const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
+  const response = await requestCurrent(settings, 'GET', PATH);
   const overview = response as Overview;
   const { initialized, members, problems, releases } = overview;
   const listing = await render(format, {

@@ -11,7 +11,7 @@ import {
 import { visible } from '@microcluster/nest/operator-input';
 import { appOf } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
-import { assertFormat, render } from '../output/render.js';
+import { assertFormat, printListing } from '../output/render.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -48,23 +48,21 @@ export async function list(
   const backups = (await Promise.all(listings)).flat();
   const own = daemon?.status.find(({ destination }) => destination === 's3')?.location;
   const isOwn = (owner: string): boolean => own?.endsWith(`/${owner}`) === true;
-  settings.terminal.out(
-    await render(format, {
-      header: ['TIME', 'OWNER', 'BYTES', 'LOCATION'],
-      rows: backups.map(({ time, owner, size, location }) => [
-        isoSeconds(time),
-        isOwn(owner) && format !== 'csv' ? `${owner} (this cluster)` : owner,
-        String(size),
-        location,
-      ]),
-      objects: backups.map(({ time, isEncrypted, ...backup }) => ({
-        time: isoSeconds(time),
-        ...backup,
-        encrypted: isEncrypted,
-      })),
-      isSorted: true,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['TIME', 'OWNER', 'BYTES', 'LOCATION'],
+    rows: backups.map(({ time, owner, size, location }) => [
+      isoSeconds(time),
+      isOwn(owner) && format !== 'csv' ? `${owner} (this cluster)` : owner,
+      String(size),
+      location,
+    ]),
+    objects: backups.map(({ time, isEncrypted, ...backup }) => ({
+      time: isoSeconds(time),
+      ...backup,
+      encrypted: isEncrypted,
+    })),
+    isSorted: true,
+  });
 }
 
 export async function verify(

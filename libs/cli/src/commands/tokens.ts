@@ -2,10 +2,10 @@
 import { rawFields, tokenRecordSchema } from '@microcluster/nest/internal/protocol';
 import { parseDuration, quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, request } from '../connection.js';
 import { describeError } from '../errors.js';
 import { goTime } from '../output/go-time.js';
-import { assertFormat, render, type FormatFlag } from '../output/render.js';
+import { assertFormat, printListing, type FormatFlag } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
 const tokenRecord = rawFields(tokenRecordSchema, ['name', 'token', 'expires_at']);
@@ -27,34 +27,26 @@ export async function addToken(
     expire_after: lifetime(expireAfter),
     ...(anyName === true && { any_name: true }),
   };
-  const response = await withDaemon(settings, (daemon) =>
-    daemon.request('POST', '/core/control/tokens', { body }),
-  );
+  const response = await request(settings, 'POST', '/core/control/tokens', { body });
   settings.terminal.out(`${parseResponse(z.string(), 'the request for a token', response)}\n`);
 }
 
 /** Prints the tokens that are still valid. */
 export async function listTokens(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
-  const response = await withDaemon(settings, (daemon) =>
-    daemon.request('GET', '/core/control/tokens'),
-  );
+  const response = await request(settings, 'GET', '/core/control/tokens');
   const tokens =
     parseResponse(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
-  settings.terminal.out(
-    await render(format, {
-      header: ['NAME', 'TOKENS', 'EXPIRES AT'],
-      rows: tokens.map((t) => [t.name, t.token, goTime(t.expires_at)]),
-      objects: response,
-    }),
-  );
+  await printListing(settings, format, {
+    header: ['NAME', 'TOKENS', 'EXPIRES AT'],
+    rows: tokens.map((t) => [t.name, t.token, goTime(t.expires_at)]),
+    objects: response,
+  });
 }
 
 /** Revokes a token. Prints nothing on success. */
 export async function revokeToken(settings: Settings, name: string): Promise<void> {
-  await withDaemon(settings, (daemon) =>
-    daemon.request('DELETE', `/core/1.0/tokens/${encodeURIComponent(name)}`),
-  );
+  await request(settings, 'DELETE', `/core/1.0/tokens/${encodeURIComponent(name)}`);
 }
 
 /** Returns nanoseconds, as a `number` if that is exact. */

@@ -1,7 +1,7 @@
 /** `microctl cluster transfer-leadership`: makes another voter the leader. */
 import { leaderReplySchema } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { parseResponse, withCurrentDaemon } from '../connection.js';
+import { parseResponse, requestCurrent } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -12,7 +12,7 @@ export async function transferLeadership(
 ): Promise<void> {
   const body = member === undefined ? {} : { member };
   const response = await withProgress(settings, 'Transferring leadership', () =>
-    withCurrentDaemon(settings, (daemon) => daemon.request('POST', '/core/1.0/leader', { body })),
+    requestCurrent(settings, 'POST', '/core/1.0/leader', { body }),
   );
   const { leader } = parseResponse(leaderReplySchema, 'the transfer', response);
   settings.terminal.out(`${visible(leader)} is now the leader\n`);

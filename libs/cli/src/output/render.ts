@@ -1,5 +1,6 @@
 /** Prints a list in the format that the operator chose. */
 import { escapeControls } from '@microcluster/nest/operator-input';
+import type { Settings } from '../settings.js';
 import { compactTable, csv, gridTable } from './table.js';
 
 const FORMATS = ['table', 'json', 'yaml', 'csv', 'compact'] as const;
@@ -21,6 +22,14 @@ export interface Listing {
 /** @throws Error `Invalid format "x"` for anything but the five formats */
 export function assertFormat(format: string): asserts format is Format {
   if (!FORMATS.some((known) => known === format)) throw new Error(`Invalid format "${format}"`);
+}
+
+export async function printListing(
+  { terminal }: Settings,
+  format: Format,
+  listing: Listing,
+): Promise<void> {
+  terminal.out(await render(format, listing));
 }
 
 /** The text of a listing, ending in a newline unless it is empty. */
