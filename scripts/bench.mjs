@@ -21,7 +21,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasProgram } from '../libs/engine/support/run.mjs';
 import { build } from './build.mjs';
-import { optionsOf } from './options.mjs';
+import { exitWithError, optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 import { diskFloor } from './bench/floor.mjs';
@@ -70,16 +70,14 @@ if (
   !(warmUpMs >= 0) ||
   ![rounds, connections, ...workerCounts].every(isCount)
 ) {
-  console.error(
-    'Error: --duration and --warm-up take seconds, --rounds and --connections take integers, and --workers ' +
+  exitWithError(
+    '--duration and --warm-up take seconds, --rounds and --connections take integers, and --workers ' +
       'takes a list such as 1,8,64',
   );
-  process.exit(1);
 }
 const sizes = flags.members.split(',').map(Number);
 if (!sizes.every((size) => isCount(size) && size >= 3 && size <= 50)) {
-  console.error('Error: --members takes a list of sizes from 3 to 50, such as 3,7,20');
-  process.exit(1);
+  exitWithError('--members takes a list of sizes from 3 to 50, such as 3,7,20');
 }
 const rows = namesOf('rows', ROW_NAMES);
 const networks = namesOf('networks', NETWORK_NAMES);
@@ -138,8 +136,7 @@ await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 function namesOf(option, known) {
   const names = flags[option].split(',');
   if (names.every((name) => known.includes(name))) return names;
-  console.error(`Error: --${option} takes one or more of ${known.join(',')}`);
-  return process.exit(1);
+  return exitWithError(`--${option} takes one or more of ${known.join(',')}`);
 }
 
 /** Describes the library that the members load. Some cases run without one. */

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { buildConsoleUi } from './console-ui.mjs';
 import { withLock } from '../libs/engine/support/lock.mjs';
 import { run, tail } from '../libs/engine/support/run.mjs';
+import { runScript } from './options.mjs';
 import { root, setUp } from './setup.mjs';
 
 const DATABASE_PROCESS = { 'database-process': 'libs/dqlite/dist/process/main.js' };
@@ -140,11 +141,5 @@ const withoutOldTypeorm = {
   },
 };
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  try {
-    await build({ tests: true });
-  } catch (error) {
-    console.error(`Error: ${error.message}`);
-    process.exitCode = 1;
-  }
-}
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  await runScript(() => build({ tests: true }));

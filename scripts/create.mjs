@@ -1,12 +1,10 @@
 /** Generates a project with this clone's packages: `npm run create -- DIR`. Runs the setup and the build first. */
 import { setUpAndBuild } from './build.mjs';
+import { exitWithError } from './options.mjs';
 
-try {
-  await setUpAndBuild({ embedded: false, interop: false });
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exit(1);
-}
+await setUpAndBuild({ embedded: false, interop: false }).catch((error) =>
+  exitWithError(error.message),
+);
 // npm runs scripts in the repository, not in the folder in which it was called.
 process.chdir(process.env['INIT_CWD'] ?? '.');
 await import('../libs/create/dist/main.js');

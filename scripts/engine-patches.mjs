@@ -7,11 +7,11 @@
 import { cp, mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { cachedEngine } from '../libs/engine/cache.mjs';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
 const { out } = optionsOf(import.meta.filename, { out: { type: 'string' } });
-try {
+await runScript(async () => {
   // npm runs scripts in the repository, not in the folder in which it was called.
   const target =
     out === undefined
@@ -23,7 +23,4 @@ try {
     throw new Error(`${target} is not empty. Specify another folder`);
   await cp(join(await cachedEngine(root), 'source', 'patches'), target, { recursive: true });
   console.log(`The patches are in ${target}. Apply them in order with: patch -p1 < FILE`);
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});

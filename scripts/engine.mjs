@@ -5,14 +5,11 @@
  * after a security update.
  */
 import { engineFolderOf, installEngine } from '../libs/engine/cache.mjs';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
-try {
+await runScript(async () => {
   optionsOf(import.meta.filename, {});
   await installEngine(root, { rebuild: true });
   console.log(`The engine is in ${engineFolderOf(root)}`);
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});

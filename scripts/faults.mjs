@@ -4,11 +4,12 @@
  * The harness is in `test/faults`. Vite loads its TypeScript sources directly.
  */
 import { build } from './build.mjs';
+import { runScript } from './options.mjs';
 import { root, setUp } from './setup.mjs';
 
 const log = (text) => console.log(text.replaceAll(/^/gm, '[setup] '));
 
-try {
+await runScript(async () => {
   const args = process.argv.slice(2);
   const needsNoNamespaces = args.some((arg) => /^(-h|--help)$|loopback$/.test(arg));
   // Only root can create network namespaces.
@@ -17,7 +18,4 @@ try {
   const { runnerImport } = await import('vite');
   const { module } = await runnerImport(`${root}/test/faults/main.ts`, { root, logLevel: 'error' });
   process.exitCode = await module.main(args);
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});

@@ -19,6 +19,7 @@ import {
   SERVICE_SETTINGS,
   useServices,
 } from './golden/services.mjs';
+import { exitWithError } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
 import { run } from '../libs/engine/support/run.mjs';
@@ -59,13 +60,8 @@ const QUERIES = {
   ],
 };
 
-try {
-  await main();
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  // Also ends the daemons that are still running.
-  process.exit(1);
-}
+// Exiting also ends the daemons that are still running.
+await main().catch((error) => exitWithError(error.message));
 
 async function main() {
   const { values } = parseArgs({

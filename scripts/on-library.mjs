@@ -4,16 +4,16 @@
  */
 import { DEBIAN_LIBRARIES, libraryEnvironment } from './setup/debian-libraries.mjs';
 import { run } from '../libs/engine/support/run.mjs';
+import { exitWithError, runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
 const [choice = '', command, ...args] = process.argv.slice(2);
 if (!Object.hasOwn(DEBIAN_LIBRARIES, choice) || command === undefined) {
   const choices = Object.keys(DEBIAN_LIBRARIES).join('|');
-  console.error(`Error: name a library and a command: on-library.mjs <${choices}> COMMAND...`);
-  process.exit(1);
+  exitWithError(`name a library and a command: on-library.mjs <${choices}> COMMAND...`);
 }
 
-try {
+await runScript(async () => {
   const variables = await libraryEnvironment(root, choice, console.error);
   console.error(`Library ${choice}: ${variables.MICROCLUSTER_LIBDQLITE}`);
   const env = { ...process.env, ...variables };
@@ -21,7 +21,4 @@ try {
   // The output of the command is not captured, so this is the reason why it did not start.
   if (output !== '') console.error(`Error: ${output}`);
   process.exitCode = code;
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});

@@ -6,17 +6,17 @@
  */
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { exitWithError, runScript } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
 import { run, runOrThrow } from '../libs/engine/support/run.mjs';
 
 const [command, ...args] = process.argv.slice(2);
 if (command === undefined) {
-  console.error('Error: specify a command, for example: on-newest.mjs npm test');
-  process.exit(1);
+  exitWithError('specify a command, for example: on-newest.mjs npm test');
 }
 
-try {
+await runScript(async () => {
   const copy = join(openScratch('newest').directory, 'clone');
   await copyClone(copy);
   await updateDependencies(copy);
@@ -24,10 +24,7 @@ try {
   // The output of the command is not captured, so this is the reason why it did not start.
   if (output !== '') console.error(`Error: ${output}`);
   process.exitCode = code;
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});
 
 /** Leaves out Vite's temporary files, which a concurrent test run deletes while they are copied. */
 async function copyClone(copy) {

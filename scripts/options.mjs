@@ -1,4 +1,4 @@
-/** Parses the options of a development script. */
+/** The command line of a development script: its options, its errors and its exit code. */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
@@ -18,7 +18,22 @@ export function optionsOf(script, options) {
     console.log(comment.replaceAll(/^ \* ?/gm, ''));
     process.exit(0);
   } catch (error) {
-    console.error(`Error: ${error.message}`);
-    process.exit(1);
+    exitWithError(error.message);
   }
+}
+
+/** Runs the work of a script. If it fails, prints the message without a stack, and sets the exit code. */
+export async function runScript(work) {
+  try {
+    await work();
+  } catch (error) {
+    console.error(`Error: ${error.message}`);
+    process.exitCode = 1;
+  }
+}
+
+/** Prints the message, and exits at once with 1. */
+export function exitWithError(message) {
+  console.error(`Error: ${message}`);
+  process.exit(1);
 }

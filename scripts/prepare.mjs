@@ -9,13 +9,14 @@ import { tmpdir } from 'node:os';
 import { build } from './build.mjs';
 import { gitEngineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
+import { runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
 // npm also runs `prepare` after an installation in the repository itself, where a build would undo `npm ci --omit=dev`.
 const { npm_lifecycle_event: event, npm_config_local_prefix: project } = process.env;
 if (event === 'prepare' && project === root) process.exit(0);
 
-try {
+await runScript(async () => {
   if (!packagesAreInstalled(root)) await installPackages(root);
   // pnpm's temporary folder is inside node_modules, which the installation has just recreated.
   await mkdir(tmpdir(), { recursive: true });
@@ -23,10 +24,7 @@ try {
   if (event === 'prepare' || process.env['npm_package_name'] === '@microcluster/dqlite') {
     await addEngine();
   }
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});
 
 /** Installs no system package. If the engine cannot be built, the application uses the distribution's library. */
 async function addEngine() {

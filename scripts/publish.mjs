@@ -10,7 +10,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import { ENGINES } from './release/published-files.mjs';
 import { callersPath, tarballsIn } from './release/tarballs.mjs';
 import { run, runOrThrow, tail } from '../libs/engine/support/run.mjs';
@@ -37,7 +37,7 @@ const { from, tag, registry, provenance } = optionsOf(import.meta.filename, {
   provenance: { type: 'boolean', default: false },
 });
 const target = registry === undefined ? [] : ['--registry', registry];
-try {
+await runScript(async () => {
   if (from === undefined || !/^v\d/.test(tag ?? '')) {
     throw new Error('Specify the release: node scripts/publish.mjs --from DIR --tag v1.2.3');
   }
@@ -48,10 +48,7 @@ try {
     const isNew = !(await isServed(name, version)) && upload(tarball, version);
     console.log(isNew ? `Published ${name} ${version}` : `${name} ${version} is already published`);
   }
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});
 
 /** Returns the names and tarballs in the order of publication. Fails before anything is published. */
 async function completeRelease(folder, version) {

@@ -8,7 +8,7 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { arePinned } from '../libs/engine/recipe.mjs';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import {
   parseRepository,
   publishedCode,
@@ -31,7 +31,7 @@ const flags = optionsOf(import.meta.filename, {
   repository: { type: 'string', default: '' },
   out: { type: 'string', default: join(root, 'build', 'release') },
 });
-try {
+await runScript(async () => {
   const repository = parseRepository(flags.repository);
   const target = callersPath(flags.out);
   await makeOutputFolder(target);
@@ -48,10 +48,7 @@ try {
   await removeTarballs(target);
   await npmPack(folders, target);
   console.log(`The packages are in ${target}`);
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+});
 
 async function prepareForRegistry(unpacked, repository) {
   const manifest = JSON.parse(await readFile(join(unpacked, 'package.json'), 'utf8'));

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findChromium, launchChromium, NO_CHROMIUM } from './browser.mjs';
 import { build } from './build.mjs';
 import { createMembers } from './demo/members.mjs';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 
@@ -76,11 +76,6 @@ async function capture(link, file) {
   }
 }
 
-try {
-  await main();
-} catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exitCode = 1;
-}
+await runScript(main);
 // Exiting kills the members and removes their folder.
 process.exit();

@@ -18,7 +18,7 @@ import {
   isEngineInstalled,
 } from '../libs/engine/cache.mjs';
 import { missingTools } from '../libs/engine/dependencies.mjs';
-import { optionsOf } from './options.mjs';
+import { optionsOf, runScript } from './options.mjs';
 import { withLock } from '../libs/engine/support/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
@@ -177,7 +177,7 @@ async function installSqlite3(log) {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const { all } = optionsOf(import.meta.filename, { all: { type: 'boolean' } });
-  try {
+  await runScript(async () => {
     const engines = await setUp(
       all && { interop: true, faults: true, clocks: true, inspection: true },
     );
@@ -187,8 +187,5 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       `ready: dqlite ${engines.dqlite ? `available (${library})` : 'missing'}, ` +
         `embedded engine ${engines.sqlite ? 'available' : 'missing'}`,
     );
-  } catch (error) {
-    console.error(`Error: ${error.message}`);
-    process.exitCode = 1;
-  }
+  });
 }

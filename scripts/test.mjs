@@ -8,6 +8,7 @@
  */
 import { spawn } from 'node:child_process';
 import { setUpAndBuild } from './build.mjs';
+import { exitWithError } from './options.mjs';
 import { root } from './setup.mjs';
 import { filesOf } from './test-groups.mjs';
 
@@ -37,8 +38,7 @@ try {
   await setUpAndBuild({ log, tests: true });
   args = await vitestArguments(process.argv.slice(2));
 } catch (error) {
-  console.error(`Error: ${error.message}`);
-  process.exit(1);
+  exitWithError(error.message);
 }
 
 const vitest = spawn(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...args], {

@@ -4,14 +4,14 @@
  */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { exitWithError } from './options.mjs';
 import { root } from './setup.mjs';
 
 const VERSION = /^(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*)){2}(?:-[\da-z]+(?:\.[\da-z]+)*)?$/i;
 
 const [version = '', ...others] = process.argv.slice(2);
 if (!VERSION.test(version) || others.length > 0) {
-  console.error('Error: Specify one version, such as: npm run set-version -- 1.2.3 or 1.2.3-rc.1');
-  process.exit(1);
+  exitWithError('Specify one version, such as: npm run set-version -- 1.2.3 or 1.2.3-rc.1');
 }
 
 /** Leaves the `file:` specifiers of the root. */
