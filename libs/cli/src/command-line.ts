@@ -51,17 +51,13 @@ export function isTimeoutGiven(command: Command): boolean {
 }
 
 function parseTimeoutOption(text: string): number {
-  const limit = parseOrUsageError(text);
-  if (limit <= MAX_TIMEOUT_MS) return limit;
-  throw new InvalidArgumentError(
-    `Invalid duration "${text}": the maximum timeout is 596h31m; use 0 to disable it`,
-  );
-}
-
-function parseOrUsageError(text: string): number {
   try {
-    return parseTimeLimit(text);
+    const limit = parseTimeLimit(text);
+    if (limit <= MAX_TIMEOUT_MS) return limit;
   } catch (error) {
     throw new InvalidArgumentError(describeError(error));
   }
+  throw new InvalidArgumentError(
+    `Invalid duration "${text}": the maximum timeout is 596h31m; use 0 to disable it`,
+  );
 }

@@ -5,6 +5,16 @@ export interface YesFlag {
   readonly yes?: boolean;
 }
 
+/** Rejects a change that must not proceed unconfirmed. @param purpose completes "Pass --yes to" */
+export function requireTerminalOrYes(
+  { terminal }: Settings,
+  isConfirmed: boolean,
+  purpose: string,
+): void {
+  if (isConfirmed || terminal.isInteractive) return;
+  throw new Error(`Cannot prompt for confirmation without a terminal. Pass --yes to ${purpose}`);
+}
+
 /**
  * Prompts for confirmation. Does nothing if there is no terminal or `--yes` was given.
  *

@@ -35,19 +35,16 @@ export async function withProgress<T>(
     return work({ detail: () => undefined, hiddenDuring: (other) => other() });
   }
   let detail = '';
+  const setDetail = (text: string): void => void (detail = text);
   let isHidden = false;
   const over = new AbortController();
   const shown = Promise.all([
     draw(settings, label, () => (isHidden ? undefined : detail), over.signal),
-    observe(options.watch, over.signal, (text) => {
-      detail = text;
-    }),
+    observe(options.watch, over.signal, setDetail),
   ]);
   try {
     return await work({
-      detail: (text) => {
-        detail = text;
-      },
+      detail: setDetail,
       hiddenDuring: async (other) => {
         isHidden = true;
         unescaped(terminal).err(CLEAR_LINE);

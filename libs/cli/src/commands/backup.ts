@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import type { RestorePreview } from '@microcluster/nest/client';
 import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { escapeControls, visible } from '@microcluster/nest/operator-input';
-import { confirm, type YesFlag } from '../confirm.js';
+import { confirm, requireTerminalOrYes, type YesFlag } from '../confirm.js';
 import { appOf, parseResponse, request } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -44,11 +44,7 @@ export async function restore(
   const { terminal, timeoutMs } = settings;
   const isConfirmed = flags.yes === true;
   const { source, options } = await selectBackup(settings, named, flags);
-  if (!terminal.isInteractive && !isConfirmed) {
-    throw new Error(
-      'Cannot prompt for confirmation without a terminal. Pass --yes to replace the data of the cluster',
-    );
-  }
+  requireTerminalOrYes(settings, isConfirmed, 'replace the data of the cluster');
   const app = await appOf(settings);
   const { tables, rows } = await withProgress(settings, 'Restoring the backup', (progress) =>
     app.restore(source, {

@@ -2,7 +2,7 @@
 import type { Diagnosis, Finding } from '@microcluster/nest/client';
 import { pluralize } from '../output/pluralize.js';
 import type { RewriteProgramName } from '../program-name.js';
-import { confirm } from '../confirm.js';
+import { confirm, requireTerminalOrYes } from '../confirm.js';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
 import { detailLines } from '../output/detail-lines.js';
@@ -26,28 +26,19 @@ export interface DoctorOptions {
 /** @returns the exit code: 0 if the cluster is healthy, and 2 otherwise */
 export async function doctor(
   settings: Settings,
-  options: DoctorOptions,
+  { format, fix: isFixing = false, yes = false }: DoctorOptions,
   withProgramName: RewriteProgramName,
 ): Promise<number> {
-  const { format } = options;
   assertFormat(format);
   const { terminal } = settings;
-  if (options.fix === true && options.yes !== true && !terminal.isInteractive) {
-    throw new Error(
-      'Cannot prompt for confirmation without a terminal. Pass --yes to let doctor --fix change the cluster',
-    );
-  }
+  if (isFixing) requireTerminalOrYes(settings, yes, 'let doctor --fix change the cluster');
   let diagnosis = await diagnose(settings);
   const fixable = diagnosis.findings.flatMap(({ fix, problem }) =>
     fix === undefined ? [] : [{ fix, problem }],
   );
-  if (options.fix === true && fixable.length > 0) {
+  if (isFixing && fixable.length > 0) {
     for (const { problem } of fixable) terminal.err(`To be repaired: ${problem}\n`);
-    await confirm(
-      settings,
-      `Repair ${pluralize(fixable.length, 'finding')}?`,
-      options.yes === true,
-    );
+    await confirm(settings, `Repair ${pluralize(fixable.length, 'finding')}?`, yes);
     for (const { fix, problem } of fixable) await repair(settings, fix, problem);
     diagnosis = await diagnose(settings);
   }

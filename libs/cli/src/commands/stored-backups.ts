@@ -11,7 +11,7 @@ import {
 import { visible } from '@microcluster/nest/operator-input';
 import { appOf } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
-import { assertFormat, printListing } from '../output/render.js';
+import { assertFormat, printListing, type FormatFlag } from '../output/render.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -25,10 +25,6 @@ interface S3Flags {
   readonly credentialsFile?: string;
 }
 
-interface ListFlags extends S3Flags {
-  readonly format: string;
-}
-
 export interface SourceFlags extends S3Flags {
   readonly latest?: boolean;
   readonly identity?: string;
@@ -37,7 +33,7 @@ export interface SourceFlags extends S3Flags {
 export async function list(
   settings: Settings,
   named: string | undefined,
-  flags: ListFlags,
+  flags: S3Flags & FormatFlag,
 ): Promise<void> {
   const { format } = flags;
   assertFormat(format);
