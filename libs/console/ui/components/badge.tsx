@@ -9,3 +9,13 @@ export function Badge(props: {
 }): JSX.Element {
   return <span class={`badge ${props.tone ?? 'neutral'}`}>{props.children}</span>;
 }
+
+export function Badges({ names }: { readonly names: readonly string[] }): JSX.Element {
+  return (
+    <div class="actions">
+      {names.map((name) => (
+        <Badge key={name}>{name}</Badge>
+      ))}
+    </div>
+  );
+}

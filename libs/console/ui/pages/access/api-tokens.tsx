@@ -6,6 +6,7 @@ import { path, request } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { session } from '../../api/session.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
+import { Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Notice } from '../../components/notice.js';
@@ -14,7 +15,7 @@ import { Empty, Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
-import { Scopes, useGrant } from './scopes.js';
+import { useGrant } from './scopes.js';
 
 const COLUMNS: readonly Column<ApiToken>[] = [
   {
@@ -28,7 +29,7 @@ const COLUMNS: readonly Column<ApiToken>[] = [
       </>
     ),
   },
-  { title: 'Scopes', render: ({ scopes }) => <Scopes scopes={scopes} /> },
+  { title: 'Scopes', render: ({ scopes }) => <Badges names={scopes} /> },
   { title: 'Last used', render: (token) => timeOrNever(token.last_used_at) },
   { title: 'Expires', render: (token) => timeOrNever(token.expires_at) },
   {

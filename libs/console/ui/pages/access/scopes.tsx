@@ -1,7 +1,6 @@
-/** Shows the scopes of a credential, and asks for those of a new one. */
+/** Asks for the name and the scopes of a new credential. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { Badge } from '../../components/badge.js';
 import { Field } from '../../components/field.js';
 
 const PRESETS = {
@@ -9,16 +8,6 @@ const PRESETS = {
   operator: 'Also transfers leadership, runs and pauses jobs, and breaks locks.',
   admin: 'Can do everything, including SQL, backups and the removal of members.',
 };
-
-export function Scopes({ scopes }: { readonly scopes: readonly string[] }): JSX.Element {
-  return (
-    <div class="actions">
-      {scopes.map((scope) => (
-        <Badge key={scope}>{scope}</Badge>
-      ))}
-    </div>
-  );
-}
 
 export interface Grant {
   readonly name: string;

@@ -6,7 +6,7 @@ import { path, request } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { session } from '../../api/session.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
-import { Badge } from '../../components/badge.js';
+import { Badge, Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Panel } from '../../components/panel.js';
@@ -14,7 +14,7 @@ import { Empty, Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
-import { Scopes, useGrant } from './scopes.js';
+import { useGrant } from './scopes.js';
 
 const COLUMNS: readonly Column<Session>[] = [
   {
@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<Session>[] = [
       </>
     ),
   },
-  { title: 'Scopes', render: ({ granted }) => <Scopes scopes={granted} /> },
+  { title: 'Scopes', render: ({ granted }) => <Badges names={granted} /> },
   { title: 'Issued by', render: ({ member }) => member },
   { title: 'Expires', render: ({ expires_at: time }) => time !== null && <Time value={time} /> },
   {

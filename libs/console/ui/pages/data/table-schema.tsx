@@ -8,7 +8,7 @@ import type {
 } from '../../../src/data/data.types.js';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import { Badge } from '../../components/badge.js';
+import { Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
@@ -75,12 +75,5 @@ export function TableSchemaView({ table }: { readonly table: string }): JSX.Elem
 
 function badges(properties: Readonly<Record<string, boolean>>): JSX.Element | null {
   const names = Object.keys(properties).filter((name) => properties[name]);
-  if (names.length === 0) return null;
-  return (
-    <div class="actions">
-      {names.map((name) => (
-        <Badge key={name}>{name}</Badge>
-      ))}
-    </div>
-  );
+  return names.length === 0 ? null : <Badges names={names} />;
 }
