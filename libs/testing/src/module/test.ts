@@ -1,11 +1,10 @@
 /** A replacement for Nest's `Test`, for applications that import `MicroclusterModule`. */
-import type { LoggerService, ModuleMetadata } from '@nestjs/common';
+import { ConsoleLogger, type LoggerService, type ModuleMetadata } from '@nestjs/common';
 import type { TestingModuleOptions } from '@nestjs/testing';
 import { AddressBook } from '../address-book.js';
 import type { ConfigureApplication } from '../cluster/process/module-file.js';
 import { makeTemporaryDirectory, removeTemporaryDirectory } from '../temporary-directory.js';
 import type { BootstrapRequest } from './bootstrap.js';
-import { quietLogger } from './quiet-logger.js';
 import { adjustmentFor, type TestDaemonArgs } from './test-settings.js';
 import { ClusterTestingModuleBuilder } from './testing-module-builder.js';
 
@@ -41,7 +40,9 @@ export class Test {
     metadata: ModuleMetadata,
     options: TestingOptions = {},
   ): ClusterTestingModuleBuilder {
-    const { bootstrap = false, daemon = {}, logger = quietLogger(), configure, ...nest } = options;
+    const { bootstrap = false, daemon = {}, logger: given, configure, ...nest } = options;
+    // By default, log only errors, like the logger of Nest's testing module.
+    const logger = given ?? new ConsoleLogger({ logLevels: ['error', 'fatal'] });
     const addresses = new AddressBook();
     return new ClusterTestingModuleBuilder(metadata, {
       nest,

@@ -89,12 +89,7 @@ export class MemberProcess {
     const { plan, application, daemon, routes = {} } = this.launch;
     this.send({
       type: 'start',
-      plan: {
-        number: plan.number,
-        name: plan.name,
-        address: plan.address,
-        stateDir: plan.stateDir,
-      },
+      plan,
       application: exportsOf(application),
       daemon: daemon(),
       routes,
