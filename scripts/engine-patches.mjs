@@ -5,18 +5,14 @@
  *   --out DIR   a new or empty folder; the default, build/patches, is replaced
  */
 import { cp, mkdir, readdir, rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { cachedEngine } from '../libs/engine/cache.mjs';
-import { optionsOf, runScript } from './options.mjs';
+import { callersPath, optionsOf, runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
 const { out } = optionsOf(import.meta.filename, { out: { type: 'string' } });
 await runScript(async () => {
-  // npm runs scripts in the repository, not in the folder in which it was called.
-  const target =
-    out === undefined
-      ? join(root, 'build', 'patches')
-      : resolve(process.env['INIT_CWD'] ?? '.', out);
+  const target = out === undefined ? join(root, 'build', 'patches') : callersPath(out);
   if (out === undefined) await rm(target, { recursive: true, force: true });
   await mkdir(target, { recursive: true });
   if ((await readdir(target)).length > 0)

@@ -1,5 +1,6 @@
 /** The command line of a development script: its options, its errors and its exit code. */
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 /**
@@ -21,6 +22,9 @@ export function optionsOf(script, options) {
     exitWithError(error.message);
   }
 }
+
+/** The absolute path of a file or folder from the command line. npm runs scripts in the repository, not where it was called. */
+export const callersPath = (path) => resolve(process.env['INIT_CWD'] ?? '.', path);
 
 /** Runs the work of a script. If it fails, prints the message without a stack, and sets the exit code. */
 export async function runScript(work) {

@@ -5,7 +5,8 @@
  *   --no-engine   omit the package with the pinned engine; applications then need the distribution's libdqlite
  */
 import { EngineBuildError } from '../libs/engine/cache.mjs';
-import { callersPath, makeOutputFolder, packClone } from './release/tarballs.mjs';
+import { callersPath } from './options.mjs';
+import { makeOutputFolder, packClone } from './release/tarballs.mjs';
 
 const NO_ENGINE = '--no-engine';
 

@@ -10,9 +10,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { optionsOf, runScript } from './options.mjs';
+import { callersPath, optionsOf, runScript } from './options.mjs';
 import { ENGINES } from './release/published-files.mjs';
-import { callersPath, tarballsIn } from './release/tarballs.mjs';
+import { tarballsIn } from './release/tarballs.mjs';
 import { run, runOrThrow, tail } from '../libs/engine/support/run.mjs';
 
 /** Each package comes after those that it needs. */

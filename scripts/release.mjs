@@ -8,7 +8,7 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { arePinned } from '../libs/engine/recipe.mjs';
-import { optionsOf, runScript } from './options.mjs';
+import { callersPath, optionsOf, runScript } from './options.mjs';
 import {
   parseRepository,
   publishedCode,
@@ -16,7 +16,6 @@ import {
   publishedReadme,
 } from './release/published-files.mjs';
 import {
-  callersPath,
   makeOutputFolder,
   npmPack,
   packClone,

@@ -6,12 +6,12 @@
  */
 import { randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findChromium, launchChromium, NO_CHROMIUM } from './browser.mjs';
 import { build } from './build.mjs';
 import { createMembers } from './demo/members.mjs';
-import { optionsOf, runScript } from './options.mjs';
+import { callersPath, optionsOf, runScript } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 
@@ -38,7 +38,7 @@ async function main() {
   console.log(`Writing to three members for ${flags.seconds} s`);
   const end = AbortSignal.timeout(Number(flags.seconds) * 1000);
   await Promise.all(members.map((member) => write(member, end)));
-  const file = resolve(process.env['INIT_CWD'] ?? '.', flags.output);
+  const file = callersPath(flags.output);
   await capture(await members[0].loginLink('--name', 'admin'), file);
   console.log(`Wrote ${file}`);
 }

@@ -1,4 +1,5 @@
 /** The three-member demo: bootstrap, joins, replication, jobs, failover, restart, upgrade and shutdown. */
+import { isDeepStrictEqual as same } from 'node:util';
 import { findLeader } from './leader.mjs';
 import { seconds } from './reporter.mjs';
 import { pauseSchedule, showRecovery, showUpload, startSlowJob } from './services.mjs';
@@ -28,12 +29,7 @@ export async function clusterDemo(reporter, members, { keep }) {
     );
   });
 
-  await reporter.step(`Bootstrap a cluster on ${first.name}`, async () => {
-    reporter.command(`microctl init ${first.name} ${first.address} --bootstrap`);
-    await first.control('init', first.name, first.address, '--bootstrap');
-    const server = await first.overSocket('GET', '/core/1.0');
-    reporter.verify('its database is open', server.ready === true && server.name === first.name);
-  });
+  await reporter.step(`Bootstrap a cluster on ${first.name}`, () => bootstrap(reporter, first));
 
   await reporter.step('Join the other two with single-use tokens', async () => {
     for (const joiner of joiners) {
@@ -133,6 +129,13 @@ export async function clusterDemo(reporter, members, { keep }) {
   });
 }
 
+export async function bootstrap(reporter, member) {
+  reporter.command(`microctl init ${member.name} ${member.address} --bootstrap`);
+  await member.control('init', member.name, member.address, '--bootstrap');
+  const server = await member.overSocket('GET', '/core/1.0');
+  reporter.verify('its database is open', server.ready === true && server.name === member.name);
+}
+
 /** Shuts a member down with `microctl`, and checks that all its processes exit. */
 export async function stop(reporter, member) {
   reporter.command(`microctl shutdown    # on ${member.name}`);
@@ -152,11 +155,6 @@ export async function create(member, name, acknowledged) {
 /** The item names in a response, in order. */
 export async function itemsOf(response) {
   return (await response).map((item) => item.name);
-}
-
-/** Whether two lists of names are equal. */
-export function same(a, b) {
-  return a.length === b.length && a.every((name, at) => name === b[at]);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The demo with one member on the embedded engine, for machines without libdqlite. */
-import { create, itemsOf, same, stop } from './cluster-demo.mjs';
+import { isDeepStrictEqual as same } from 'node:util';
+import { bootstrap, create, itemsOf, stop } from './cluster-demo.mjs';
 import { showRecovery, showUpload, startSlowJob } from './services.mjs';
 
 /**
@@ -12,10 +13,7 @@ export async function singleMemberDemo(reporter, member, { keep }) {
 
   await reporter.step('Start a daemon and bootstrap a single-member cluster', async () => {
     await member.start();
-    reporter.command(`microctl init ${member.name} ${member.address} --bootstrap`);
-    await member.control('init', member.name, member.address, '--bootstrap');
-    const server = await member.overSocket('GET', '/core/1.0');
-    reporter.verify('its database is open', server.ready === true && server.name === member.name);
+    await bootstrap(reporter, member);
   });
 
   await reporter.step('Create and list items', async () => {

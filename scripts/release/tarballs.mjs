@@ -1,7 +1,7 @@
 /** Packs the packages of this clone into a folder. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { engineFolderOf, gitEngineFolderOf } from '../../libs/engine/cache.mjs';
 import { build } from '../build.mjs';
 import { root, setUp } from '../setup.mjs';
@@ -13,9 +13,6 @@ const TARBALL =
 const COMPILED = /\.(?:js|js\.map|d\.ts)$/;
 /** Vite writes this file, which has no source. */
 const CONSOLE_FILES = 'libs/console/dist/built-files.js';
-
-/** The absolute path of a folder from the command line. npm runs scripts in the repository, not where it was called. */
-export const callersPath = (folder) => resolve(process.env['INIT_CWD'] ?? '.', folder);
 
 /** The paths of our tarballs in a folder. */
 export async function tarballsIn(folder) {

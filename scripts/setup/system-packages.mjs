@@ -11,7 +11,7 @@ const LIBRARY_FOLDERS = [
   '/lib/x86_64-linux-gnu',
   '/lib/aarch64-linux-gnu',
 ];
-const LIBRARY = /^lib(dqlite|cowsql)\.so\.\d+/;
+const isLibrary = (file) => /^lib(dqlite|cowsql)\.so\.\d+/.test(file);
 
 /** Whether the system has libdqlite, or its fork libcowsql. */
 export async function hasSystemDqlite() {
@@ -23,10 +23,6 @@ export async function hasSystemDqlite() {
     if (code === 0) return /lib(dqlite|cowsql)\.so\.\d+/.test(output);
   }
   return false;
-}
-
-function isLibrary(file) {
-  return LIBRARY.test(file);
 }
 
 let updated = false;
