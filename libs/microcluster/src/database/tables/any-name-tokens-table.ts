@@ -1,6 +1,7 @@
 /** The table `core_any_name_tokens`: the join tokens that let the joining member choose its name. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 const rowSchema = z.object({ secret: z.string() });
 
@@ -20,24 +21,17 @@ export class AnyNameTokensTable {
 
   /** The secrets of all such tokens. */
   async secrets(): Promise<ReadonlySet<string>> {
-    if (!(await this.exists())) return new Set();
+    if (!(await hasTable(this.executor, 'core_any_name_tokens'))) return new Set();
     const rows = await this.executor.query('SELECT secret FROM core_any_name_tokens');
     return new Set(rows.map((row) => rowSchema.parse(row).secret));
   }
 
   /** Deletes the rows of tokens that no longer exist, regardless of which member deleted them. */
   async keepOnly(secrets: readonly string[]): Promise<void> {
-    if (!(await this.exists())) return;
+    if (!(await hasTable(this.executor, 'core_any_name_tokens'))) return;
     await this.executor.execute(
       'DELETE FROM core_any_name_tokens WHERE secret NOT IN (SELECT value FROM json_each(?))',
       [JSON.stringify(secrets)],
     );
-  }
-
-  private async exists(): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_any_name_tokens'`,
-    );
-    return rows.length > 0;
   }
 }

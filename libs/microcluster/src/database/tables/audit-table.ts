@@ -1,6 +1,7 @@
 /** The table `core_audit_log`, which holds the audit entries of all members. */
 import { auditEntrySchema, type AuditEntry } from '../../protocol/audit.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /** A page of entries, newest first. */
 export interface AuditQuery {
@@ -34,10 +35,7 @@ export class AuditTable {
   ) {}
 
   async list({ limit, before, actor }: AuditQuery): Promise<AuditEntry[]> {
-    const tables = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_audit_log'`,
-    );
-    if (tables.length === 0) return [];
+    if (!(await hasTable(this.executor, 'core_audit_log'))) return [];
     const rows = await this.executor.query(
       `SELECT ${COLUMNS.join(', ')} FROM core_audit_log
          WHERE (? IS NULL OR id < ?) AND (? IS NULL OR actor = ?) ORDER BY id DESC LIMIT ?`,

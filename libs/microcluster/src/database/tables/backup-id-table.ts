@@ -1,6 +1,7 @@
 /** The table `core_backup_id`, whose only row identifies this cluster in the keys of its backups in S3. */
 import { randomBytes } from 'node:crypto';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /**
  * Go members do not use this table, and it is not part of any schema version. A restore keeps it, so a cluster that was
@@ -11,10 +12,7 @@ export class BackupIdTable {
 
   /** Sixteen hexadecimal digits, or `undefined` if the cluster has no ID yet. */
   async read(): Promise<string | undefined> {
-    const tables = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_backup_id'`,
-    );
-    if (tables.length === 0) return undefined;
+    if (!(await hasTable(this.executor, 'core_backup_id'))) return undefined;
     const [row] = await this.executor.query('SELECT id FROM core_backup_id');
     return row && String(row['id']);
   }

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /** The owner of the application's migrations. Any other owner is the name of a feature. */
 export const APPLICATION = '';
@@ -33,7 +34,7 @@ export class CompatibilityTable {
   constructor(private readonly executor: SqlExecutor) {}
 
   async list(): Promise<Expansion[]> {
-    if (!(await this.exists())) return [];
+    if (!(await hasTable(this.executor, TABLE))) return [];
     const rows = await this.executor.query(`SELECT * FROM ${TABLE} ORDER BY owner, version`);
     return rows.map((row) => rowSchema.parse(row));
   }
@@ -56,13 +57,8 @@ export class CompatibilityTable {
 
   /** Replaces the rows of `owner` with its rows in `expansions`. */
   async replace(owner: string, expansions: readonly Expansion[]): Promise<void> {
-    if (await this.exists())
+    if (await hasTable(this.executor, TABLE))
       await this.executor.execute(`DELETE FROM ${TABLE} WHERE owner = ?`, [owner]);
     for (const expansion of expansions) if (expansion.owner === owner) await this.add(expansion);
-  }
-
-  private async exists(): Promise<boolean> {
-    const rows = await this.executor.query(`SELECT 1 FROM sqlite_master WHERE name = '${TABLE}'`);
-    return rows.length > 0;
   }
 }

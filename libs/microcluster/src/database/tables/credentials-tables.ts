@@ -1,6 +1,7 @@
 /** The tables `core_api_tokens` and `core_revoked_sessions`. Times are Unix milliseconds. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /** Up to the year 9999, so that every value can be formatted. */
 const time = z.coerce.number().min(0).max(253_402_300_799_000);
@@ -40,7 +41,7 @@ export class CredentialsTables {
 
   /** Returns the API tokens, ordered by name. */
   async apiTokens(): Promise<ApiTokenRecord[]> {
-    if (!(await this.exists('core_api_tokens'))) return [];
+    if (!(await hasTable(this.executor, 'core_api_tokens'))) return [];
     const rows = await this.executor.query('SELECT * FROM core_api_tokens ORDER BY name');
     return parseRows(apiTokenRowSchema, rows);
   }
@@ -69,7 +70,7 @@ export class CredentialsTables {
 
   /** @returns whether the token existed */
   async removeApiToken(name: string): Promise<boolean> {
-    if (!(await this.exists('core_api_tokens'))) return false;
+    if (!(await hasTable(this.executor, 'core_api_tokens'))) return false;
     const sql = 'DELETE FROM core_api_tokens WHERE name = ?';
     return (await this.executor.execute(sql, [name])).affected > 0;
   }
@@ -83,7 +84,7 @@ export class CredentialsTables {
   }
 
   async revocations(): Promise<Revocation[]> {
-    if (!(await this.exists('core_revoked_sessions'))) return [];
+    if (!(await hasTable(this.executor, 'core_revoked_sessions'))) return [];
     const rows = await this.executor.query('SELECT id, expires_at FROM core_revoked_sessions');
     return parseRows(revocationSchema, rows);
   }
@@ -109,11 +110,6 @@ export class CredentialsTables {
         [id, expires_at],
       );
     }
-  }
-
-  private async exists(table: string): Promise<boolean> {
-    const sql = `SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?`;
-    return (await this.executor.query(sql, [table])).length > 0;
   }
 }
 

@@ -3,6 +3,7 @@
  * moves forward instead. The table exists only in a database with features.
  */
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /**
  * An SQL expression for the database's epoch: an integer below 9 × 10⁹, which is 0 at first and grows by at least
@@ -61,10 +62,7 @@ export class DatabaseEpoch {
   }
 
   private async row(): Promise<{ readonly epoch: number; readonly recovery: unknown } | undefined> {
-    const tables = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_database_epoch'`,
-    );
-    if (tables.length === 0) return undefined;
+    if (!(await hasTable(this.executor, 'core_database_epoch'))) return undefined;
     const [row] = await this.executor.query('SELECT epoch, recovery FROM core_database_epoch');
     return row && { epoch: Number(row['epoch']), recovery: row['recovery'] };
   }

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /**
  * How the key was exposed:
@@ -41,7 +42,7 @@ export class ExposedKeysTable {
 
   /** Returns the records, newest first. */
   async list(): Promise<ExposedKeyRecord[]> {
-    if (!(await this.exists())) return [];
+    if (!(await hasTable(this.executor, 'core_exposed_keys'))) return [];
     const rows = await this.executor.query(
       'SELECT key, how, member FROM core_exposed_keys ORDER BY id DESC',
     );
@@ -71,17 +72,10 @@ export class ExposedKeysTable {
 
   /** Records that the member has reported deleting the key. */
   async markDeleted(key: string, member: string): Promise<void> {
-    if (!(await this.exists())) return;
+    if (!(await hasTable(this.executor, 'core_exposed_keys'))) return;
     await this.executor.execute(
       `UPDATE core_exposed_keys SET how = 'left' WHERE key = ? AND member = ? AND how = 'removed'`,
       [key, member],
     );
-  }
-
-  private async exists(): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_exposed_keys'`,
-    );
-    return rows.length > 0;
   }
 }

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { FeatureVersions } from '../../settings/features.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /** A feature's state in a database. It includes the policy, so that a member without the feature follows it too. */
 export const storedFeatureSchema = z.object({
@@ -37,7 +38,7 @@ export class FeaturesTable {
 
   /** The features whose migrations the database has, by name. */
   async schemas(): Promise<StoredFeature[]> {
-    if (!(await this.exists('core_feature_schemas'))) return [];
+    if (!(await hasTable(this.executor, 'core_feature_schemas'))) return [];
     const rows = await this.executor.query('SELECT * FROM core_feature_schemas ORDER BY name');
     return rows.map((row) => {
       const { name, version, policy } = schemaRow.parse(row);
@@ -67,9 +68,9 @@ export class FeaturesTable {
 
   /** The features that the current members had at their last start. */
   async releases(): Promise<FeatureRelease[]> {
-    if (!(await this.exists('core_feature_releases'))) return [];
+    if (!(await hasTable(this.executor, 'core_feature_releases'))) return [];
     // A member can announce its features before the framework's migrations have renamed the member table.
-    const members = (await this.exists('core_cluster_members'))
+    const members = (await hasTable(this.executor, 'core_cluster_members'))
       ? 'core_cluster_members'
       : 'internal_cluster_members';
     const rows = await this.executor.query(
@@ -103,13 +104,5 @@ export class FeaturesTable {
       'INSERT OR IGNORE INTO core_feature_releases SELECT ?, key, value FROM json_each(?)',
       [memberId, pairs],
     );
-  }
-
-  private async exists(table: string): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?`,
-      [table],
-    );
-    return rows.length > 0;
   }
 }

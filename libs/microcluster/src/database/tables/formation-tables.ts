@@ -1,6 +1,7 @@
 /** The tables `core_formation` and `core_formation_members`: the cluster's identity, and every name that has joined it. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 const clusterSchema = z
   .object({ id: z.string(), formed: z.coerce.number() })
@@ -25,7 +26,7 @@ export class FormationTables {
   constructor(private readonly executor: SqlExecutor) {}
 
   async cluster(): Promise<ClusterIdentity | undefined> {
-    if (!(await this.exist())) return undefined;
+    if (!(await hasTable(this.executor, 'core_formation_members'))) return undefined;
     const rows = await this.executor.query('SELECT id, formed FROM core_formation');
     return rows.map((row) => clusterSchema.parse(row))[0];
   }
@@ -52,7 +53,7 @@ export class FormationTables {
   }
 
   async members(): Promise<KnownMember[]> {
-    if (!(await this.exist())) return [];
+    if (!(await hasTable(this.executor, 'core_formation_members'))) return [];
     const rows = await this.executor.query(
       'SELECT name, secret_ids FROM core_formation_members ORDER BY name',
     );
@@ -61,7 +62,7 @@ export class FormationTables {
 
   /** Records that `name` has joined. The record outlasts a removal. Does nothing in a cluster without formation. */
   async addMember(name: string): Promise<void> {
-    if (!(await this.exist())) return;
+    if (!(await hasTable(this.executor, 'core_formation_members'))) return;
     await this.executor.execute('INSERT OR IGNORE INTO core_formation_members (name) VALUES (?)', [
       name,
     ]);
@@ -77,12 +78,5 @@ export class FormationTables {
   /** Lets a machine with this name join with the secret again. */
   async forgetMember(name: string): Promise<void> {
     await this.executor.execute('DELETE FROM core_formation_members WHERE name = ?', [name]);
-  }
-
-  private async exist(): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_formation_members'`,
-    );
-    return rows.length > 0;
   }
 }

@@ -1,6 +1,7 @@
 /** The table `core_member_removals`, which records removals that have begun, so that a retry can resume them. */
 import { z } from 'zod';
 import type { SqlExecutor, SqlInput } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 /** A removal whose first irreversible step has been taken. */
 export interface RemovalRecord {
@@ -35,7 +36,7 @@ export class RemovalsTable {
 
   /** The last removal of a member called `name`. */
   async byName(name: string): Promise<RemovalRecord | undefined> {
-    if (!(await this.exists())) return undefined;
+    if (!(await hasTable(this.executor, 'core_member_removals'))) return undefined;
     const rows = await this.executor.query(
       'SELECT name, address, node_id, done FROM core_member_removals WHERE name = ?',
       [name],
@@ -64,7 +65,7 @@ export class RemovalsTable {
 
   /** Records that every step has been taken. */
   async finish(name: string): Promise<void> {
-    if (!(await this.exists())) return;
+    if (!(await hasTable(this.executor, 'core_member_removals'))) return;
     await this.executor.execute('UPDATE core_member_removals SET done = 1 WHERE name = ?', [name]);
     await this.remove(
       'done = 1 AND id <= (SELECT MAX(id) FROM core_member_removals) - ?',
@@ -74,17 +75,10 @@ export class RemovalsTable {
 
   /** Deletes the record of a removal, because a member with that name is being admitted again. */
   async forget(name: string): Promise<void> {
-    if (await this.exists()) await this.remove('name = ?', name);
+    if (await hasTable(this.executor, 'core_member_removals')) await this.remove('name = ?', name);
   }
 
   private async remove(condition: string, value: SqlInput): Promise<void> {
     await this.executor.execute(`DELETE FROM core_member_removals WHERE ${condition}`, [value]);
-  }
-
-  private async exists(): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_member_removals'`,
-    );
-    return rows.length > 0;
   }
 }

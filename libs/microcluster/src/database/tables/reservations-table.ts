@@ -1,6 +1,7 @@
 /** The table `core_token_reservations`: the join tokens that joining members are currently using. */
 import { z } from 'zod';
 import type { SqlExecutor, SqlInput } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 import { decodeTime, encodeTime } from '../sql/sql-time.js';
 
 /** A token that is bound to the joining member that presented it. */
@@ -89,7 +90,7 @@ export class ReservationsTable {
   }
 
   private async remove(condition: string, value: string): Promise<boolean> {
-    if (!(await this.exists())) return false;
+    if (!(await hasTable(this.executor, 'core_token_reservations'))) return false;
     const { affected } = await this.executor.execute(
       `DELETE FROM core_token_reservations WHERE ${condition}`,
       [value],
@@ -98,18 +99,11 @@ export class ReservationsTable {
   }
 
   private async select(clause: string, params: readonly SqlInput[] = []): Promise<Reservation[]> {
-    if (!(await this.exists())) return [];
+    if (!(await hasTable(this.executor, 'core_token_reservations'))) return [];
     const rows = await this.executor.query(
       `SELECT id, name, secret, expiry_date, certificate, reserved_at FROM core_token_reservations ${clause}`,
       params,
     );
     return rows.map((row) => rowSchema.parse(row));
-  }
-
-  private async exists(): Promise<boolean> {
-    const rows = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_token_reservations'`,
-    );
-    return rows.length > 0;
   }
 }

@@ -1,5 +1,6 @@
 /** The table `core_update_turn`, whose only row names the member that may run its `SCHEMA_UPDATE` program. */
 import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 export interface UpdateLock {
   /** Distinguishes the acquisitions of one member. */
@@ -12,10 +13,7 @@ export class UpdateLockTable {
   constructor(private readonly executor: SqlExecutor) {}
 
   async read(): Promise<UpdateLock | undefined> {
-    const tables = await this.executor.query(
-      `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_update_turn'`,
-    );
-    if (tables.length === 0) return undefined;
+    if (!(await hasTable(this.executor, 'core_update_turn'))) return undefined;
     const [row] = await this.executor.query('SELECT id, member FROM core_update_turn');
     return row && { id: String(row['id']), member: String(row['member']) };
   }

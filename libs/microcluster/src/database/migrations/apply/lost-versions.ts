@@ -1,6 +1,7 @@
 /** Restores the record of applied migrations if it was deleted from the table `schemas`. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../../settings/schema-update.js';
+import { hasTable } from '../../sql/has-table.js';
 import { APPLICATION, CompatibilityTable } from '../../tables/compatibility-table.js';
 import {
   createSchemas,
@@ -32,10 +33,7 @@ export async function restoreSchemaVersions(
   now: Date,
 ): Promise<SchemaVersions | undefined> {
   if ((await readSchemaVersions(executor)).internal > 0) return undefined;
-  const tables = await executor.query(
-    `SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'core_cluster_members'`,
-  );
-  if (tables.length === 0) return undefined;
+  if (!(await hasTable(executor, 'core_cluster_members'))) return undefined;
   const rows = await executor.query(
     `SELECT min(schema_internal) AS internal, min(schema_external) AS external, count(*) AS members
        FROM core_cluster_members`,

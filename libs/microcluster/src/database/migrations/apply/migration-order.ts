@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../../settings/schema-update.js';
+import { hasTable } from '../../sql/has-table.js';
 
 /** Go members do not use this table. It is created with its first row, so it may be missing. */
 const TABLE = 'core_schema_updates';
@@ -20,10 +21,7 @@ export type MigrationHistory = ReadonlyMap<number, string>;
 export async function migrationHistory(
   executor: Pick<SqlExecutor, 'query'>,
 ): Promise<MigrationHistory> {
-  const tables = await executor.query(
-    `SELECT name FROM sqlite_master WHERE type = 'table' AND name = '${TABLE}'`,
-  );
-  if (tables.length === 0) return new Map();
+  if (!(await hasTable(executor, TABLE))) return new Map();
   const rows = await executor.query(`SELECT version, name FROM ${TABLE} ORDER BY version`);
   return new Map(
     rows.map((row) => rowSchema.parse(row)).map(({ version, name }) => [version, name]),
