@@ -16,6 +16,7 @@ import type { DqliteMember } from './operations/recovery/member-records.js';
 import type { RecoveryOptions, RecoveryOutcome } from './operations/recovery/recover.js';
 import type { SupportArchive } from './operations/support/write-support-archive.js';
 import { stateDirectoryPath } from './protocol/operator-input/state-path.js';
+import type { Control } from './protocol/schemas.js';
 
 /** Options for bootstrapping or joining a cluster. */
 export interface InitialiseOptions extends CallOptions {
@@ -222,12 +223,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
   }
 
   #initialize(
-    member: {
-      readonly name: string;
-      readonly address: string;
-      readonly bootstrap: boolean;
-      readonly join_token: string;
-    },
+    member: Omit<Control, 'config'>,
     { config = {}, ...call }: InitialiseOptions,
   ): Promise<void> {
     const control = { ...member, config: { ...config } };

@@ -13,22 +13,17 @@ import { hasTable } from '../sql/has-table.js';
  * - `removed`: a member that held it was removed.
  * - `left`: that member has reported that it deleted the key.
  */
-export type Exposure = 'table' | 'removed' | 'left';
-
-/** One key that one member held. */
-export interface ExposedKeyRecord {
-  /** The SHA-256 hash of the public key, in lowercase hex. */
-  readonly key: string;
-  readonly how: Exposure;
-  /** The member's name. */
-  readonly member: string;
-}
+const exposureSchema = z.enum(['table', 'removed', 'left']);
 
 const rowSchema = z.object({
+  /** The SHA-256 hash of the public key, in lowercase hex. */
   key: z.string(),
-  how: z.enum(['table', 'removed', 'left']),
+  how: exposureSchema,
+  /** The member's name. */
   member: z.string(),
 });
+/** One key that one member held. */
+export type ExposedKeyRecord = Readonly<z.output<typeof rowSchema>>;
 
 /** The number of records to keep. The oldest are deleted first. */
 const MAX_RECORDS = 100;

@@ -19,19 +19,14 @@ export const storedFeatureSchema = z.object({
 });
 export type StoredFeature = z.output<typeof storedFeatureSchema>;
 
-/** The version of a feature that a member's release has. */
-export interface FeatureRelease {
-  readonly member: string;
-  readonly feature: string;
-  readonly version: number;
-}
-
 const schemaRow = z.object({ name: z.string(), version: z.coerce.number(), policy: z.string() });
 const releaseRow = z.object({
   member: z.string(),
   feature: z.string(),
   version: z.coerce.number(),
 });
+/** The version of a feature that a member's release has. */
+export type FeatureRelease = Readonly<z.output<typeof releaseRow>>;
 
 export class FeaturesTable {
   constructor(private readonly executor: SqlExecutor) {}

@@ -39,7 +39,7 @@ const certificateSchema = goObject({
 const exposedKeySchema = goObject({
   /** `server`, `cluster`, or an additional server's name. */
   name: textSchema,
-  /** `file`, `table`, `removed` or `left`, see `Exposure`. */
+  /** `file`, `table`, `removed` or `left`, see `ExposedKeyRecord`. */
   how: textSchema,
   /** The file path or the member's name, depending on `how`. */
   detail: textSchema,
