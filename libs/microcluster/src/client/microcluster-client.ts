@@ -24,7 +24,7 @@ import type { KeepAliveConnection } from './http-connection.js';
 import { isUnknownPath, otherPathOf } from './moved-paths.js';
 import { readEnvelope, type ReplyText } from './read-envelope.js';
 import { openWebSocket, type WebSocketOptions } from './web-socket.js';
-import { wireFormat, type Select } from './wire-format.js';
+import { wireFormat, type SchemaName, type WireValue } from './wire-format.js';
 import type * as types from '../protocol/schemas.js';
 
 /** The target of a client and its default timeout. */
@@ -154,7 +154,7 @@ export class MicroclusterClient {
 
   /** `GET /core/1.0` */
   async serverInfo(options?: RequestOptions): Promise<types.Server> {
-    return this.#get('/core/1.0', (schemas) => schemas.serverSchema, options);
+    return this.#get('/core/1.0', 'serverSchema', options);
   }
 
   /** `GET /core/1.0/ready`: resolves if the daemon is ready, and otherwise rejects with status 503. */
@@ -164,10 +164,7 @@ export class MicroclusterClient {
 
   /** `GET /core/1.0/cluster` */
   async clusterMembers(options?: RequestOptions): Promise<types.ClusterMember[]> {
-    return (
-      (await this.#get('/core/1.0/cluster', (schemas) => schemas.clusterMembersSchema, options)) ??
-      []
-    );
+    return (await this.#get('/core/1.0/cluster', 'clusterMembersSchema', options)) ?? [];
   }
 
   /**
@@ -194,11 +191,7 @@ export class MicroclusterClient {
     };
     const path = `/core/1.0/cluster/${encodeURIComponent(name)}`;
     const reply = await this.request('DELETE', path, { ...rest, query });
-    const { skipped = [] } = await this.#parse(
-      (schemas) => schemas.removalReplySchema,
-      reply ?? {},
-      path,
-    );
+    const { skipped = [] } = await this.#parse('removalReplySchema', reply ?? {}, path);
     return skipped;
   }
 
@@ -213,14 +206,14 @@ export class MicroclusterClient {
       ...options,
       body: member === undefined ? {} : { member },
     });
-    return (await this.#parse((schemas) => schemas.leaderReplySchema, reply, path)).leader;
+    return (await this.#parse('leaderReplySchema', reply, path)).leader;
   }
 
   /** `POST /core/1.0/database/compact`: releases the space of deleted data. It has no timeout unless you pass one. */
   async compactDatabase(options?: RequestOptions): Promise<types.CompactionReply> {
     const path = '/core/1.0/database/compact';
     const reply = await this.request('POST', path, { timeoutMs: 0, ...options });
-    return this.#parse((schemas) => schemas.compactionReplySchema, reply, path);
+    return this.#parse('compactionReplySchema', reply, path);
   }
 
   /**
@@ -241,12 +234,8 @@ export class MicroclusterClient {
             ...options,
             query: { ...options?.query, generate: '1' },
           })
-        : await this.#send('PUT', path, (schemas) => schemas.keyPairSchema, pair, options);
-    const { members } = await this.#parse(
-      (schemas) => schemas.rotationReplySchema,
-      reply ?? {},
-      path,
-    );
+        : await this.#send('PUT', path, 'keyPairSchema', pair, options);
+    const { members } = await this.#parse('rotationReplySchema', reply ?? {}, path);
     return members ?? {};
   }
 
@@ -259,29 +248,23 @@ export class MicroclusterClient {
     if (pair === undefined) await this.request('POST', '/core/control/certificate', options);
     else {
       const path = '/core/control/certificate';
-      await this.#send('POST', path, (schemas) => schemas.keyPairSchema, pair, options);
+      await this.#send('POST', path, 'keyPairSchema', pair, options);
     }
   }
 
   /** `GET /core/1.0/daemon/servers` */
   async daemonServers(options?: RequestOptions): Promise<types.ServerConfigs> {
-    return this.#get('/core/1.0/daemon/servers', (schemas) => schemas.serverConfigsSchema, options);
+    return this.#get('/core/1.0/daemon/servers', 'serverConfigsSchema', options);
   }
 
   /** `PUT /core/1.0/daemon/servers`: replaces the whole map. */
   async updateDaemonServers(servers: types.ServerConfigs, options?: RequestOptions): Promise<void> {
-    await this.#send(
-      'PUT',
-      '/core/1.0/daemon/servers',
-      (schemas) => schemas.serverConfigsSchema,
-      servers,
-      options,
-    );
+    await this.#send('PUT', '/core/1.0/daemon/servers', 'serverConfigsSchema', servers, options);
   }
 
   /** `GET /core/1.0/daemon/config`. Go members support it from release 3.1. */
   async daemonConfig(options?: RequestOptions): Promise<types.DaemonConfig> {
-    return this.#get('/core/1.0/daemon/config', (schemas) => schemas.daemonConfigSchema, options);
+    return this.#get('/core/1.0/daemon/config', 'daemonConfigSchema', options);
   }
 
   /** `PUT /core/1.0/daemon/config`: replaces all mutable settings. */
@@ -292,7 +275,7 @@ export class MicroclusterClient {
     await this.#send(
       'PUT',
       '/core/1.0/daemon/config',
-      (schemas) => schemas.daemonConfigPatchSchema,
+      'daemonConfigPatchSchema',
       config,
       restarting(options),
     );
@@ -306,7 +289,7 @@ export class MicroclusterClient {
     await this.#send(
       'PATCH',
       '/core/1.0/daemon/config',
-      (schemas) => schemas.daemonConfigPatchSchema,
+      'daemonConfigPatchSchema',
       config,
       restarting(options),
     );
@@ -314,7 +297,7 @@ export class MicroclusterClient {
 
   /** `POST /core/control`: bootstraps or joins. Control socket only. */
   async control(control: types.Control, options?: RequestOptions): Promise<void> {
-    await this.#send('POST', '/core/control', (schemas) => schemas.controlSchema, control, options);
+    await this.#send('POST', '/core/control', 'controlSchema', control, options);
   }
 
   /** `POST /core/control/shutdown`. Not on the Core API port. */
@@ -325,23 +308,14 @@ export class MicroclusterClient {
   /** `POST /core/control/tokens`: returns a new join token. Not on the Core API port. */
   async issueToken(request: types.TokenRequest, options?: RequestOptions): Promise<string> {
     const path = '/core/control/tokens';
-    const token = await this.#send(
-      'POST',
-      path,
-      (schemas) => schemas.tokenRequestSchema,
-      request,
-      options,
-    );
+    const token = await this.#send('POST', path, 'tokenRequestSchema', request, options);
     if (typeof token === 'string') return token;
     throw this.#badReply(path, 'the token must be a string');
   }
 
   /** `GET /core/control/tokens`. Not on the Core API port. */
   async listTokens(options?: RequestOptions): Promise<types.TokenRecord[]> {
-    return (
-      (await this.#get('/core/control/tokens', (schemas) => schemas.tokenRecordsSchema, options)) ??
-      []
-    );
+    return (await this.#get('/core/control/tokens', 'tokenRecordsSchema', options)) ?? [];
   }
 
   /** `DELETE /core/1.0/tokens/{name}` */
@@ -355,14 +329,8 @@ export class MicroclusterClient {
     options?: RequestOptions,
   ): Promise<types.TokenResponse> {
     const path = '/core/internal/cluster';
-    const reply = await this.#send(
-      'POST',
-      path,
-      (schemas) => schemas.clusterMemberSchema,
-      joiner,
-      options,
-    );
-    return this.#parse((schemas) => schemas.tokenResponseSchema, reply, path);
+    const reply = await this.#send('POST', path, 'clusterMemberSchema', joiner, options);
+    return this.#parse('tokenResponseSchema', reply, path);
   }
 
   /** `PUT /core/internal/cluster/{name}`: resets the state of the called daemon. */
@@ -377,7 +345,7 @@ export class MicroclusterClient {
   /** `POST /core/internal/truststore`: adds `member` to the called daemon's trust store. */
   async truststoreAdd(member: TrustedMember, options?: RequestOptions): Promise<void> {
     const path = '/core/internal/truststore';
-    await this.#send('POST', path, (schemas) => schemas.clusterMemberLocalSchema, member, options);
+    await this.#send('POST', path, 'clusterMemberLocalSchema', member, options);
   }
 
   /** `DELETE /core/internal/truststore/{name}`: removes the member from the called daemon's trust store. */
@@ -388,13 +356,7 @@ export class MicroclusterClient {
 
   /** `POST /core/internal/heartbeat` */
   async heartbeat(info: types.HeartbeatInfo, options?: RequestOptions): Promise<void> {
-    await this.#send(
-      'POST',
-      '/core/internal/heartbeat',
-      (schemas) => schemas.heartbeatInfoSchema,
-      info,
-      options,
-    );
+    await this.#send('POST', '/core/internal/heartbeat', 'heartbeatInfoSchema', info, options);
   }
 
   /** `POST /core/internal/hooks/{hookType}` */
@@ -404,7 +366,7 @@ export class MicroclusterClient {
     options?: RequestOptions,
   ): Promise<void> {
     const path = `/core/internal/hooks/${hook}`;
-    await this.#send('POST', path, HOOK_SCHEMAS[hook], body, options);
+    await this.#send<SchemaName>('POST', path, HOOK_SCHEMAS[hook], body, options);
   }
 
   /** `PATCH /core/internal/database`: notifies the daemon that the caller's schema was upgraded. */
@@ -427,7 +389,7 @@ export class MicroclusterClient {
   ): Promise<types.SqlDump> {
     const { schemaOnly, ...rest } = options;
     const query = { ...rest.query, ...(schemaOnly === true && { schema: '1' }) };
-    return this.#get('/core/internal/sql', (schemas) => schemas.sqlDumpSchema, { ...rest, query });
+    return this.#get('/core/internal/sql', 'sqlDumpSchema', { ...rest, query });
   }
 
   /**
@@ -446,11 +408,11 @@ export class MicroclusterClient {
     const reply = await this.#send(
       'POST',
       path,
-      (schemas) => schemas.sqlQuerySchema,
+      'sqlQuerySchema',
       { query: sql },
       { ...rest, query },
     );
-    return this.#parse((schemas) => schemas.sqlBatchSchema, reply, path);
+    return this.#parse('sqlBatchSchema', reply, path);
   }
 
   #exchange(method: HttpMethod, path: string, options: BodyOptions): Exchange {
@@ -463,25 +425,33 @@ export class MicroclusterClient {
     };
   }
 
-  async #get<Value>(path: string, select: Select<Value>, options?: RequestOptions): Promise<Value> {
-    return this.#parse(select, await this.request('GET', path, options), path);
+  async #get<Name extends SchemaName>(
+    path: string,
+    schema: Name,
+    options?: RequestOptions,
+  ): Promise<WireValue<Name>> {
+    return this.#parse(schema, await this.request('GET', path, options), path);
   }
 
-  async #send<Value>(
+  async #send<Name extends SchemaName>(
     method: HttpMethod,
     path: string,
-    select: Select<Value>,
-    value: Value,
+    name: Name,
+    value: WireValue<Name>,
     options?: RequestOptions,
   ): Promise<unknown> {
-    const { schemas, encodeValue } = await wireFormat();
-    return this.request(method, path, { ...options, body: encodeValue(select(schemas), value) });
+    const { schema, encodeValue } = await wireFormat(name);
+    return this.request(method, path, { ...options, body: encodeValue(schema, value) });
   }
 
-  async #parse<Value>(select: Select<Value>, value: unknown, path: string): Promise<Value> {
-    const { schemas, parseValue } = await wireFormat();
+  async #parse<Name extends SchemaName>(
+    name: Name,
+    value: unknown,
+    path: string,
+  ): Promise<WireValue<Name>> {
+    const { schema, parseValue } = await wireFormat(name);
     try {
-      return parseValue(select(schemas), value, 'reply');
+      return parseValue(schema, value, 'reply');
     } catch (cause) {
       throw this.#badReply(path, errorMessage(cause), cause);
     }
@@ -493,12 +463,12 @@ export class MicroclusterClient {
   }
 }
 
-const HOOK_SCHEMAS: { [Hook in keyof RemoteHooks]: Select<RemoteHooks[Hook]> } = {
-  'pre-remove': (schemas) => schemas.removeMemberHookSchema,
-  'post-remove': (schemas) => schemas.removeMemberHookSchema,
-  'on-new-member': (schemas) => schemas.newMemberHookSchema,
-  'on-daemon-config-update': (schemas) => schemas.daemonConfigSchema,
-};
+const HOOK_SCHEMAS = {
+  'pre-remove': 'removeMemberHookSchema',
+  'post-remove': 'removeMemberHookSchema',
+  'on-new-member': 'newMemberHookSchema',
+  'on-daemon-config-update': 'daemonConfigSchema',
+} as const;
 
 function restarting({ restart, ...options }: RestartOptions = {}): RequestOptions {
   if (restart !== true) return options;

@@ -4,14 +4,15 @@ import type * as schemas from '../protocol/schemas.js';
 
 type Schemas = typeof schemas;
 
-/** Picks a schema once they are loaded. */
-export type Select<Value> = (schemas: Schemas) => z.ZodType<Value>;
+export type SchemaName = Extract<keyof Schemas, `${string}Schema`>;
+export type WireValue<Name extends SchemaName> = z.output<Schemas[Name]>;
 
-/** The schemas with the functions that apply them. */
-export async function wireFormat() {
+/** The schema called `name`, with the functions that apply it. */
+export async function wireFormat<Name extends SchemaName>(name: Name) {
   const [schemas, { encodeValue, parseValue }] = await Promise.all([
     import('../protocol/schemas.js'),
     import('../protocol/parse-body.js'),
   ]);
-  return { schemas, encodeValue, parseValue };
+  const schema: z.ZodType = schemas[name];
+  return { schema: schema as z.ZodType<WireValue<Name>>, encodeValue, parseValue };
 }
