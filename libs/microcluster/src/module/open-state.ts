@@ -2,9 +2,9 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { DqliteError } from '@microcluster/dqlite';
-import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
+import { previousCertificates } from '../cluster/certificates/previous-certificates.js';
 import { requireMemberKeyPair } from '../cluster/start/is-initialized.js';
-import { recordedEngine } from '../database/engine/recorded-engine.js';
+import { engineFile } from '../database/engine/recorded-engine.js';
 import type { EventLogger } from '../errors/log-events.js';
 import { groupId } from '../http/listeners/unix-socket.js';
 import { recoverAtStart } from '../operations/recovery/at-start.js';
@@ -39,7 +39,7 @@ export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory>
 async function rejectUnsupportedPlatform({ engine, stateDir }: ParsedDaemonArgs): Promise<void> {
   const { platform } = process;
   if (platform === 'linux') return;
-  const name = engine ?? (await recordedEngine(path.join(stateDir, STATE_LAYOUT.database.name)));
+  const name = engine ?? (await engineFile.read(path.join(stateDir, STATE_LAYOUT.database.name)));
   if (name !== 'sqlite' || platform === 'win32') {
     throw new DqliteError('UNSUPPORTED_PLATFORM', { platform });
   }
@@ -60,6 +60,6 @@ export async function loadIdentity(
     server,
     ...(cluster === undefined ? {} : { cluster }),
   });
-  identity.previousCertificates = await loadPreviousCertificates(state.path);
+  identity.previousCertificates = await previousCertificates.load(state.path);
   return identity;
 }

@@ -8,7 +8,7 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
 import type { UpgradeDryRunResult } from '../cluster/upgrade/upgrade-dry-run.js';
-import { recordedEngine } from '../database/engine/recorded-engine.js';
+import { engineFile } from '../database/engine/recorded-engine.js';
 import { hasApplied } from '../database/migrations/apply/migrations.js';
 import { withCopy } from '../database/migrations/dry-run/database-copy.js';
 import {
@@ -72,7 +72,7 @@ async function dryRunIn(
     }
     const { engine = 'dqlite' } = app.get<ParsedDaemonArgs>(DAEMON_ARGS);
     const recorded =
-      stateDir === '' ? undefined : await recordedEngine(path.join(stateDir, 'database'));
+      stateDir === '' ? undefined : await engineFile.read(path.join(stateDir, 'database'));
     progress.begin('Verifying the backup');
     await verifyBackup(file, file, signal);
     const copy = path.join(directory, 'copy');

@@ -17,7 +17,7 @@ import type { Peers } from '../peers/peers.js';
 import type { CoreTables } from '../records/core-tables.js';
 import { ANNOUNCEMENT_TIMEOUT_MS, firstRejection, requireMajority } from './announcement.js';
 import { checkNewKeyPair } from './check-key-pair.js';
-import { writePendingIdentity } from './pending-identity.js';
+import { pendingIdentityFile } from './pending-identity.js';
 import { settleIdentity } from './settle-identity.js';
 import { sharedKeysOf, memberKeysOf, sharedKeyFault } from './shared-key.js';
 
@@ -78,7 +78,7 @@ export class IdentityRotation {
     const pair = await this.pairFor(wire);
     await this.announce(pair.certificate);
     await failpoints.reach('identity:announced');
-    await writePendingIdentity(state.path, pair);
+    await pendingIdentityFile.write(state.path, pair);
     await failpoints.reach('identity:pair-kept');
     try {
       await records.write(async ({ members }) => {

@@ -13,7 +13,7 @@ import { SignedFormat } from '../../state/certificates/signed-claims.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import { readPendingIdentity } from './pending-identity.js';
+import { pendingIdentityFile } from './pending-identity.js';
 
 export const KEY_PROOF_PATH = '/core/internal/key-proof';
 /** The hook type of a proof by callback. */
@@ -44,7 +44,7 @@ export class KeyProofs {
   async sign(socket: Duplex): Promise<string[]> {
     const { state, identity } = this.deps;
     const binding = bindingOf(socket);
-    return [identity.server, await readPendingIdentity(state.path)]
+    return [identity.server, await pendingIdentityFile.read(state.path)]
       .filter((pair) => pair !== undefined)
       .map(({ certificate, privateKey }) =>
         FORMAT.sign({ fingerprint: fingerprintOf(certificate), binding }, privateKey),

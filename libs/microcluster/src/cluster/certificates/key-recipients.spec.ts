@@ -14,7 +14,7 @@ import { trustEntry } from '../../state/trust/trusted-member.js';
 import { timeoutsOf } from '../../settings/settings.fixture.js';
 import { KeyProofs } from './key-proofs.js';
 import { KeyRecipients } from './key-recipients.js';
-import { writePendingIdentity } from './pending-identity.js';
+import { pendingIdentityFile } from './pending-identity.js';
 
 const [cluster, c1, c2, c3] = await Promise.all(
   ['cluster', 'c1', 'c2', 'c3'].map((commonName) => generateKeyPair({ commonName })),
@@ -35,7 +35,7 @@ const signWith =
   async ({ socket }) => {
     const state = { path: await mkdtemp(path.join(tmpdir(), 'key-proof-')) };
     try {
-      if (pending) await writePendingIdentity(state.path, pending);
+      if (pending) await pendingIdentityFile.write(state.path, pending);
       return await new KeyProofs({ state, identity: { name: 'c2', server }, trust }).sign(socket);
     } finally {
       await rm(state.path, { recursive: true });

@@ -19,11 +19,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
 import { checkNewKeyPair, wireOf } from './check-key-pair.js';
-import {
-  loadAnnouncedCertificates,
-  storeAnnouncedCertificates,
-  storePreviousCertificates,
-} from './previous-certificates.js';
+import { announcedCertificates, previousCertificates } from './previous-certificates.js';
 import { memberKeysOf, sharedKeyFault } from './shared-key.js';
 import { successorOf } from './successor.js';
 
@@ -158,7 +154,7 @@ export class LocalCertificates implements OnApplicationShutdown {
     if (this.queue.size > 0 || fingerprintOf(identity.cluster.certificate) !== presentedByAll)
       return;
     await this.queue.run(async () => {
-      await storePreviousCertificates(state.path, []);
+      await previousCertificates.store(state.path, []);
       identity.previousCertificates = [];
     });
     logger.log({ event: 'previous-certificates-forgotten' });
@@ -225,8 +221,8 @@ export class LocalCertificates implements OnApplicationShutdown {
   ): Promise<void> {
     const { state, logger } = this.deps;
     try {
-      const recorded = await loadAnnouncedCertificates(state.path);
-      await storeAnnouncedCertificates(state.path, change(recorded));
+      const recorded = await announcedCertificates.load(state.path);
+      await announcedCertificates.store(state.path, change(recorded));
     } catch (error) {
       logger.warn({ event: 'certificate-not-noted', error });
     }
@@ -269,7 +265,7 @@ export class LocalCertificates implements OnApplicationShutdown {
       await writeKeyPair(state.path, 'cluster', pair);
       return;
     }
-    const announced = await loadAnnouncedCertificates(state.path);
+    const announced = await announcedCertificates.load(state.path);
     const next = identity.nextCertificate;
     const isOvertaken = isLate && next !== undefined && !isSameCertificate(next, pair.certificate);
     // Certificates that were announced earlier count as previous, so a member that presents one gets this pair. Later
@@ -279,10 +275,10 @@ export class LocalCertificates implements OnApplicationShutdown {
       : splitAt(announced, pair.certificate);
     const replaced = [identity.cluster.certificate, ...identity.previousCertificates, ...earlier];
     const previous = without(replaced, pair.certificate);
-    await storePreviousCertificates(state.path, previous);
+    await previousCertificates.store(state.path, previous);
     await failpoints.reach('rotation:previous-stored');
     await writeKeyPair(state.path, 'cluster', pair);
-    await storeAnnouncedCertificates(state.path, later);
+    await announcedCertificates.store(state.path, later);
     await failpoints.reach('rotation:pair-stored');
     identity.previousCertificates = previous;
     this.startOverlap(pair.certificate);

@@ -23,7 +23,7 @@ import { wireOf } from './check-key-pair.js';
 import { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import { KEY_PROOF_PATH, KeyProofs } from './key-proofs.js';
 import { LocalCertificates } from './local-certificates.js';
-import { loadPreviousCertificates } from './previous-certificates.js';
+import { previousCertificates } from './previous-certificates.js';
 
 const pair = () => generateKeyPair({ commonName: 'cluster' });
 const [first, second, third, own] = await Promise.all([pair(), pair(), pair(), pair()]);
@@ -99,7 +99,7 @@ describe('a previous certificate', () => {
 
     await local.replace('cluster', third);
 
-    expect(await loadPreviousCertificates(directory)).toContain(second.certificate);
+    expect(await previousCertificates.load(directory)).toContain(second.certificate);
   });
 
   it('is still accepted if the next rotation happens during the second check', async () => {

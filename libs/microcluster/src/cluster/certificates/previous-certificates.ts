@@ -1,7 +1,7 @@
 /** Stores the previous and announced cluster certificates, which some member may still present. */
 import { certificateDer } from '../../state/certificates/inspect.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { StateFile, type FileFormat } from '../../state/state-file.js';
+import { StateFile, type FileFormat, type StateFileOptions } from '../../state/state-file.js';
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----\n?/g;
 
@@ -11,59 +11,32 @@ const format: FileFormat<readonly string[]> = {
   stringify: (certificates) => certificates.map(terminated).join(''),
 };
 
-const previousFile = new StateFile({
-  entry: STATE_LAYOUT.previousClusterCertificates,
-  format,
-  onCorrupt: { action: 'ignore' },
-});
+class CertificateList {
+  private readonly file: StateFile<readonly string[]>;
 
-const announcedFile = new StateFile({
-  entry: STATE_LAYOUT.announcedClusterCertificates,
-  format,
-  onCorrupt: { action: 'ignore' },
-});
+  constructor(entry: StateFileOptions<unknown>['entry']) {
+    this.file = new StateFile({ entry, format, onCorrupt: { action: 'ignore' } });
+  }
 
-/** Returns the readable certificates. Expired ones are included, because an offline member may still have them. */
-export function loadPreviousCertificates(directory: string): Promise<string[]> {
-  return load(previousFile, directory);
+  /** Returns the readable certificates. Expired ones are included, because an offline member may still have them. */
+  async load(directory: string): Promise<string[]> {
+    return [...((await this.file.read(directory)) ?? [])];
+  }
+
+  /** Replaces the certificates. An empty list deletes the file. */
+  async store(directory: string, certificates: readonly string[]): Promise<void> {
+    if (certificates.length === 0) await this.file.remove(directory);
+    else await this.file.write(directory, certificates);
+  }
 }
 
-/** Replaces the previous certificates. An empty list deletes the file. */
-export function storePreviousCertificates(
-  directory: string,
-  certificates: readonly string[],
-): Promise<void> {
-  return store(previousFile, directory, certificates);
-}
+export const previousCertificates = new CertificateList(STATE_LAYOUT.previousClusterCertificates);
 
 /**
- * Returns the certificates that were announced, but neither withdrawn nor activated here. The announcing member may
- * present one of them anyway.
+ * The certificates that were announced, but neither withdrawn nor activated here. The announcing member may present one
+ * of them anyway.
  */
-export function loadAnnouncedCertificates(directory: string): Promise<string[]> {
-  return load(announcedFile, directory);
-}
-
-/** Replaces the announced certificates. An empty list deletes the file. */
-export function storeAnnouncedCertificates(
-  directory: string,
-  certificates: readonly string[],
-): Promise<void> {
-  return store(announcedFile, directory, certificates);
-}
-
-async function load(file: StateFile<readonly string[]>, directory: string): Promise<string[]> {
-  return [...((await file.read(directory)) ?? [])];
-}
-
-async function store(
-  file: StateFile<readonly string[]>,
-  directory: string,
-  certificates: readonly string[],
-): Promise<void> {
-  if (certificates.length === 0) await file.remove(directory);
-  else await file.write(directory, certificates);
-}
+export const announcedCertificates = new CertificateList(STATE_LAYOUT.announcedClusterCertificates);
 
 function terminated(pem: string): string {
   return pem.endsWith('\n') ? pem : `${pem}\n`;

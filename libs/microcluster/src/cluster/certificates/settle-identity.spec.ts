@@ -8,7 +8,7 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { Failpoints } from '../member/failpoints.js';
-import { readPendingIdentity, writePendingIdentity } from './pending-identity.js';
+import { pendingIdentityFile } from './pending-identity.js';
 import { guessIdentity, settleIdentity } from './settle-identity.js';
 
 let directory: string;
@@ -20,7 +20,7 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 it('uses the key pair in the member table, even if peers were slow to accept it', async () => {
   const [present, next] = await Promise.all([generateKeyPair(), generateKeyPair()]);
   await writeKeyPair(directory, 'server', present);
-  await writePendingIdentity(directory, next);
+  await pendingIdentityFile.write(directory, next);
   const identity = new MemberIdentity({ name: 'c1', address: '', server: present });
   const logger = new ConsoleLogger({ logLevels: ['fatal'] });
   const deps = { state: { path: directory }, identity, failpoints: new Failpoints(), logger };
@@ -28,5 +28,5 @@ it('uses the key pair in the member table, even if peers were slow to accept it'
 
   expect(await settleIdentity(deps, present.certificate)).toBe(true);
   expect(identity.server.certificate).toBe(present.certificate);
-  expect(await readPendingIdentity(directory)).toBeUndefined();
+  expect(await pendingIdentityFile.read(directory)).toBeUndefined();
 });

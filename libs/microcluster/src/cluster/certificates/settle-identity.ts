@@ -5,7 +5,7 @@ import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-fil
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { Failpoints } from '../member/failpoints.js';
-import { readPendingIdentity, removePendingIdentity } from './pending-identity.js';
+import { pendingIdentityFile } from './pending-identity.js';
 import { keepPreviousIdentity } from './previous-identities.js';
 
 export interface SettleIdentityDeps {
@@ -25,7 +25,7 @@ export async function guessIdentity(
   { state, identity }: SettleIdentityDeps,
   isAccepted: () => Promise<boolean>,
 ): Promise<void> {
-  const pending = await readPendingIdentity(state.path);
+  const pending = await pendingIdentityFile.read(state.path);
   if (pending === undefined || (await isAccepted())) return;
   const present = identity.server;
   identity.server = pending;
@@ -42,7 +42,7 @@ export async function settleIdentity(
   { state, identity, failpoints, logger }: SettleIdentityDeps,
   inTable: string | undefined,
 ): Promise<boolean> {
-  const pending = await readPendingIdentity(state.path);
+  const pending = await pendingIdentityFile.read(state.path);
   if (pending === undefined) return false;
   const before = identity.server.certificate;
   const isReplaced = inTable !== undefined && isSameCertificate(inTable, pending.certificate);
@@ -63,7 +63,7 @@ export async function settleIdentity(
     // guessIdentity() chose the new key pair wrongly, because peers were slow to respond to the current one.
     identity.server = (await loadKeyPair(state.path, 'server')) ?? identity.server;
   }
-  await removePendingIdentity(state.path);
+  await pendingIdentityFile.remove(state.path);
   await failpoints.reach('identity:pair-forgotten');
   return isReplaced || !isSameCertificate(before, identity.server.certificate);
 }

@@ -14,31 +14,12 @@ const recordSchema = z.object({
 /** The operation, the member's name, and the peers that may know about the join. */
 export type InitializationRecord = z.output<typeof recordSchema>;
 
-const journal = new Journal<InitializationRecord>({
+/**
+ * Begin it before the operation writes anything else, and end it once the operation is complete or rolled back. An
+ * unreadable journal still counts as an interrupted operation.
+ */
+export const initializationJournal = new Journal<InitializationRecord>({
   entry: STATE_LAYOUT.initializationJournal,
   format: jsonFormat(recordSchema, (record) => `${JSON.stringify(record)}\n`),
   onCorrupt: { action: 'assume', value: { operation: 'join', name: '' } },
 });
-
-/** Writes or updates the journal. Call this before the operation writes anything else. */
-export async function beginInitialization(
-  directory: string,
-  record: InitializationRecord,
-): Promise<void> {
-  await journal.begin(directory, record);
-}
-
-/**
- * Deletes the journal once the operation is complete or rolled back. The deletion is durable: a journal that reappeared
- * after a power loss would roll back an acknowledged member.
- */
-export async function endInitialization(directory: string): Promise<void> {
-  await journal.end(directory);
-}
-
-/** Returns the operation that a crash interrupted, if any. An unreadable journal still counts as one. */
-export async function interruptedInitialization(
-  directory: string,
-): Promise<InitializationRecord | undefined> {
-  return journal.pending(directory);
-}

@@ -16,7 +16,7 @@ import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
 import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
-import { beginInitialization, endInitialization } from './initialization-journal.js';
+import { initializationJournal } from './initialization-journal.js';
 import { settleKeys, undoInitialization } from './undo-initialization.js';
 
 export interface InitializationDeps extends ForgetDeps {
@@ -66,7 +66,7 @@ export async function initializeMember(
       const undo = async () => {
         await run.undo();
         if (run.isDone(`${operation}:noted`)) await undoInitialization(deps);
-        else await endInitialization(state.path);
+        else await initializationJournal.end(state.path);
       };
       // If the wipe fails, reset() exits the process. The journal and the partial wipe remain for the next start.
       await daemon.reset(undo).catch((failure: unknown) => {
@@ -92,7 +92,7 @@ export function firstSteps(
       done: `${operation}:noted`,
       async run() {
         await backUpOperatorKeys(state.path);
-        await beginInitialization(state.path, { operation, name });
+        await initializationJournal.begin(state.path, { operation, name });
       },
     },
     {
@@ -132,7 +132,7 @@ export function lastSteps(
       async run() {
         // A hook may have ignored its signal. This is the last point at which the caller can cancel.
         signal.throwIfAborted();
-        await endInitialization(state.path);
+        await initializationJournal.end(state.path);
       },
     },
     { done: `${operation}:completed`, run: complete },

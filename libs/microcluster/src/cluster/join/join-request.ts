@@ -25,7 +25,7 @@ import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { explainRejectedHostName } from './host-names.js';
-import { beginInitialization } from './initialization-journal.js';
+import { initializationJournal } from './initialization-journal.js';
 import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
 
 /** The timeout for fetching the certificate at one of the token's addresses, in milliseconds. */
@@ -83,7 +83,7 @@ export class JoinRequest {
     if (this.isJournaled) return;
     const { name } = this.request;
     const asked = { addresses: [...this.token.joinAddresses], certificate };
-    await beginInitialization(this.deps.state.path, { operation: 'join', name, asked });
+    await initializationJournal.begin(this.deps.state.path, { operation: 'join', name, asked });
     this.isJournaled = true;
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../state/certificates/operator-keys.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
-import { endInitialization } from './initialization-journal.js';
+import { initializationJournal } from './initialization-journal.js';
 
 /**
  * Returns the daemon to the uninitialized state, and restores the key pairs and other files that the operator provided.
@@ -21,7 +21,7 @@ export async function undoInitialization(deps: ForgetDeps): Promise<void> {
   await backUpOperatorFiles(state.path);
   await forgetMember(deps);
   await putBackKeys(deps);
-  await endInitialization(state.path);
+  await initializationJournal.end(state.path);
   await finishOperatorKeyBackup(state.path, currentDate());
 }
 

@@ -5,13 +5,13 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { isRaftFile } from '@microcluster/dqlite/internal';
-import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { EMBEDDED_FILE } from '../../database/engine/sqlite-runtime.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import { isPresent } from '../../state/file-presence.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import { interruptedInitialization } from '../join/initialization-journal.js';
+import { initializationJournal } from '../join/initialization-journal.js';
 
 const OTHERWISE =
   ', or, if the other members are healthy, remove this member from the cluster, empty its state directory and ' +
@@ -24,7 +24,7 @@ const OTHERWISE =
  * Otherwise the daemon would count as new, and the next bootstrap or join would overwrite the data.
  */
 export async function hasMemberData(databasePath: string): Promise<boolean> {
-  if ((await recordedEngine(databasePath)) === 'sqlite') return true;
+  if ((await engineFile.read(databasePath)) === 'sqlite') return true;
   const info = path.join(databasePath, 'info.yaml');
   if (await isPresent(info)) return true;
   const names = await readdir(databasePath);
@@ -62,7 +62,7 @@ export async function requireMemberKeyPair(
   state: Pick<StateDirectory, 'path' | 'databasePath'>,
 ): Promise<void> {
   // An interrupted bootstrap or join is rolled back at startup, including its key pair.
-  if ((await interruptedInitialization(state.path)) !== undefined) return;
+  if ((await initializationJournal.pending(state.path)) !== undefined) return;
   if (!(await hasMemberData(state.databasePath))) return;
   // Loading the pair also completes a write that a crash interrupted.
   if ((await loadKeyPair(state.path, 'server')) === undefined) {

@@ -18,7 +18,7 @@ import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import { readPendingIdentity } from '../certificates/pending-identity.js';
+import { pendingIdentityFile } from '../certificates/pending-identity.js';
 import { guessIdentity, settleIdentity } from '../certificates/settle-identity.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { Failpoints } from '../member/failpoints.js';
@@ -232,7 +232,7 @@ async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<voi
   const watch = { peers, probeMs: args.timeouts.probe };
   await untilRejected(watch, signal);
   const present = identity.server;
-  const pending = await readPendingIdentity(state.path);
+  const pending = await pendingIdentityFile.read(state.path);
   if (pending === undefined || isSameCertificate(pending.certificate, present.certificate)) return;
   identity.server = pending;
   await runtime.refreshTrust();

@@ -3,7 +3,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import {
-  interruptedInitialization,
+  initializationJournal,
   type InitializationRecord,
 } from '../join/initialization-journal.js';
 import { putBackKeys, settleKeys, undoInitialization } from '../join/undo-initialization.js';
@@ -22,7 +22,7 @@ interface UndoDeps extends ForgetDeps {
 /** The operation was never acknowledged, so it can be rolled back and retried. Does nothing if none was interrupted. */
 export async function undoInterrupted(deps: UndoDeps): Promise<void> {
   const { state, logger } = deps;
-  const interrupted = await interruptedInitialization(state.path);
+  const interrupted = await initializationJournal.pending(state.path);
   if (interrupted === undefined) {
     // The wipe deletes the journal before the operator's keys are restored, so a crash may have left that step undone.
     if (!(await isInitialized(state))) await putBackKeys(deps);

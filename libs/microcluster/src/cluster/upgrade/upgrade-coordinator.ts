@@ -42,7 +42,7 @@ import { Features, type FeatureVersions } from '../../settings/features.js';
 import { kindOf, markedExtensions, withoutMark } from '../../settings/migration-marks.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
-import { readRecoveryDigest } from '../../state/recovery-digest.js';
+import { recoveryDigestFile } from '../../state/recovery-digest.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedMigrations } from './failed-migrations.js';
 import { Migrator, RETRY_OPTIONS } from './migrator.js';
@@ -283,7 +283,7 @@ export class UpgradeCoordinator implements MarkedRelease {
 
   /** Every member that took part in a recovery does this, because any of them may be the first to start. */
   private async advanceEpochAfterRecovery(): Promise<void> {
-    const recovery = await readRecoveryDigest(this.args.stateDir);
+    const recovery = await recoveryDigestFile.read(this.args.stateDir);
     if (recovery === undefined || this.featureVersions.size === 0) return;
     await this.write((executor) =>
       new DatabaseEpoch(executor).advanceForRecovery(recovery, currentDate()),

@@ -10,7 +10,7 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import type { DatabaseRuntime } from './database-runtime.js';
 import { moveToDqlite } from './move-to-dqlite.js';
 import { openRuntime } from './open-runtime.js';
-import { recordedEngine, recordEngine } from './recorded-engine.js';
+import { engineFile } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';
 
 const ADDRESS = '127.0.0.1:1';
@@ -24,7 +24,7 @@ beforeAll(async () => {
   root = await mkdtemp(path.join(tmpdir(), 'move-'));
   original = path.join(root, 'original');
   await mkdir(original);
-  await recordEngine(original, 'sqlite');
+  await engineFile.write(original, 'sqlite');
   const engine = new SqliteEngine({ file: path.join(original, 'embedded.db') });
   await engine.open();
   await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT)');
@@ -63,7 +63,7 @@ async function restart(directory: string): Promise<DatabaseRuntime> {
 
 /** The member's state after the move. */
 async function outcome(directory: string): Promise<unknown> {
-  const engine = await recordedEngine(directory);
+  const engine = await engineFile.read(directory);
   const node = await openStandaloneNode(directory, ADDRESS);
   try {
     const { rows } = await node.sql.run(
@@ -95,7 +95,7 @@ describe('a member on the embedded engine', () => {
     const staging = path.join(directory, 'moving-to-dqlite');
     await mkdir(staging);
     await writeFile(path.join(staging, 'complete'), ADDRESS);
-    await recordEngine(directory, 'sqlite');
+    await engineFile.write(directory, 'sqlite');
     const engine = await restart(directory);
     expect(engine.name).toBe('dqlite');
     await engine.close();
@@ -128,7 +128,7 @@ describe('a member on the embedded engine', () => {
     for (const name of ['info.yaml', 'cluster.yaml']) {
       await rename(path.join(moved, name), path.join(staging, name));
     }
-    await recordEngine(moved, 'sqlite');
+    await engineFile.write(moved, 'sqlite');
     await move(moved);
     expect(await outcome(moved)).toEqual(MOVED);
   });

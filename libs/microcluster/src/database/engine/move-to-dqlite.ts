@@ -9,7 +9,7 @@ import { findDamage } from '../copy/find-damage.js';
 import { readContents } from '../copy/read-contents.js';
 import { writeContents } from '../copy/write-contents.js';
 import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
-import { recordEngine } from './recorded-engine.js';
+import { engineFile } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';
 import { EMBEDDED_FILE } from './sqlite-runtime.js';
 
@@ -67,7 +67,7 @@ async function finishMove(directory: string, staging: string): Promise<void> {
     }
   }
   await syncDirectory(directory);
-  await recordEngine(directory, 'dqlite');
+  await engineFile.write(directory, 'dqlite');
   await rm(staging, { recursive: true, force: true });
 }
 

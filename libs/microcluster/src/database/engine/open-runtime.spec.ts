@@ -8,7 +8,7 @@ import type { EngineName } from '../../settings/daemon-settings.js';
 import { parseDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { OpenOptions, OpenPlan } from './database-runtime.js';
 import { openRuntime, requireReplication } from './open-runtime.js';
-import { recordedEngine } from './recorded-engine.js';
+import { engineFile } from './recorded-engine.js';
 
 let directory: string;
 
@@ -41,7 +41,7 @@ const noRound = () => Promise.resolve();
 
 describe('the recorded engine', () => {
   it("is undefined in an unused directory or a Go member's directory", async () => {
-    expect(await recordedEngine(directory)).toBeUndefined();
+    expect(await engineFile.read(directory)).toBeUndefined();
   });
 
   it('is written when an engine is opened, and used when none is configured', async () => {
@@ -58,7 +58,7 @@ describe('the recorded engine', () => {
     'is rejected if the file contains %j',
     async (text) => {
       await record(text);
-      await expect(recordedEngine(directory)).rejects.toMatchObject({
+      await expect(engineFile.read(directory)).rejects.toMatchObject({
         code: 'STATE_FILE_UNREADABLE',
       });
     },
@@ -72,7 +72,7 @@ describe('the recorded engine', () => {
     await expect(openRuntime(settings(wanted), options(), noRound)).rejects.toMatchObject({
       code: 'ENGINE_MISMATCH',
     });
-    expect(await recordedEngine(directory)).toBe(recorded);
+    expect(await engineFile.read(directory)).toBe(recorded);
   });
 });
 

@@ -6,7 +6,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { openDqlite, type OnRound } from './dqlite-runtime.js';
 import type { DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { isMoveCommitted, moveToDqlite, ORIGINAL_FILE } from './move-to-dqlite.js';
-import { recordedEngine, recordEngine } from './recorded-engine.js';
+import { engineFile } from './recorded-engine.js';
 import { SpaceGuard } from './space-guard.js';
 import { openSqlite } from './sqlite-runtime.js';
 
@@ -42,7 +42,7 @@ async function open(
   if (recorded === undefined) {
     // Record the engine before it writes any data. Otherwise a crash could leave embedded data that is taken for
     // dqlite's.
-    await recordEngine(options.directory, name);
+    await engineFile.write(options.directory, name);
   }
   const { minimumFreeBytes, logger } = args;
   const guard = new SpaceGuard({ directory: options.directory, minimumFreeBytes, logger });
@@ -64,7 +64,7 @@ async function resolveEngine(
   options: OpenOptions,
 ): Promise<EngineName | undefined> {
   const { directory } = options;
-  const recorded = await recordedEngine(directory);
+  const recorded = await engineFile.read(directory);
   if (recorded !== 'sqlite' || options.plan.kind !== 'restart') return recorded;
   if (engine !== 'dqlite' && !(await isMoveCommitted(directory))) return recorded;
   logger.log({ event: 'moving-to-dqlite', directory });
@@ -82,7 +82,7 @@ export async function requireReplication(
   args: Pick<ParsedDaemonArgs, 'engine'>,
   directory: string,
 ): Promise<void> {
-  if ((args.engine ?? (await recordedEngine(directory))) === 'sqlite') {
+  if ((args.engine ?? (await engineFile.read(directory))) === 'sqlite') {
     throw new MicroclusterError('ENGINE_CANNOT_JOIN', {});
   }
 }

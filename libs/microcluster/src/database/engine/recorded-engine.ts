@@ -7,7 +7,8 @@ import { StateFile, textFormat } from '../../state/state-file.js';
 /** How many characters of an invalid file the error message quotes. */
 const SHOWN = 40;
 
-const file = new StateFile<EngineName>({
+/** A Go member's directory has no such file, and belongs to dqlite. */
+export const engineFile = new StateFile<EngineName>({
   entry: STATE_LAYOUT.engine,
   format: textFormat(
     z
@@ -22,13 +23,3 @@ const file = new StateFile<EngineName>({
       `it holds ${JSON.stringify(text.trim().slice(0, SHOWN))} instead of dqlite or sqlite`,
   },
 });
-
-/** Records the directory's engine. */
-export async function recordEngine(directory: string, name: EngineName): Promise<void> {
-  await file.write(directory, name);
-}
-
-/** The directory's engine. A Go member's directory has no such file, and belongs to dqlite. */
-export async function recordedEngine(directory: string): Promise<EngineName | undefined> {
-  return file.read(directory);
-}

@@ -6,7 +6,7 @@ import {
   type NodeInfo,
 } from '@microcluster/dqlite';
 import { BOOTSTRAP_ID, NodeDirectory } from '@microcluster/dqlite/internal';
-import { recordedEngine } from './recorded-engine.js';
+import { engineFile } from './recorded-engine.js';
 import { isolatedTransport } from './standalone-node.js';
 
 /** How long the node may take to load its data and respond, in milliseconds. */
@@ -64,6 +64,6 @@ export class StoppedNode {
   }
 
   private async isEmbedded(): Promise<boolean> {
-    return (await recordedEngine(this.path)) === 'sqlite';
+    return (await engineFile.read(this.path)) === 'sqlite';
   }
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { moveToDqlite } from '../../database/engine/move-to-dqlite.js';
-import { recordEngine } from '../../database/engine/recorded-engine.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { backupContents } from './backup-contents.js';
 import { takeOfflineBackup } from './offline-backup.js';
@@ -21,7 +21,7 @@ beforeEach(async () => {
   await mkdir(database);
   const config = { name: 'c1', address: ADDRESS, servers: {} };
   await writeDaemonConfigFile(path.join(stateDir, 'daemon.yaml'), config);
-  await recordEngine(database, 'sqlite');
+  await engineFile.write(database, 'sqlite');
   const engine = new SqliteEngine({ file: path.join(database, 'embedded.db') });
   await engine.open();
   await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY)');
@@ -55,7 +55,7 @@ it('backs up the data after an interrupted move to dqlite', async () => {
   const staging = path.join(database, 'moving-to-dqlite');
   await mkdir(staging);
   await writeFile(path.join(staging, 'complete'), ADDRESS);
-  await recordEngine(database, 'sqlite');
+  await engineFile.write(database, 'sqlite');
   await backUp();
   expect(await tablesIn(backupFile())).toContain('items');
 });

@@ -10,7 +10,7 @@ import {
 } from '@microcluster/dqlite';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { isMoveCommitted, moveToDqlite } from '../../database/engine/move-to-dqlite.js';
-import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { openStandaloneNode } from '../../database/engine/standalone-node.js';
 import { EMBEDDED_FILE, requireEmbeddedFile } from '../../database/engine/sqlite-runtime.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
@@ -87,7 +87,7 @@ interface OpenCopy {
 
 /** Rejects a spare, which has either no data or stale data from a previous role. */
 async function requireLocalData(database: string): Promise<void> {
-  if ((await recordedEngine(database)) === 'sqlite') {
+  if ((await engineFile.read(database)) === 'sqlite') {
     if (!(await isMoveCommitted(database))) requireEmbeddedFile(database);
     return;
   }
@@ -103,7 +103,7 @@ async function openCopy(
   address: string,
   signal: AbortSignal,
 ): Promise<OpenCopy> {
-  const isEmbedded = (await recordedEngine(directory)) === 'sqlite';
+  const isEmbedded = (await engineFile.read(directory)) === 'sqlite';
   // An interrupted move to dqlite may already have renamed the embedded database.
   if (isEmbedded && (await isMoveCommitted(directory))) {
     await moveToDqlite({ directory, address, signal });

@@ -8,7 +8,7 @@ import {
   RECOVERY_ARCHIVE,
   setAsideKnownArchive,
 } from './pending-archive.js';
-import { readPlan, runSteps, type RecoveryPlan, type RecoveryStep } from './plan.js';
+import { recoveryJournal, runSteps, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { readLocalNodeId, rewriteSteps } from './rewrite.js';
 
 /** Receives the log events of a recovery. A Nest logger satisfies this interface. */
@@ -28,7 +28,7 @@ export function stepsOf(stateDir: string, plan: RecoveryPlan): readonly Recovery
  * @throws MicroclusterError or DqliteError if a step fails; the next call retries it
  */
 export async function completeInterrupted(stateDir: string): Promise<RecoveryPlan | undefined> {
-  const plan = await readPlan(stateDir);
+  const plan = await recoveryJournal.pending(stateDir);
   if (plan !== undefined) await runSteps(stepsOf(stateDir, plan));
   return plan;
 }

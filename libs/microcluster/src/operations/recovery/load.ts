@@ -20,7 +20,7 @@ import {
   writeLocalAddress,
   writeTrustedMembers,
 } from './local-records.js';
-import { removePlan, writePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
+import { recoveryJournal, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { readLocalNodeId } from './rewrite.js';
 import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
@@ -56,7 +56,7 @@ export async function prepareLoad(
 ): Promise<PreparedLoad> {
   const prepared = await unpackForLoad(stateDir, now, options);
   // Keep the unpacked data even if this fails, because the plan may have reached the disk.
-  await writePlan(stateDir, prepared.plan);
+  await recoveryJournal.begin(stateDir, prepared.plan);
   return prepared;
 }
 
@@ -143,7 +143,7 @@ export function loadSteps(
         await removeFileDurably(file);
       },
     },
-    { name: 'remove the plan', run: () => removePlan(stateDir) },
+    { name: 'remove the plan', run: () => recoveryJournal.end(stateDir) },
   ];
 }
 

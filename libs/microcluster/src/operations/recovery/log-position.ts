@@ -1,7 +1,7 @@
 /** Reads the Raft log position of a member or of an unpacked archive. */
 import path from 'node:path';
 import { readLogHistory, type LogHistory } from '@microcluster/dqlite/internal';
-import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readLocalNodeId } from './rewrite.js';
@@ -26,7 +26,7 @@ export interface MemberLogPosition {
 export async function readLogPosition(stateDir: string): Promise<MemberLogPosition | undefined> {
   const database = path.join(stateDir, 'database');
   const id = await readLocalNodeId(stateDir);
-  if (id === undefined || (await recordedEngine(database)) === 'sqlite') return undefined;
+  if (id === undefined || (await engineFile.read(database)) === 'sqlite') return undefined;
   const { position } = await historyOf(database);
   return { id, ...position };
 }

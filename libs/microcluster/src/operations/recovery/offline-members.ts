@@ -9,7 +9,7 @@ import { sameAddress } from '../../protocol/address.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { readIfPresent } from '../../state/file-presence.js';
 import type { DqliteMember } from './member-records.js';
-import { readPlan } from './plan.js';
+import { recoveryJournal } from './plan.js';
 
 const ROLES = ['voter', 'stand-by', 'spare'];
 
@@ -25,7 +25,7 @@ const trusted = z.object({ name: z.coerce.string(), address: z.string() });
  * @throws MicroclusterError if the directory has no member, or a file cannot be read
  */
 export async function readOfflineMembers(stateDir: string): Promise<DqliteMember[]> {
-  const interrupted = await readPlan(stateDir);
+  const interrupted = await recoveryJournal.pending(stateDir);
   if (interrupted !== undefined) return [...interrupted.members];
   const file = path.join(stateDir, 'database', 'cluster.yaml');
   const nodes = read(raftConfiguration, file, await readRaftConfiguration(stateDir, file));

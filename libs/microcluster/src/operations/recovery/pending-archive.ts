@@ -9,7 +9,7 @@ import path from 'node:path';
 import { syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { isPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { readRecoveryDigest, writeRecoveryDigest } from '../../state/recovery-digest.js';
+import { recoveryDigestFile } from '../../state/recovery-digest.js';
 import { digestOfContents } from './archives.js';
 
 /** The archive that the daemon loads at startup (protocol.md, "Recovery"). */
@@ -19,7 +19,7 @@ export const APPLIED_RECOVERY_ARCHIVE = STATE_LAYOUT.appliedRecoveryArchive.name
 
 /** Records that this member has the data in the archive `file`, so that it never loads that archive. */
 export async function recordArchiveDigest(stateDir: string, file: string): Promise<void> {
-  await writeRecoveryDigest(stateDir, await digestOfContents(file));
+  await recoveryDigestFile.write(stateDir, await digestOfContents(file));
 }
 
 /**
@@ -28,7 +28,7 @@ export async function recordArchiveDigest(stateDir: string, file: string): Promi
 export async function pendingArchiveStatus(stateDir: string): Promise<'foreign' | 'own' | 'none'> {
   const file = path.join(stateDir, RECOVERY_ARCHIVE);
   if (!(await isPresent(file))) return 'none';
-  const known = await readRecoveryDigest(stateDir);
+  const known = await recoveryDigestFile.read(stateDir);
   if (known === undefined) return 'foreign';
   const isOwn = known === (await digestOfContents(file)) || known === (await legacyDigestOf(file));
   return isOwn ? 'own' : 'foreign';

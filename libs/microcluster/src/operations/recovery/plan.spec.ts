@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readPlan, writePlan } from './plan.js';
+import { recoveryJournal } from './plan.js';
 
 const c1 = { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:1', role: 'voter', name: 'c1' };
 const c2 = { id: 2n, address: '127.0.0.1:2', role: 'spare', name: 'c2' };
@@ -25,12 +25,12 @@ const write = (plan: object) =>
 describe('a recovery plan', () => {
   it('is read back unchanged', async () => {
     const members = [{ ...c1, role: 'voter' } as const, { ...c2, role: 'spare' } as const];
-    await writePlan(root, { kind: 'load', self: 2n, members });
-    expect(await readPlan(root)).toEqual({ kind: 'load', self: 2n, members });
+    await recoveryJournal.begin(root, { kind: 'load', self: 2n, members });
+    expect(await recoveryJournal.pending(root)).toEqual({ kind: 'load', self: 2n, members });
   });
 
   it('is undefined if there is no file', async () => {
-    expect(await readPlan(root)).toBeUndefined();
+    expect(await recoveryJournal.pending(root)).toBeUndefined();
   });
 
   it.each([
@@ -46,7 +46,7 @@ describe('a recovery plan', () => {
     ['its kind is unknown', { kind: 'guess', self: 2n, members: [c1, c2] }],
   ])('is rejected with its file name when %s', async (_what, plan) => {
     await write(plan);
-    await expect(readPlan(root)).rejects.toMatchObject({
+    await expect(recoveryJournal.pending(root)).rejects.toMatchObject({
       code: 'STATE_FILE_UNREADABLE',
       message: expect.stringContaining(path.join(root, 'recovering.json')),
     });

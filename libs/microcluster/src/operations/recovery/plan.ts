@@ -52,7 +52,8 @@ const planSchema = z.object({
   archive: z.string().optional(),
 });
 
-const journal = new Journal({
+/** Once it has begun, the recovery will be completed even after a crash. */
+export const recoveryJournal = new Journal({
   entry: STATE_LAYOUT.recoveryJournal,
   format: { parse: parsePlan, stringify: formatPlan },
   onCorrupt: {
@@ -73,25 +74,6 @@ function formatPlan(plan: RecoveryPlan): string {
   const { kind, self, lost, archive } = plan;
   const members = plan.members.map((member) => ({ ...member, id: String(member.id) }));
   return `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
-}
-
-/** Commits to the plan. Once it is written, the recovery will be completed even after a crash. */
-export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<void> {
-  await journal.begin(stateDir, plan);
-}
-
-/**
- * The plan in progress, if there is one.
- *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` if it is corrupt
- */
-export async function readPlan(stateDir: string): Promise<RecoveryPlan | undefined> {
-  return journal.pending(stateDir);
-}
-
-/** Marks the recovery as complete. */
-export async function removePlan(stateDir: string): Promise<void> {
-  await journal.end(stateDir);
 }
 
 /** Runs the steps of a plan that has been written. The last step removes the plan. */

@@ -1,7 +1,7 @@
 /** Recovers from quorum loss, on the member whose data the cluster keeps (protocol.md, "Recovery"). */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';
 import { backUpDatabase } from './archives.js';
@@ -10,7 +10,7 @@ import { checkEdit } from './check-edit.js';
 import { rejectRunningMembers } from './running-members.js';
 import type { DqliteMember } from './member-records.js';
 import { readOfflineMembers } from './offline-members.js';
-import { runSteps, writePlan, type LostMember, type RecoveryPlan } from './plan.js';
+import { runSteps, recoveryJournal, type LostMember, type RecoveryPlan } from './plan.js';
 import { requireData } from './require-data.js';
 import { readLocalNodeId, removeLeftovers } from './rewrite.js';
 import { withOfflineLock } from './offline-lock.js';
@@ -83,7 +83,7 @@ export async function recoverFromQuorumLoss(
       lost,
     };
     const backup = await backUpDatabase(stateDir, currentDate());
-    await writePlan(stateDir, plan);
+    await recoveryJournal.begin(stateDir, plan);
     await runSteps(stepsOf(stateDir, plan));
     return { tarball: path.join(stateDir, RECOVERY_ARCHIVE), backup };
   });
@@ -129,6 +129,6 @@ async function rejectPendingArchive(stateDir: string): Promise<void> {
 }
 
 async function rejectEmbeddedEngine(stateDir: string): Promise<void> {
-  if ((await recordedEngine(path.join(stateDir, 'database'))) !== 'sqlite') return;
+  if ((await engineFile.read(path.join(stateDir, 'database'))) !== 'sqlite') return;
   throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
 }

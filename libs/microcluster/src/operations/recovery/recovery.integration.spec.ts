@@ -25,7 +25,7 @@ import { goArchive, type GoFormat } from './go-archive.fixture.js';
 import { loadSteps, prepareLoad } from './load.js';
 import { MEMBERS, Members, MOVED, openNode } from './member.fixture.js';
 import { readOfflineMembers } from './offline-members.js';
-import { readPlan, runSteps, writePlan, type RecoveryPlan } from './plan.js';
+import { recoveryJournal, runSteps, type RecoveryPlan } from './plan.js';
 import { recoverFromQuorumLoss } from './recover.js';
 
 const silent = { warn: () => undefined };
@@ -55,7 +55,7 @@ const addressesOf = async (state: string): Promise<Record<string, string>> => {
 /** The member information in a state directory's files. */
 async function recordsOf(state: string): Promise<unknown> {
   return {
-    plan: await readPlan(state),
+    plan: await recoveryJournal.pending(state),
     members: await readOfflineMembers(state),
     trusted: await addressesOf(state),
     config: await readDaemonConfigFile(path.join(state, 'daemon.yaml')),
@@ -107,7 +107,7 @@ describe('the member whose data the cluster keeps', () => {
     'completes the recovery at startup after a crash following step %i (%s)',
     async (count) => {
       const state = await copyOf('c1');
-      await writePlan(state, plan);
+      await recoveryJournal.begin(state, plan);
       await runSteps(stepsOf(state, plan).slice(0, count));
       // The daemon's first startup step. It also finds the archive that this member created.
       await recoverAtStart(state, silent);
@@ -118,7 +118,7 @@ describe('the member whose data the cluster keeps', () => {
 
   it('keeps its data when a crash makes the rewrite run twice', async () => {
     const state = await copyOf('c1');
-    await writePlan(state, plan);
+    await recoveryJournal.begin(state, plan);
     await runSteps(stepsOf(state, plan).slice(0, 2));
     await recoverAtStart(state, silent);
     expect(await rowsOf(state, '127.0.0.1:2')).toEqual([[42]]);
@@ -126,7 +126,7 @@ describe('the member whose data the cluster keeps', () => {
 
   it('completes an interrupted recovery before it starts another', async () => {
     const state = await copyOf('c1');
-    await writePlan(state, plan);
+    await recoveryJournal.begin(state, plan);
     await runSteps(stepsOf(state, plan).slice(0, 1));
     expect(await readOfflineMembers(state)).toEqual(MOVED);
     await recoverFromQuorumLoss(state, MOVED, { contactLimitMs: 2_000 });
@@ -251,7 +251,7 @@ describe('another member', () => {
   let recovered: string;
   beforeAll(async () => {
     recovered = await copyOf('c1');
-    await writePlan(recovered, plan);
+    await recoveryJournal.begin(recovered, plan);
     await runSteps(stepsOf(recovered, plan));
   });
   const waiting = async (name = 'c2'): Promise<string> => {

@@ -18,7 +18,7 @@ import {
   writeLocalAddress,
   writeTrustedMembers,
 } from './local-records.js';
-import { removePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
+import { recoveryJournal, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
 /** The member list inside the archive. Its presence also shows that the Raft configuration was rewritten. */
@@ -72,7 +72,7 @@ export function rewriteSteps(
       name: 'write the member table patch for the next start',
       run: () => patchMemberTable(stateDir, members, lost),
     },
-    { name: 'remove the plan', run: () => removePlan(stateDir) },
+    { name: 'remove the plan', run: () => recoveryJournal.end(stateDir) },
   ];
 }
 

@@ -8,8 +8,8 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
-import { interruptedInitialization } from '../../cluster/join/initialization-journal.js';
-import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { initializationJournal } from '../../cluster/join/initialization-journal.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import type { MicroclusterErrorCode } from '../../errors/catalog.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
@@ -24,7 +24,7 @@ import { readTextBackup } from '../backup/legacy/text-backup.js';
 import { packDatabase, unpackDatabase } from './archives.js';
 import { formatMembers, parseMembers } from './member-records.js';
 import { readOfflineMembers } from './offline-members.js';
-import { readPlan, writePlan } from './plan.js';
+import { recoveryJournal } from './plan.js';
 
 const pair = await generateKeyPair({ commonName: 'c1' });
 const keyText = pair.privateKey.split('\n')[1] ?? '';
@@ -112,10 +112,10 @@ describe('a corrupt file is named in the error and is never overwritten', () => 
   });
 
   it('recovering.json', async () => {
-    await writePlan(root, { kind: 'rewrite', self: 2n, members });
+    await recoveryJournal.begin(root, { kind: 'rewrite', self: 2n, members });
     const text = await readFile(path.join(root, 'recovering.json'), 'utf8');
     const read = async () => {
-      const plan = await readPlan(root);
+      const plan = await recoveryJournal.pending(root);
       if (plan === undefined) throw new Error('the plan is missing');
       // The member that runs the plan must be listed in it.
       expect(plan.members.map(({ id }) => id)).toContain(plan.self);
@@ -138,7 +138,7 @@ describe('a corrupt file is named in the error and is never overwritten', () => 
   });
 
   it('database/engine', async () => {
-    const read = () => recordedEngine(path.join(root, 'database'));
+    const read = () => engineFile.read(path.join(root, 'database'));
     await survives('database/engine', 'dqlite\n', read, 'STATE_FILE_UNREADABLE');
   });
 
@@ -221,7 +221,7 @@ describe('a corrupt file', () => {
       asked: { addresses: ['127.0.0.1:1'], certificate: pair.certificate },
     });
     await survives('initialising.json', note, async () => {
-      expect(await interruptedInitialization(root)).toMatchObject({ name: expect.any(String) });
+      expect(await initializationJournal.pending(root)).toMatchObject({ name: expect.any(String) });
     });
   });
 
