@@ -1,38 +1,32 @@
 /** Rotates the certificate that identifies this member to its peers, without a moment in which they distrust it. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../../errors/causes.js';
-import type { EventLogger } from '../../errors/log-events.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
-import type { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
 import type { CoreTables } from '../records/core-tables.js';
 import { ANNOUNCEMENT_TIMEOUT_MS, firstRejection, requireMajority } from './announcement.js';
 import { checkNewKeyPair } from './check-key-pair.js';
 import { pendingIdentityFile } from './pending-identity.js';
-import { settleIdentity } from './settle-identity.js';
+import { settleIdentity, type SettleIdentityDeps } from './settle-identity.js';
 import { sharedKeysOf, memberKeysOf, sharedKeyFault } from './shared-key.js';
 
 /** Both certificates are trusted for at least this many milliseconds after the announcement. */
 const SHORTEST_OVERLAP = 120_000;
 
-export interface IdentityRotationDeps {
+export interface IdentityRotationDeps extends SettleIdentityDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
-  readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly peers: Peers;
   readonly records: CoreTables;
-  readonly failpoints: Failpoints;
-  readonly logger: EventLogger;
   /** Makes the database process dial with the identity's current certificate. */
   readonly refreshTrust: () => Promise<void>;
 }

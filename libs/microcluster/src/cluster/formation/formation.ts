@@ -14,18 +14,15 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import type { ClusterClock } from '../clock/cluster-clock.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { encodeTokenOf } from '../join/encode-token.js';
 import type { Membership } from '../join/membership.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
-import type { CoreTables } from '../records/core-tables.js';
-import type { Reaper } from '../removal/reaper.js';
 import { hasMemberData } from '../start/is-initialized.js';
 import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
-import { Admissions } from './admissions.js';
+import { Admissions, type AdmissionsDeps } from './admissions.js';
 import { answerSealedHello } from './answer-hello.js';
 import { decideStep, withPromise, type FounderContact, type Step } from './decide-formation.js';
 import { describeIncomplete, describeWaiting, findingsAbout } from './describe-formation.js';
@@ -42,7 +39,7 @@ const LONGEST_PAUSE_MS = 30_000;
 /** About this many members contact the founders per round, because each hello costs a TLS handshake. */
 const HELLOS_PER_ROUND = 5;
 
-export interface FormationDeps {
+export interface FormationDeps extends Omit<AdmissionsDeps, 'tokenFor'> {
   readonly args: ParsedDaemonArgs;
   readonly settings: ParsedFormation;
   readonly state: StateDirectory;
@@ -52,10 +49,7 @@ export interface FormationDeps {
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
   readonly schema: UpgradeCoordinator;
-  readonly records: CoreTables;
   readonly membership: Membership;
-  readonly reaper: Reaper;
-  readonly clock: ClusterClock;
   readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase'>;
   readonly status: FormationStatus;
 }

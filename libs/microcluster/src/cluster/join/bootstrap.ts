@@ -4,7 +4,6 @@ import { loadOrGenerateKeyPair } from '../../state/certificates/key-pair-files.j
 import { requireUsable } from '../certificates/handshake-check.js';
 import { requireUniqueKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
-import type { CoreTables } from '../records/core-tables.js';
 import {
   firstSteps,
   initializeMember,
@@ -13,10 +12,6 @@ import {
   type InitializationRequest,
 } from './initialize.js';
 
-export interface BootstrapDeps extends InitializationDeps {
-  readonly records: CoreTables;
-}
-
 /**
  * Bootstraps the cluster. Resolves when the database is open and the `postBootstrap` hook has run.
  *
@@ -24,7 +19,7 @@ export interface BootstrapDeps extends InitializationDeps {
  * @throws the error of the failed step, after everything has been rolled back
  */
 export async function bootstrapCluster(
-  deps: BootstrapDeps,
+  deps: InitializationDeps,
   request: InitializationRequest,
   callerSignal: AbortSignal,
 ): Promise<void> {
@@ -34,7 +29,7 @@ export async function bootstrapCluster(
 }
 
 function bootstrapSteps(
-  deps: BootstrapDeps,
+  deps: InitializationDeps,
   request: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {

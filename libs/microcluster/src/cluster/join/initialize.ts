@@ -15,6 +15,7 @@ import type { Daemon } from '../member/daemon.js';
 import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
+import type { CoreTables } from '../records/core-tables.js';
 import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { initializationJournal } from './initialization-journal.js';
 import { settleKeys, undoInitialization } from './undo-initialization.js';
@@ -24,6 +25,7 @@ export interface InitializationDeps extends ForgetDeps {
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
   readonly schema: UpgradeCoordinator;
+  readonly records: CoreTables;
   readonly hooks: HookRunner;
   readonly logger: EventLogger;
 }

@@ -13,7 +13,6 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { requireUniqueKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
 import type { Peers } from '../peers/peers.js';
-import type { CoreTables } from '../records/core-tables.js';
 import { announce, ANNOUNCE_TIMEOUT_MS } from './announce.js';
 import { completeJoin } from './complete-join.js';
 import { confirmReachable } from './confirm-reachable.js';
@@ -29,7 +28,6 @@ import { JoinRequest } from './join-request.js';
 export interface JoinDeps extends InitializationDeps {
   readonly args: ParsedDaemonArgs;
   readonly peers: Peers;
-  readonly records: CoreTables;
 }
 
 /**

@@ -9,25 +9,16 @@ import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { failedWith } from '../../errors/failed-with.js';
-import type { EventLogger } from '../../errors/log-events.js';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey } from '../../protocol/pem.js';
-import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { isSameCertificate, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
-import type { MemberIdentity } from '../../state/member-identity.js';
-import type { StateDirectory } from '../../state/state-directory.js';
-import type { TrustStore } from '../../state/trust/trust-store.js';
 import { pendingIdentityFile } from '../certificates/pending-identity.js';
 import { guessIdentity, settleIdentity } from '../certificates/settle-identity.js';
-import type { DaemonState } from '../member/daemon-state.js';
-import type { Failpoints } from '../member/failpoints.js';
 import { forgetMember } from '../member/forget-member.js';
-import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
-import { MemberMove } from '../address-change/move-member.js';
+import { MemberMove, type MoveDeps } from '../address-change/move-member.js';
 import { announceAddress, claimAddress } from '../address-change/settle-move.js';
-import type { Peers } from '../peers/peers.js';
 import type { CoreTables } from '../records/core-tables.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
@@ -40,19 +31,10 @@ import { requireCompleteConfig, requireSameIdentity } from './identity-mismatch.
 import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRejected } from './rejection-watch.js';
 
-export interface RestartDeps {
-  readonly args: ParsedDaemonArgs;
-  readonly state: StateDirectory;
-  readonly identity: MemberIdentity;
-  readonly trust: TrustStore;
-  readonly runtime: MemberRuntime;
+export interface RestartDeps extends MoveDeps {
   readonly schema: UpgradeCoordinator;
-  readonly peers: Peers;
   readonly records: CoreTables;
-  readonly lifecycle: Pick<DaemonState, 'accepts' | 'transition'>;
   readonly management: { readonly isEnabled: boolean };
-  readonly failpoints: Failpoints;
-  readonly logger: EventLogger;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Tries an upgrade on a copy of the cluster's database. */
-import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
+import type { SqlEngine } from '@microcluster/dqlite';
 import type { DryRunResult } from '../../database/migrations/dry-run/deleted-data.js';
 import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import { dryRunMigrations, type DryRunDeps } from '../../database/migrations/dry-run/dry-run.js';
@@ -11,9 +11,8 @@ import {
   type SchemaState,
 } from '../../database/migrations/apply/schema-state.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import type { Migrator } from './migrator.js';
 import { pendingVersions, planUpgrade, type MarkedRelease } from './plan-upgrade.js';
-import { rejectReplacedMigrations } from './replaced-migrations.js';
+import { rejectReplacedMigrations, type ReplacedMigrationDeps } from './replaced-migrations.js';
 
 export interface UpgradeDryRunResult extends DryRunResult {
   /** `undefined` if the upgrade is online. */
@@ -21,10 +20,8 @@ export interface UpgradeDryRunResult extends DryRunResult {
   readonly hasContracts: boolean;
 }
 
-export interface UpgradeDryRunDeps {
+export interface UpgradeDryRunDeps extends ReplacedMigrationDeps {
   readonly args: ParsedDaemonArgs;
-  readonly dataSource: DqliteDataSource;
-  readonly migrator: Migrator;
 }
 
 export class UpgradeDryRun {
