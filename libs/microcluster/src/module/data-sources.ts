@@ -2,8 +2,10 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { suggestPortedFrom } from '@microcluster/dqlite/internal';
+import { DataSource } from 'typeorm';
 import type { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../cluster/member/daemon-state.js';
+import { isProvidedByTypeOrmRoot } from '../compat/nest/container.js';
 import {
   ApplicationDataSource,
   type DataSourceSettings,
@@ -11,10 +13,10 @@ import {
 import { GatedEngine } from '../database/application/gated-engine.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
 import { InternalDataSource } from '../database/sql/internal-data-source.js';
+import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { featureEntities } from './application-classes.js';
 import { declaredFeatures } from './feature.module.js';
-import { rejectSecondDatabase } from './reject-second-database.js';
 
 const TOO_EARLY =
   'the application is not initialized: use it in onModuleInit, not in a constructor or a provider factory';
@@ -56,4 +58,17 @@ function settingsOf({ args, modules }: DataSourceDeps): DataSourceSettings {
   const loaded = autoLoadEntities === true ? featureEntities(modules) : [];
   const declared = declaredFeatures(modules).all.flatMap(({ entities }) => entities);
   return { ...options, entities: [...new Set([...args.entities, ...loaded, ...declared])] };
+}
+
+/**
+ * Detects a leftover `TypeOrmModule.forRoot()` in an application that was moved to a cluster.
+ *
+ * With two default data sources, the order of imports would decide which database a repository uses. Named data sources
+ * are allowed. The caller skips this check if the application has no entities in the cluster.
+ *
+ * @throws MicroclusterError `DATABASE_TWICE`
+ */
+function rejectSecondDatabase(modules: ModulesContainer): void {
+  if (isProvidedByTypeOrmRoot(modules, DataSource))
+    throw new MicroclusterError('DATABASE_TWICE', {});
 }

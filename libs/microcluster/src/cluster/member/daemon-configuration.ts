@@ -1,7 +1,6 @@
 /** Reads, validates, atomically changes and announces this member's configuration (protocol.md, "Configuration"). */
 import { errorMessage } from '../../errors/causes.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
-import { checkServerConfigs } from '../../http/servers/check-server-configs.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { storedConfigs, visibleConfigs } from '../../http/servers/listener-plan.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
@@ -160,5 +159,26 @@ export class DaemonConfiguration {
         servers: {},
       }
     );
+  }
+}
+
+/**
+ * Validates requested listen addresses before anything is changed (protocol.md, "Configuration").
+ *
+ * @param coreAddress the address of the Core API
+ * @throws MicroclusterError `BAD_REQUEST` with the messages that the protocol specifies
+ */
+function checkServerConfigs(
+  declared: DeclaredServers,
+  requested: ServerConfigs,
+  coreAddress: string,
+): void {
+  const taken = new Set([coreAddress]);
+  for (const [name, { address }] of Object.entries(requested)) {
+    if (declared.additionalNamed(name) === undefined) {
+      throw badRequest(`No matching additional listener found for "${name}"`);
+    }
+    if (taken.has(address)) throw badRequest(`Address "${address}" is already in use`);
+    taken.add(address);
   }
 }
