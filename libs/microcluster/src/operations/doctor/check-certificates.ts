@@ -112,9 +112,9 @@ function renewals(facts: Facts, holders: readonly Holder[]): Finding[] {
 }
 
 /** How to rotate a certificate while the members still trust each other. */
-function rotationCommand(
+export function rotationCommand(
   facts: Facts,
-  { name, renewable }: ReportedCertificate,
+  { name, renewable }: Pick<ReportedCertificate, 'name' | 'renewable'>,
   member: string,
 ): string {
   switch (name) {
@@ -199,7 +199,7 @@ function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Findi
   ];
 }
 
-function fingerprintOrEmpty(pem: string): string {
+export function fingerprintOrEmpty(pem: string): string {
   try {
     return fingerprintOf(pem);
   } catch {

@@ -1,10 +1,10 @@
 /** Checks that key files are private, and that no compromised key is still in use. */
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
-import { certificateLabel } from './check-certificates.js';
+import { certificateLabel, rotationCommand } from './check-certificates.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
-import { abbreviatedList, microctl, reportersOf } from './fact-queries.js';
+import { abbreviatedList, reportersOf } from './fact-queries.js';
 
 type Exposed = MemberReport['exposed_keys'][number];
 
@@ -54,7 +54,7 @@ function exposedKeyFindings(
       problem:
         `The private key of the ${certificateLabel(name)} certificate of ${member} ${where}; anyone with a copy can use it until ` +
         'it is rotated',
-      repair: rotationCommand(facts, name, member),
+      repair: rotationCommand(facts, { name, renewable: true }, member),
     },
   ];
 }
@@ -77,7 +77,7 @@ function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[]
   const removed = namesOf('removed');
   const left = namesOf('left').filter((name) => !removed.includes(name));
   const finding = { check: 'certificates', member: '' } as const;
-  const repair = rotationCommand(facts, 'cluster', '');
+  const repair = rotationCommand(facts, { name: 'cluster', renewable: true }, '');
   const found: Finding[] = [];
   if (removed.length > 0) {
     const problem =
@@ -92,10 +92,4 @@ function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[]
     found.push({ ...finding, severity: 'info', problem, repair });
   }
   return found;
-}
-
-function rotationCommand(facts: Facts, name: string, member: string): string {
-  if (name === 'cluster') return `Run: ${microctl(facts, 'certificates renew --cluster')}`;
-  if (name === 'server') return `On ${member}, run: microctl certificates renew`;
-  return `On ${member}, run: microctl certificates set ${name} CERTIFICATE KEY`;
 }

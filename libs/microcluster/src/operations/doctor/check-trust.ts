@@ -2,8 +2,8 @@
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
-import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { chmodCommand } from '../../state/insecure-paths.js';
+import { fingerprintOrEmpty } from './check-certificates.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js';
@@ -12,7 +12,7 @@ export function checkTrust(facts: Facts): Finding[] {
   const { table } = facts;
   // Skip an empty table, which is reported elsewhere. Comparing against it would flag every trust store entry.
   if (table === undefined || table.length === 0) return insecurePaths(facts);
-  const rows = table.map((row) => ({ ...row, fingerprint: fingerprint(row) }));
+  const rows = table.map((row) => ({ ...row, fingerprint: fingerprintOrEmpty(row.certificate) }));
   const stores = reportersOf(facts)
     .filter(({ report }) => report.engine !== '')
     .flatMap((reporter) => [
@@ -100,12 +100,4 @@ function unknownTrustEntries(
         ...(isRemoved && { fix: { kind: 'trust-remove', at: at.address, name } }),
       } satisfies Finding;
     });
-}
-
-function fingerprint({ certificate }: ClusterMember): string {
-  try {
-    return fingerprintOf(certificate);
-  } catch {
-    return '';
-  }
 }

@@ -3,16 +3,14 @@ import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { sameAddress } from '../../protocol/address.js';
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
-import type { Facts, MemberFacts } from './facts.js';
+import type { ClockSkew, Facts, MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 
 /** A member that returned a report. */
-export interface Reporter {
+export interface Reporter extends ClockSkew {
   readonly name: string;
   readonly address: string;
   readonly report: MemberReport;
-  readonly skewMs: number;
-  readonly uncertaintyMs: number;
 }
 
 /** The members that returned a report. */

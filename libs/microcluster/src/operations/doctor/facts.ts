@@ -70,13 +70,7 @@ export interface ClockSkew {
 
 /** The result of requesting a member's report. */
 export type MemberResponse =
-  | {
-      readonly kind: 'report';
-      readonly report: MemberReport;
-      /** The member's clock minus the local clock, accurate to within `uncertaintyMs`. */
-      readonly skewMs: number;
-      readonly uncertaintyMs: number;
-    }
+  | (ClockSkew & { readonly kind: 'report'; readonly report: MemberReport })
   /** The member responds but has no report endpoint, like a Go member. With `isLate`, its report timed out. */
   | { readonly kind: 'no-report'; readonly version: string; readonly isLate?: true }
   /** The member responds, but does not trust the local member. */
