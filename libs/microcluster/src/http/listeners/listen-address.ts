@@ -1,4 +1,5 @@
 /** Parses a listen address, and checks that it is free before a listener opens on it. */
+import { once } from 'node:events';
 import { connect, createServer, type ListenOptions, type NetConnectOpts } from 'node:net';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { errorMessage } from '../../errors/causes.js';
@@ -56,13 +57,8 @@ export function isAccepting(options: NetConnectOpts): Promise<boolean> {
  */
 export async function tryListening(where: ListenOptions): Promise<void> {
   const server = createServer();
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(where, resolve);
-  });
-  await new Promise<void>((resolve) => {
-    server.close(() => resolve());
-  });
+  await once(server.listen(where), 'listening');
+  await once(server.close(), 'close');
 }
 
 /** The error for an address that cannot be bound. */

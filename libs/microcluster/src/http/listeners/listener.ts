@@ -1,4 +1,5 @@
 /** One listener. It accepts connections, passes them to its HTTP server, and closes them gracefully. */
+import { once } from 'node:events';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -129,13 +130,7 @@ export class Listener {
 
   private async listen(where: BindOptions): Promise<void> {
     try {
-      await new Promise<void>((resolve, reject) => {
-        this.acceptor.once('error', reject);
-        this.acceptor.listen(where, () => {
-          this.acceptor.off('error', reject);
-          resolve();
-        });
-      });
+      await once(this.acceptor.listen(where), 'listening');
     } catch (error) {
       this.http.close();
       throw error;

@@ -1,4 +1,5 @@
 /** A plain HTTP listener that serves only the metrics and the probes, without authentication. */
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
@@ -60,10 +61,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     server.maxConnections = MAX_CONNECTIONS;
     try {
       const listenOptions = this.listenOptionsFor(Address.parse(this.address));
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(listenOptions, resolve);
-      });
+      await once(server.listen(listenOptions), 'listening');
     } catch (cause) {
       const reason = errorMessage(cause);
       throw new MicroclusterError(
