@@ -21,6 +21,12 @@ import { zeroTime } from '../protocol/time.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { TrustStore } from '../state/trust/trust-store.js';
 
+const REVOKE = {
+  scope: 'members',
+  audit: 'join-token.revoke',
+  doc: { summary: 'Revoke a join token' },
+};
+
 @Injectable()
 export class TokensEndpoints {
   constructor(
@@ -78,26 +84,9 @@ export class TokensEndpoints {
     );
   }
 
-  @CoreRoute('DELETE', '/core/1.0/tokens/{name}', {
-    scope: 'members',
-    audit: 'join-token.revoke',
-    listeners: CLUSTER_LISTENERS,
-    doc: { summary: 'Revoke a join token' },
-  })
-  revoke(request: CoreRequest): Promise<void> {
-    return this.revokeNamed(request);
-  }
-
-  @CoreRoute('DELETE', '/core/control/tokens/{name}', {
-    scope: 'members',
-    audit: 'join-token.revoke',
-    doc: { summary: 'Revoke a join token' },
-  })
-  revokeOnSocket(request: CoreRequest): Promise<void> {
-    return this.revokeNamed(request);
-  }
-
-  private async revokeNamed({ params }: CoreRequest): Promise<void> {
+  @CoreRoute('DELETE', '/core/control/tokens/{name}', REVOKE)
+  @CoreRoute('DELETE', '/core/1.0/tokens/{name}', { ...REVOKE, listeners: CLUSTER_LISTENERS })
+  async revoke({ params }: CoreRequest): Promise<void> {
     await this.records.write(({ tokens }) => tokens.revoke(params['name'] ?? ''));
   }
 
