@@ -1,6 +1,6 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
-import { readSchemaState, type SchemaState } from '../../database/migrations/apply/schema-state.js';
+import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
@@ -16,17 +16,7 @@ import type { DatabaseStatus } from '../member/lifecycle.js';
 import { LastSeenMembers, type SeenMembers } from './last-seen-members.js';
 
 /** The tables, bound to one transaction or connection. */
-export interface Tables {
-  readonly audit: AuditTable;
-  readonly members: MembersTable;
-  readonly tokens: TokensTable;
-  readonly removals: RemovalsTable;
-  readonly exposedKeys: ExposedKeysTable;
-  readonly formation: FormationTables;
-  readonly backupId: BackupIdTable;
-  readonly credentials: CredentialsTables;
-  readonly schemaState: () => Promise<SchemaState>;
-}
+export type Tables = Readonly<ReturnType<typeof tablesOf>>;
 
 /** Whether a transaction may be retried if its outcome is unknown, and when to give up. */
 type RetryOptions = Pick<RetryCallOptions, 'idempotent' | 'signal'>;
@@ -116,7 +106,7 @@ export class CoreTables {
   }
 }
 
-function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): Tables {
+function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
   return {
     audit: new AuditTable(executor),
     members,
