@@ -8,6 +8,7 @@ import { isPresent, readIfPresent } from '../../state/file-presence.js';
 import { findDamage } from '../copy/find-damage.js';
 import { readContents } from '../copy/read-contents.js';
 import { writeContents } from '../copy/write-contents.js';
+import { withConnection } from '../sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
 import { engineFile } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';
@@ -90,16 +91,13 @@ async function copyInto(staging: string, options: MoveOptions): Promise<void> {
 /** Copies everything in one transaction on each side, and compares the two databases before it commits. */
 async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal): Promise<void> {
   const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
-  const from = await original.acquire({ signal });
-  try {
+  return withConnection(original, signal, async (from) => {
     await from.begin('deferred', options);
     await inBulkTransaction(target, signal, async (to) => {
       await writeContents(to, readContents(from, options), () => true, options);
       await requireEqual(from, to, signal);
     });
-  } finally {
-    await from.release();
-  }
+  });
 }
 
 /** Checks the integrity of the copy, and compares the row counts of all tables. */

@@ -45,10 +45,10 @@ export interface ConnectionSource {
 }
 
 /** Runs `work` with a connection from `engine`, and always releases it. */
-export async function withConnection<T>(
-  engine: ConnectionSource,
+export async function withConnection<Connection extends AnyConnection, T>(
+  engine: { acquire(options?: CallOptions): Promise<Connection> },
   signal: AbortSignal,
-  work: (connection: AnyConnection) => Promise<T>,
+  work: (connection: Connection) => Promise<T>,
 ): Promise<T> {
   const connection = await engine.acquire({ signal });
   try {

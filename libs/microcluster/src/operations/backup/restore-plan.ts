@@ -17,6 +17,7 @@ import {
   executorOn,
   type AnyConnection,
   type CallOptions,
+  withConnection,
 } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { foldName } from '../../database/sql/sql-literals.js';
@@ -105,15 +106,10 @@ export async function previewRestore(
   versions: ReleaseVersions,
   signal: AbortSignal,
 ): Promise<RestorePlan> {
-  const connection = await sql.acquire({ signal });
-  try {
-    return await planRestore(connection, backup, versions, {
-      signal,
-      deadlineMs: BULK_STATEMENT_TIMEOUT_MS,
-    });
-  } finally {
-    await connection.release();
-  }
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
+  return withConnection(sql, signal, (connection) =>
+    planRestore(connection, backup, versions, options),
+  );
 }
 
 /** Whether the table belongs to the framework or to SQLite. */

@@ -17,6 +17,7 @@ import {
   executorOn,
   type AnyConnection,
   type CallOptions,
+  withConnection,
 } from '../../database/sql/any-connection.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
@@ -98,8 +99,7 @@ async function copyInto(
   signal: AbortSignal,
 ): Promise<BackupHeader> {
   const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
-  const from = await source.sql.acquire({ signal });
-  try {
+  return withConnection(source.sql, signal, async (from) => {
     const to = await openFileDatabase(source.sql.name, file, 'write');
     try {
       await from.begin('deferred', options);
@@ -130,9 +130,7 @@ async function copyInto(
     } finally {
       await to.close();
     }
-  } finally {
-    await from.release();
-  }
+  });
 }
 
 async function fill(

@@ -8,6 +8,7 @@ import { errorMessage } from '../../../errors/causes.js';
 import type { EventLogger } from '../../../errors/log-events.js';
 import { withScratchDirectory } from '../../../state/wipe.js';
 import { readContents } from '../../copy/read-contents.js';
+import { withConnection } from '../../sql/any-connection.js';
 import { isMigrationFault } from './migration-fault.js';
 import { withCopy } from './database-copy.js';
 import type { DryRunResult } from './deleted-data.js';
@@ -88,8 +89,7 @@ async function copyAndApply(
   signal: AbortSignal,
 ): Promise<DryRunResult> {
   const options = { signal, deadlineMs: timeoutMs };
-  const connection = await sql.acquire({ signal });
-  try {
+  return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
     const records = progress.copying(readContents(connection, options));
@@ -99,7 +99,5 @@ async function copyAndApply(
         return apply(copy, progress, signal);
       }),
     );
-  } finally {
-    await connection.release();
-  }
+  });
 }
