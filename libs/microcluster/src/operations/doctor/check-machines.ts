@@ -2,12 +2,14 @@
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { reportersOf, type Reporter } from './fact-queries.js';
+import { microctl, reportersOf, type Reporter } from './fact-queries.js';
 
 const MIB = 2 ** 20;
 /** The database needs headroom, because it writes new snapshots and log segments before it deletes old ones. */
 const FREE_WARNING = { fraction: 0.1, bytes: 1024 * MIB };
 const FREE_CRITICAL = { fraction: 0.02, bytes: 128 * MIB };
+/** A smaller gain is not worth a command, because a member's log alone can be as large. */
+const MIN_FREE_BYTES = 16 * MIB;
 
 export function checkMachines(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap(disk);
@@ -34,6 +36,22 @@ function disk({ name, address, report }: Reporter): Finding[] {
       member: name,
       problem: `The disk of ${name} has ${Math.floor(free / MIB)} MiB free of ${Math.floor(total / MIB)} MiB; ${consequence}`,
       repair: `On ${name}, free space on the file system of the state directory`,
+    },
+  ];
+}
+
+/** Suggests a compaction when most of the database is free pages. */
+export function checkFreePages(facts: Facts): Finding[] {
+  const { database_size: size = 0, database_free: free = 0 } =
+    reportersOf(facts).find(({ report }) => report.database_free)?.report ?? {};
+  if (free < MIN_FREE_BYTES || free <= size / 2) return [];
+  return [
+    {
+      severity: 'info',
+      check: 'disk',
+      member: '',
+      problem: `Deleted data takes ${Math.floor(free / MIB)} MiB of the database's ${Math.ceil(size / MIB)} MiB, in the memory and on the disk of the members`,
+      repair: `Unless new data will fill that space, run: ${microctl(facts, 'database compact')}`,
     },
   ];
 }
