@@ -46,17 +46,13 @@ export class UpgradeNotices {
       const done = () => {
         clearTimeout(timer);
         this.waiting.delete(done);
-        signal.removeEventListener('abort', aborted);
-        resolve();
-      };
-      const aborted = () => {
-        clearTimeout(timer);
-        this.waiting.delete(done);
-        reject(signal.reason);
+        signal.removeEventListener('abort', done);
+        if (signal.aborted) reject(signal.reason);
+        else resolve();
       };
       const timer = setTimeout(done, timeoutMs);
       this.waiting.add(done);
-      signal.addEventListener('abort', aborted, { once: true });
+      signal.addEventListener('abort', done, { once: true });
     });
   }
 }
