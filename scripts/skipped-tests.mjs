@@ -30,6 +30,11 @@ export const ALLOWED_SKIPS = [
     name: "on 'sqlite' formats cells by their declared types",
     reason: 'only dqlite converts values by their declared types',
   },
+  {
+    file: 'libs/dqlite/test/typeorm-contract/ported-functions.spec.ts',
+    name: "on 'sqlite'",
+    reason: "they test the pinned engine's SQLite",
+  },
 ];
 
 const RAN_ELSEWHERE = 'it has run in another step, on another library';

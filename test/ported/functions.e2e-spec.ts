@@ -149,7 +149,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     },
   );
 
-  it.runIf(!isPostgres).each(PRINTED)('searches %j without a cast', async (column, values) => {
+  it.each(isPostgres ? [] : PRINTED)('searches %j without a cast', async (column, values) => {
     await using on = await open(column, false);
     const rows = rowsOf(values);
     expect(await differences(on, rows, where, 'i.v LIKE :a', '%0')).toEqual([]);
