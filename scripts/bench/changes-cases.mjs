@@ -25,7 +25,7 @@ const TIMEOUT_MS = 180_000;
 const FILL_LOG = `WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n LIMIT 100000)
   INSERT INTO watched (id) SELECT id FROM n`;
 const IS_RECONCILED = `SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE state IN ('waiting', 'active'))
-  AND (SELECT count(*) FROM cluster_reconcilers WHERE state ->> 'listedTo' IS NULL) = 2`;
+  AND (SELECT count(*) FROM cluster_reconcilers WHERE state ->> 'listedTo' IS NULL AND state ->> 'listedAt') = 2`;
 
 /**
  * @param {string} directory the folder from `openScratch()`
@@ -39,13 +39,14 @@ export async function measureChanges(directory, { rounds, durationMs, log }) {
   const { children, close } = await startChildCluster(folder, MEMBER, () => ({ sizes: SIZES }));
   let etcd;
   try {
+    const leads = await Promise.all(children.map((child) => child.call('isLeader')));
+    const [leader, follower] = [true, false].map((role) => children[leads.indexOf(role)]);
+    // Fill the log before the wait, because the overflow makes the reconcilers list all rows again.
+    await leader.call('query', FILL_LOG);
     log('changes: reconciling the existing rows');
     await waitFor('all rows are reconciled', TIMEOUT_MS, async () =>
       (await children[0].call('query', IS_RECONCILED)).at(0),
     );
-    const leads = await Promise.all(children.map((child) => child.call('isLeader')));
-    const [leader, follower] = [true, false].map((role) => children[leads.indexOf(role)]);
-    await leader.call('query', FILL_LOG);
     await follower.call('watch');
     const compare = async (operation, workers, runs) => {
       const [baseline] = Object.keys(runs);
