@@ -38,7 +38,11 @@ export default defineConfig({
     // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
-    setupFiles: ['test/support/claim-worker-number.ts', 'libs/dqlite/test/fuzz/seed.fixture.ts'],
+    setupFiles: [
+      'test/support/claim-worker-number.ts',
+      'test/support/reset-stat-buffer.ts',
+      'libs/dqlite/test/fuzz/seed.fixture.ts',
+    ],
     projects: [
       {
         extends: true,

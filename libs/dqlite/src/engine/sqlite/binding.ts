@@ -1,4 +1,6 @@
 /** Loads the sqlite3 npm package on demand, and declares types for the few functions that the engine uses. */
+import { createRequire } from 'node:module';
+import { resetStatBuffer } from '../../compat/node/stat-buffer.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter, SqlValue } from '../../values.js';
 
@@ -49,28 +51,29 @@ export interface Sqlite3Binding {
 }
 
 /**
- * Typed as `string`, so that this file compiles if the package is not installed.
- *
  * Our package.json does not list it as an optional peer. If an application had it only for tests, npm would then also
  * install and compile it in production.
  */
-const PACKAGE: string = 'sqlite3';
+const PACKAGE = 'sqlite3';
+
+/** Uses `require()` because it is synchronous. During an `import()`, other code could fill the stat buffer again. */
+function requireSqlite3(): unknown {
+  resetStatBuffer();
+  return createRequire(import.meta.url)(PACKAGE);
+}
 
 /**
  * Loads the sqlite3 npm package, which the application must install.
  *
  * @throws DqliteError `SQLITE3_MISSING` if it is not installed or was not compiled for this version of Node.js
  */
-export async function loadSqlite3(
-  load: () => Promise<unknown> = () => import(PACKAGE),
-): Promise<Sqlite3Binding> {
-  let loaded: unknown;
+export function loadSqlite3(load: () => unknown = requireSqlite3): Sqlite3Binding {
+  let binding: unknown;
   try {
-    loaded = await load();
+    binding = load();
   } catch (cause) {
     throw new DqliteError('SQLITE3_MISSING', {}, { cause });
   }
-  const binding = isObject(loaded) && 'default' in loaded ? loaded.default : loaded;
   if (!isBinding(binding)) {
     throw new DqliteError('SQLITE3_MISSING', {});
   }

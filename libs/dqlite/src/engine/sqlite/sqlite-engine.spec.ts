@@ -187,11 +187,12 @@ describe('SqliteEngine', () => {
     await engine.close();
   });
 
-  it('reports SQLITE3_MISSING if sqlite3 cannot be loaded', async () => {
-    const missing = loadSqlite3(() => Promise.reject(new Error('Cannot find package')));
-    await expect(missing).rejects.toMatchObject({ code: 'SQLITE3_MISSING' });
-    await expect(loadSqlite3(() => Promise.resolve({}))).rejects.toMatchObject({
-      code: 'SQLITE3_MISSING',
-    });
+  it('reports SQLITE3_MISSING if sqlite3 cannot be loaded', () => {
+    const missing = expect.objectContaining({ code: 'SQLITE3_MISSING' });
+    const notInstalled = () => {
+      throw new Error('Cannot find module');
+    };
+    expect(() => loadSqlite3(notInstalled)).toThrow(missing);
+    expect(() => loadSqlite3(() => ({}))).toThrow(missing);
   });
 });

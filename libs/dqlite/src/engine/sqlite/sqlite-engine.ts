@@ -194,7 +194,7 @@ export class SqliteEngine implements SqlEngine {
   }
 
   private async openDatabase(): Promise<OpenDatabase> {
-    const binding = await loadSqlite3();
+    const binding = loadSqlite3();
     const temporary =
       this.file === ':memory:' ? await mkdtemp(join(tmpdir(), 'microcluster-sqlite-')) : undefined;
     const file = temporary ? join(temporary, 'database.sqlite') : this.file;
