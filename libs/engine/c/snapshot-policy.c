@@ -27,6 +27,7 @@ void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, s
 	struct uv *uv = r->io->impl;
 	s->vfs = vfs;
 	s->directory = uv->dir;
+	s->record.fd = -1;
 	r->storage = uv->storage = s;
 }
 
@@ -107,6 +108,7 @@ bool microcluster_start_snapshot(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
 	scan_log(r);
+	microcluster_begin_rewrite(r);
 	raft_time now = r->io->time(r->io);
 	bool is_compacted = s->log.compaction_end != 0 && r->last_applied >= s->log.compaction_end;
 	bool is_possible = r->last_applied > s->log.snapshot_index && r->last_applied <= logLastIndex(r->log);

@@ -1,10 +1,12 @@
-/* The state behind a node's decisions about snapshots and disk space (docs/internals/engine.md). */
+/* The state behind a node's decisions about its files (engine.md and storage.md in docs/internals). */
 
 struct raft;
+struct raft_buffer;
 struct raft_io;
 struct raft_snapshot;
 struct sqlite3_stmt;
 struct sqlite3_vfs;
+struct uv;
 
 /* `struct raft` and `struct uv` point to it. They have NULL in upstream's tests, which use them without a node. */
 struct microcluster_storage {
@@ -35,6 +37,22 @@ struct microcluster_storage {
 	struct {
 		_Atomic uint64_t bytes, needed_free_bytes, at_ns;
 	} rejected;
+
+	/* The file of log-record.c, or -1, and the index that it has. */
+	struct {
+		int fd;
+		uint64_t index;
+	} record;
+
+	/* Any thread may use these. */
+	struct {
+		_Atomic bool is_requested;
+		_Atomic uint64_t unreadable_index;
+	} rewrite;
+	struct {
+		_Atomic uint64_t expected_marker, done_marker, index;
+		_Atomic uint32_t page_size, value;
+	} hash;
 };
 
 /* snapshot-policy.c */
@@ -61,3 +79,21 @@ bool microcluster_admit_entry(struct raft *r, uint64_t bytes);
 uint64_t microcluster_rejected_bytes(const struct microcluster_storage *s);
 bool microcluster_snapshot_fits(const struct microcluster_storage *s, const struct raft_snapshot *snapshot);
 uint64_t microcluster_space_to_append(struct raft_io *io, uint64_t bytes, uint64_t reserved);
+
+/* exit-on-error.c */
+void microcluster_exit_on_error(const char *action, int status);
+
+/* log-record.c */
+int microcluster_create_record(struct uv *uv);
+void microcluster_close_record(struct uv *uv);
+void microcluster_record_vote(struct uv *uv);
+void microcluster_raise_record(struct uv *uv, uint64_t index, bool is_new_file);
+void microcluster_lower_record(struct uv *uv, uint64_t index);
+void microcluster_stamp_batch(char *batch, unsigned entries, uint64_t first_index, size_t durable_bytes);
+
+/* rewrite-files.c */
+void microcluster_begin_rewrite(struct raft *r);
+void microcluster_replace_snapshot(struct raft *r, uint64_t follower, int status);
+
+/* data-hash.c */
+void microcluster_hash_at_marker(struct raft *r, const struct raft_buffer *entry);
