@@ -55,6 +55,7 @@ export const GROUPS = {
     files: [
       ...SLOW_UNIT_TESTS,
       /\.fuzz\.spec\.ts$/,
+      'libs/dqlite/test/disk/log-check.',
       'libs/dqlite/test/faults/',
       'libs/dqlite/test/typeorm-contract/',
       'libs/microcluster/test/simulation/',

@@ -115,6 +115,7 @@ export const catalog: readonly Row[] = [
     reached: { open: { status: 400 } },
   }),
   row('POST',   '/core/1.0/database/compact',             internal, false, false),
+  row('POST',   '/core/1.0/database/verify',              internal, false, false),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
     sent: '/core/1.0/cluster/certificates/cluster',
     body: '{"cert":"x","key":"x","ca":""}',
@@ -291,6 +292,9 @@ export const catalog: readonly Row[] = [
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/storage',                 internal, false, false, { reached: { open: ok } }),
+  row('POST',   '/core/internal/verification/marker',     internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
+  row('POST',   '/core/internal/verification/check',      internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
+  row('POST',   '/core/internal/verification/verdict',    internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/removal-evidence',        internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/split-evidence',          internal, true,  true,  { reached: { closed: ok, open: ok } }),

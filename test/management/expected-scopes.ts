@@ -38,6 +38,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
   leader: ['POST /core/1.0/leader'],
   sql: [
     'POST /core/1.0/database/compact',
+    'POST /core/1.0/database/verify',
     'GET /core/control/imports',
     'POST /core/control/imports/database',
     'POST /core/control/imports/sql',

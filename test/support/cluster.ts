@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import type { FaultyDisk } from '../../libs/dqlite/test/disk/faulty-disk.fixture.js';
 import { findLeader } from '../../scripts/demo/leader.mjs';
 import { freeAddresses } from './addresses.js';
 import { Daemon, type DaemonOptions } from './daemon.js';
@@ -10,7 +11,10 @@ import { eventually } from './eventually.js';
 
 const TIMEOUT_MS = 120_000;
 
-type Settings = Pick<DaemonOptions, 'engine' | 'heartbeat' | 'env' | 'args' | 'program'>;
+type Settings = Pick<DaemonOptions, 'engine' | 'heartbeat' | 'env' | 'args' | 'program'> & {
+  /** The disks of the first members' state directories. */
+  readonly disks?: readonly FaultyDisk[];
+};
 
 const memberRows = z.array(z.object({ name: z.string(), role: z.string(), status: z.string() }));
 export type MemberRow = z.infer<typeof memberRows>[number];
@@ -34,12 +38,14 @@ export class DaemonCluster implements AsyncDisposable {
     const addresses = await freeAddresses(count);
     const members = addresses.map((address, at) => {
       const name = `c${at + 1}`;
+      const disk = settings.disks?.[at];
       return new Daemon({
         ...settings,
         name,
         address,
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),
+        ...(disk && { stateDir: disk.path, prefix: disk.prefix, controlPrefix: disk.prefix }),
       });
     });
     return new DaemonCluster(directory, members, settings);
@@ -111,6 +117,8 @@ export class DaemonCluster implements AsyncDisposable {
 
   /** Kills all remaining processes and deletes the folder. */
   async close(): Promise<void> {
+    // A process on a hung disk cannot exit.
+    for (const disk of this.settings.disks ?? []) await disk.set();
     await Promise.all(this.members.map((member) => member.destroy()));
     if (process.env['KEEP_TEST_FILES']) {
       console.log(`kept ${this.directory} (engine ${this.settings.engine ?? 'by default'})`);

@@ -6,7 +6,7 @@ import { type ParsedResponse, overSocket, overTls } from '../../scripts/demo/req
 import { ProcessGroups } from './process-group.js';
 import { REPOSITORY, runProgram, type ProgramResult } from './programs.js';
 
-const MICROD = join(REPOSITORY, 'dist/microd/main.js');
+export const MICROD = join(REPOSITORY, 'dist/microd/main.js');
 /** For a bootstrap or join. */
 const INITIALIZE_TIMEOUT_MS = 120_000;
 /** Short, so that tests see trust changes, role changes and failures quickly. */
@@ -40,6 +40,9 @@ export class Daemon extends Launcher {
   /** Added to the command line of the next start, for flags that differ between the members. */
   readonly nextArguments: string[] = [];
 
+  /** Replaces the program from the next start on, for example with that of another release. */
+  nextProgram: string | undefined;
+
   constructor(private readonly options: DaemonOptions) {
     super(options, new ProcessGroups(options.name));
   }
@@ -53,7 +56,13 @@ export class Daemon extends Launcher {
       args = [],
     } = this.options;
     const flags = ['--state-dir', this.stateDir, '--heartbeat', heartbeat, ...args];
-    const command = [...prefix, process.execPath, program, ...flags, ...this.nextArguments];
+    const command = [
+      ...prefix,
+      process.execPath,
+      this.nextProgram ?? program,
+      ...flags,
+      ...this.nextArguments,
+    ];
     return this.launch(command, this.environment());
   }
 

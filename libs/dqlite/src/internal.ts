@@ -27,6 +27,11 @@ export { routeTo } from './transport/route.js';
 export { splice } from './transport/splice.js';
 export { DQLITE_ALPN } from './transport/upgrade.js';
 export { NodeDirectory } from './app/files/index.js';
+export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js';
+export { nodeReplacement } from './app/node-replacement.js';
+export { nodeStorage, type NodeStorage } from './process/node-storage.js';
+export { damageOf } from './native/damage.js';
+export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';
 export {
   hasEntriesMissingFrom,
   readLogHistory,

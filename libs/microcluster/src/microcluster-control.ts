@@ -31,6 +31,7 @@ import type {
   SkippedStep,
   SqlBatch,
   TokenRecord,
+  VerificationReply,
   WireKeyPair,
 } from './protocol/schemas.js';
 
@@ -152,6 +153,15 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   compactDatabase(options?: CallOptions): Promise<CompactionReply> {
     return this.withClient((client) => client.compactDatabase(options));
+  }
+
+  /**
+   * Checks each member's files, and compares the copies of the database. A damaged member then repairs itself.
+   *
+   * @throws MicroclusterClientError 409 on the embedded engine
+   */
+  verifyDatabase(options?: CallOptions): Promise<VerificationReply> {
+    return this.withClient((client) => client.verifyDatabase(options));
   }
 
   /**

@@ -40,6 +40,8 @@ interface EditOptions {
   readonly yes?: boolean;
   /** The names of permanently lost members. If set, the member list is not edited by hand. */
   readonly lost?: readonly string[];
+  /** If set, the member list is not edited by hand either. */
+  readonly discardDamagedData?: boolean;
 }
 
 /** Edits the member list in an editor or, without a terminal, reads it from standard input. */
@@ -54,12 +56,13 @@ export async function editCluster(settings: Settings, options: EditOptions): Pro
 
 async function recover(
   settings: Settings,
-  { yes: isConfirmed = false, lost = [] }: EditOptions,
+  { yes: isConfirmed = false, lost = [], discardDamagedData = false }: EditOptions,
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
-  const risk = lost.length > 0 ? RISK : RISK + STILL_TRUSTED;
+  const loss = discardDamagedData ? await lossWarning(settings) : '';
+  const risk = loss + (lost.length > 0 ? RISK : RISK + STILL_TRUSTED);
   // Require confirmation for a name on the command line, which may be a mistake. A list on standard input is deliberate.
-  if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
+  if (!terminal.isInteractive && !isConfirmed && (lost.length > 0 || discardDamagedData)) {
     terminal.err(risk);
     throw new Error(
       'Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster',
@@ -77,14 +80,20 @@ async function recover(
       return undefined;
     }
   }
-  const edited = left ?? (await editedMembers(settings, members));
+  const edited = left ?? (discardDamagedData ? members : await editedMembers(settings, members));
   // Scripts compare the whole output of a rejected edit, so they get the warning only after the checks.
   const onChecked = (): void => {
     if (!terminal.isInteractive) terminal.err(risk);
   };
   return withProgress(settings, 'Recovering the cluster', () =>
-    app.recoverFromQuorumLoss(edited, { lost, signal, onChecked }),
+    app.recoverFromQuorumLoss(edited, { lost, discardDamagedData, signal, onChecked }),
   );
+}
+
+async function lossWarning(settings: Settings): Promise<string> {
+  const { describeDataLoss } = await import('@microcluster/nest/recovery');
+  const loss = describeDataLoss((await localAppOf(settings)).stateDir);
+  return `${loss ?? "This member's files are intact, so nothing is discarded."}\n\n`;
 }
 
 /** Makes the lost members spares and all others voters. Lost members stay in the list until they are removed. */

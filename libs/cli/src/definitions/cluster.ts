@@ -75,14 +75,20 @@ export function defineCluster(
   leaf(cluster, 'edit', 'Recover a cluster that has lost its quorum', '0')
     .option('--lost <names>', 'permanently lost members, such as c2,c3', commaList, [])
     .option(
+      '--discard-damaged-data',
+      "keep this member's log up to its damage, and lose the later writes",
+    )
+    .option(
       '-y, --yes',
-      'skip the confirmation prompt; required with --lost if there is no terminal',
+      'skip the confirmation prompt; required with either option above if there is no terminal',
     )
     .addHelpText(
       'after',
       '\nRun it on one member while all daemons are stopped. With --lost, the remaining members become the voters.' +
         '\nWithout it, you can change addresses and roles: the command opens $EDITOR, or reads the list from standard' +
         '\ninput if that is not a terminal.' +
+        '\n\nIf most voters are damaged, run it on an intact member, and leave the list unchanged. If none is intact, use' +
+        '\n--discard-damaged-data, which keeps the list, and says what is lost before it asks for confirmation.' +
         '\n\nFirst run the doctor on another machine. If the other members still run behind a network fault, this command' +
         '\ncreates a second cluster. Both accept writes, and their data cannot be merged.',
     )

@@ -28,11 +28,26 @@ export function defineData(program: Command, { lazy }: Definitions): void {
     .action(lazy(async () => (await import('../commands/backup.js')).restore));
 }
 
-export function defineDatabase(program: Command, { lazy }: Definitions): void {
+export function defineDatabase(program: Command, { lazy, perform }: Definitions): void {
   const database = groupOf(program.command('database').description('Maintain the database'));
   leaf(database, 'compact', 'Release the memory and disk space of deleted data on all members', '0')
     .addHelpText('after', '\nWrites wait while the remaining data is copied. Reads continue.')
     .action(lazy(async () => (await import('../commands/compact.js')).compact));
+  leaf(
+    database,
+    'verify',
+    "Check the members' files, and compare their copies of the database",
+    '0',
+  )
+    .addHelpText(
+      'after',
+      '\nWrites continue. A damaged member repairs itself. Exits with 2 unless every member is ok.',
+    )
+    .action((_options: unknown, command: Command) =>
+      perform(command, async (settings) =>
+        (await import('../commands/verify.js')).verify(settings),
+      ),
+    );
 }
 
 export function defineBackups(program: Command, { lazy }: Definitions): void {

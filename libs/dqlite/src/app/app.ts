@@ -15,6 +15,7 @@ import { considersItselfLeader, leaderKnownTo, dialWithLocal } from './local-nod
 import { callLeader, type ClusterView } from './leader-session.js';
 import type { MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
+import { NodeReplacement, nodeReplacement } from './node-replacement.js';
 import { OpenTransactions } from './open-transactions.js';
 import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './options.js';
 import { retryTransient } from './retry-transient.js';
@@ -73,6 +74,7 @@ export class DqliteApp {
     this.#context = context;
     this.#clients = clients;
     this.#dial = dial;
+    nodeReplacement.attach(this, new NodeReplacement(context, () => this.#pause()));
     const servers = (): readonly NodeInfo[] => context.store.members;
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
     const retryDelayMs = 1000;

@@ -10,8 +10,8 @@ import type { Prober } from './probe.js';
 import type { MemberState, RoleStep, RoleTargets } from './roles/index.js';
 
 export interface MemberContext {
-  /** This node's id. */
-  readonly id: bigint;
+  /** This node's id. It changes when the node is replaced, during which no round runs. */
+  id: bigint;
   /** This node's address. */
   readonly address: string;
   readonly options: ResolvedOptions;

@@ -1,4 +1,12 @@
-/** Messages for a node whose files cannot be used. */
+/** Errors of a node whose files cannot be used. */
+import { join } from 'node:path';
+import { DqliteError } from '../errors/index.js';
+
+/** What is wrong with a file. The name is empty if the fault concerns the whole directory. */
+export interface FileFault {
+  readonly file: string;
+  readonly reason: string;
+}
 
 /** The remedy, to be appended to a sentence that names the file or the directory. */
 export const CORRUPTION_ADVICE =
@@ -23,4 +31,21 @@ export function unusableDirectory(directory: string, code: number, detail: strin
     .join('; ');
   const why = what === '' ? `code ${code}` : what;
   return `the directory ${directory} cannot be used (${why}); if its files are damaged, ${CORRUPTION_ADVICE}`;
+}
+
+export function describeFault(directory: string, { file, reason }: FileFault): string {
+  return `${join(directory, file)}: ${reason}`;
+}
+
+/** The error of a node that has lost entries or a vote, and must not run under its ID again. */
+export function damagedFiles(directory: string, fault: FileFault): DqliteError {
+  const [file, reason] = [join(directory, fault.file), `${fault.reason}; ${CORRUPTION_ADVICE}`];
+  const error = new DqliteError('STATE_FILES', { file, reason });
+  return Object.assign(error, { damage: describeFault(directory, fault) });
+}
+
+/** For an error of {@link damagedFiles}, the file and what is wrong with it. */
+export function damageOf(error: unknown): string | undefined {
+  const hasDamage = typeof error === 'object' && error !== null && 'damage' in error;
+  return hasDamage && typeof error.damage === 'string' ? error.damage : undefined;
 }

@@ -4,11 +4,12 @@
  */
 import { DqliteError, toError } from '../errors/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
-import { unusableDirectory } from './damage.js';
+import { damagedFiles, unusableDirectory } from './damage.js';
 import { DirectoryLock } from './directory-lock.js';
-import { undoInterruptedTruncation } from './interrupted-truncation.js';
 import { koffi } from './koffi.js';
 import { findLibrary, type LoadedLibrary, type NodePointer } from './library.js';
+import { prepareLog } from './log-check/log-check.js';
+import { NativeStorage, nativeStorage } from './native-storage.js';
 import { tuneListener } from './node-sockets.js';
 import { intervalScale, snapshotsFor, type SnapshotInterval } from './snapshot-interval.js';
 
@@ -43,6 +44,8 @@ export const DEFAULT_LATENCY_MS = 200;
 const NODE_INFO_BYTES = 32n;
 const ROLE_CODES: Readonly<Record<NodeRole, bigint>> = { voter: 0n, 'stand-by': 1n, spare: 2n };
 const MISUSE = 2;
+/** The pinned engine's message for a snapshot that matches its checksum, but fails SQLite's check. */
+const CORRUPT_DATABASE = 'restore snapshot: persisted data is corrupted';
 
 /**
  * A native node. A call in the wrong state fails with `NODE_STATE` and leaves the node unchanged.
@@ -68,18 +71,21 @@ export class DqliteNode {
     library: LoadedLibrary,
     lock: DirectoryLock,
     pointer: NodePointer,
+    droppedFiles: readonly string[],
   ) {
     this.options = options;
     this.#library = library;
     this.#lock = lock;
     this.#pointer = pointer;
+    const running = () => (this.#state === 'running' ? pointer : undefined);
+    nativeStorage.attach(this, new NativeStorage(running, droppedFiles));
   }
 
   /**
-   * Locks the directory and creates the native object, without starting it.
+   * Locks the directory, checks its files and creates the native object, without starting it.
    *
-   * @throws DqliteError `LIBRARY_MISSING`, `LIBRARY_SYMBOL_MISSING`, `DIRECTORY_LOCKED`, or `NODE_START_FAILED` with
-   * the reason
+   * @throws DqliteError `LIBRARY_MISSING`, `LIBRARY_SYMBOL_MISSING`, `DIRECTORY_LOCKED`, `STATE_FILES`, or
+   * `NODE_START_FAILED` with the reason
    */
   static create(options: DqliteNodeOptions): DqliteNode {
     const { address, directory } = options;
@@ -91,11 +97,11 @@ export class DqliteNode {
     const library = findLibrary();
     const lock = DirectoryLock.acquire(directory);
     try {
-      if (library.profile.hasKnownFormats) undoInterruptedTruncation(directory);
+      const dropped = prepareLog(directory);
       const out = new BigUint64Array(1);
       const code = library.create(options.id, address, directory, out);
       const pointer = out[0] ?? 0n;
-      if (code === 0) return new DqliteNode(options, library, lock, pointer);
+      if (code === 0) return new DqliteNode(options, library, lock, pointer, dropped);
       // On failure, newer versions return an object that holds the error message and must be destroyed.
       const detail = pointer === 0n ? null : library.errorMessage(pointer);
       if (pointer !== 0n) library.destroy(pointer);
@@ -193,6 +199,12 @@ export class DqliteNode {
       if (code !== 0) {
         const { address, directory } = this.options;
         const detail = this.#library.errorMessage(this.#pointer);
+        if (detail?.endsWith(CORRUPT_DATABASE) === true) {
+          throw damagedFiles(directory, {
+            file: '',
+            reason: 'its snapshot holds a corrupt database',
+          });
+        }
         const reason = unusableDirectory(directory, code, detail);
         throw new DqliteError('NODE_START_FAILED', { address, reason });
       }

@@ -29,6 +29,7 @@ export const LINUX = {
   O_NONBLOCK: 0o4000,
   SHUT_RDWR: 2,
   LOCK_EX_NB: 2 | 4,
+  POSIX_FADV_DONTNEED: 4,
   EWOULDBLOCK: 11,
   EINPROGRESS: 115,
 } as const;
@@ -58,6 +59,7 @@ interface LibC {
   readonly getpeername: (fd: number, address: Uint8Array, length: Uint32Array) => number;
   readonly fcntl: (fd: number, command: number, argument: number) => number;
   readonly flock: (fd: number, operation: number) => number;
+  readonly fadvise: (fd: number, offset: number, length: number, advice: number) => number;
   /** The error number of the last call on this thread. */
   readonly errno: () => number;
 }
@@ -87,6 +89,7 @@ function bind(): LibC {
     getpeername: scope.func('getpeername', 'int', ['int', 'void *', 'void *']),
     fcntl: scope.func('fcntl', 'int', ['int', 'int', 'int']),
     flock: scope.func('flock', 'int', ['int', 'int']),
+    fadvise: scope.func('posix_fadvise', 'int', ['int', 'long', 'long', 'int']),
     errno: () => ffi.errno(),
   };
 }

@@ -89,6 +89,15 @@ export function findLibrary(environment: NodeJS.ProcessEnv = process.env): Loade
   return library;
 }
 
+/** Calls `bindAll` if the library of {@link findLibrary}, or one of its dependencies, exports `symbol`. */
+export function bindIfPresent<T>(
+  symbol: string,
+  bindAll: (handle: LibraryHandle) => T,
+): T | undefined {
+  const handle = koffi().load(findLibrary().file, { deep: true });
+  return hasSymbol(handle, symbol) ? bindAll(handle) : undefined;
+}
+
 function load(files: readonly string[]): LoadedLibrary {
   const { handle, file } = loadFirst(
     files,

@@ -8,6 +8,16 @@ const SNAPSHOT = /^snapshot-(\d+)-(\d+)-(\d+)$/;
 const SNAPSHOT_META = /^snapshot-\d+-\d+-\d+\.meta$/;
 const TEMPORARY = /^tmp-/;
 
+export const METADATA_FILES = ['metadata1', 'metadata2'] as const;
+
+// Every build of libdqlite deletes files with this prefix when it starts, so these never outlive a rollback or a recovery.
+/** The pinned engine's record of what it has stored. */
+export const LOG_RECORD = 'tmp-log-record';
+/** Says why the node must not start on the other files. */
+export const DAMAGE_MARKER = 'tmp-damaged';
+/** The target of test writes. */
+export const DISK_PROBE = 'tmp-disk-probe';
+
 const RAFT_FILES = [
   METADATA,
   CLOSED_SEGMENT,
@@ -53,6 +63,10 @@ export function snapshotsOf(names: readonly string[]): readonly SnapshotFile[] {
     if (term === undefined || index === undefined || !names.includes(`${name}.meta`)) return [];
     return [{ name, term: BigInt(term), index: BigInt(index) }];
   });
+}
+
+export function closedSegmentName(first: bigint, last: bigint): string {
+  return [first, last].map((index) => String(index).padStart(16, '0')).join('-');
 }
 
 /** The log segments among `names`, in the order in which they were written. */

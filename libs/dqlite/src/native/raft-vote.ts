@@ -1,6 +1,7 @@
 /** Reads a node's vote from its metadata files (dqlite-protocol.md, "Files of a node"). */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { METADATA_FILES } from './raft-files.js';
 
 /** The byte offsets of the version, the term and the vote, and the end of the last field. */
 const VERSION_AT = 8;
@@ -17,9 +18,7 @@ export interface Vote {
 /** Reads the vote stored in `directory`. Safe while the node runs. The term is 0 before the first election. */
 export async function readVote(directory: string): Promise<Vote> {
   const files = await Promise.all(
-    ['metadata1', 'metadata2'].map((name) =>
-      readFile(join(directory, name)).catch(() => Buffer.alloc(0)),
-    ),
+    METADATA_FILES.map((name) => readFile(join(directory, name)).catch(() => Buffer.alloc(0))),
   );
   let newest = { version: 0n, term: 0n, candidate: 0n };
   for (const file of files) {

@@ -2,7 +2,13 @@
 import { raftCrc } from './raft-crc.js';
 
 /** The only format version so far. */
-export const SEGMENT_FORMAT = 1n;
+const SEGMENT_FORMAT = 1n;
+/** A later version's format number would be small. Any larger number indicates damage. */
+const MAX_FORMAT = 255n;
+/** The size of the format, and the alignment of all batches. */
+const WORD = 8;
+/** The pinned engine's stamp is in the unused bytes of a batch's first entry (docs/internals/storage.md). */
+const STAMP = { offset: 25, bytes: 3 };
 /** The size of an entry's header: term, type and size. */
 const ENTRY_HEADER = 16;
 /** The type of an entry that holds a Raft configuration. */
@@ -20,6 +26,24 @@ export interface SegmentEntry {
   readonly isConfiguration: boolean;
   /** A view of the segment's bytes. */
   readonly data: Buffer;
+}
+
+/** What the check before a start needs to know about a segment. */
+export interface SegmentScan {
+  /** The terms of the entries before the first empty or broken batch. */
+  readonly terms: readonly bigint[];
+  /** Where that batch begins. */
+  readonly intactBytes: number;
+  readonly size: number;
+  /** Whether anything but zeros follows. */
+  readonly hasBrokenBatch: boolean;
+  /** The format is wrong, although the batch that begins in the same sector was written. */
+  readonly hasBadFormat: boolean;
+  readonly hasLaterFormat: boolean;
+  /** If the pinned engine has written the segment, {@link stampOf} its first index. */
+  readonly stamp: number | undefined;
+  /** It includes that stamp if a write began after the broken batch was durable. Other values have no meaning. */
+  readonly laterStamps: ReadonlySet<number>;
 }
 
 /** One batch: two checksums, the number of entries, their headers (term, type, size), their data. */
@@ -78,6 +102,49 @@ export function* entriesOf(segment: Buffer): Generator<SegmentEntry> {
   }
 }
 
+export function scanSegment(segment: Buffer): SegmentScan {
+  const terms: bigint[] = [];
+  let intactBytes = WORD;
+  for (const { term, data } of entriesOf(segment)) {
+    terms.push(term);
+    intactBytes = data.byteOffset - segment.byteOffset + data.length;
+  }
+  const rest = segment.subarray(intactBytes);
+  const hasBrokenBatch = !rest.equals(Buffer.alloc(rest.length));
+  const laterStamps = new Set<number>();
+  // The broken batch's size is unknown, so try every position.
+  const end = hasBrokenBatch ? segment.length : 0;
+  for (let at = intactBytes + WORD; at < end; at += WORD) {
+    const later = stampAt(segment, at);
+    if (later !== undefined) laterStamps.add(later);
+  }
+  const stamp = stampAt(segment, WORD);
+  const format = segment.length < WORD ? 0n : segment.readBigUInt64LE(0);
+  return {
+    terms,
+    intactBytes,
+    size: segment.length,
+    hasBrokenBatch,
+    hasBadFormat: stamp !== undefined && format !== SEGMENT_FORMAT,
+    hasLaterFormat: format > SEGMENT_FORMAT && format <= MAX_FORMAT,
+    stamp,
+    laterStamps,
+  };
+}
+
+export function stampOf(index: bigint): number {
+  return Number(BigInt.asUintN(8 * STAMP.bytes, index));
+}
+
+/** If an intact header is at `start`, its stamp minus the words before it. For the first batch of a write, that is the segment's. */
+function stampAt(segment: Buffer, start: number): number | undefined {
+  const type = segment[start + STAMP.offset - 1] ?? 0;
+  const batch = type === 0 || type > CONFIGURATION ? undefined : batchAt(segment, start);
+  if (batch === undefined || !hasIntactHeader(segment, batch)) return undefined;
+  const stamp = segment.readUIntLE(start + STAMP.offset, STAMP.bytes);
+  return stampOf(BigInt(stamp - Math.floor(start / WORD) + 1));
+}
+
 function* batchesOf(segment: Buffer): Generator<Batch> {
   if (segment.length < 8 || segment.readBigUInt64LE(0) !== SEGMENT_FORMAT) return;
   let batch = batchAt(segment, 8);
@@ -97,15 +164,21 @@ function batchAt(segment: Buffer, start: number): Batch | undefined {
   const data = header + 8 + entries * ENTRY_HEADER;
   let end = data;
   for (let entry = header + 8; entry < data; entry += ENTRY_HEADER) {
-    end += segment.readUInt32LE(entry + 12);
+    const size = segment.readUInt32LE(entry + 12);
+    end += size;
+    // Stop early, because a search for headers also tries the application's data.
+    if (size === 0 || end > segment.length) return undefined;
   }
-  if (end > segment.length) return undefined;
   return { entries, lastTerm: segment.readBigUInt64LE(data - ENTRY_HEADER), start, data, end };
 }
 
-function isIntact(segment: Buffer, { start, data, end }: Batch): boolean {
+function hasIntactHeader(segment: Buffer, { start, data }: Batch): boolean {
+  return raftCrc(segment.subarray(start + 8, data)) === segment.readUInt32LE(start);
+}
+
+function isIntact(segment: Buffer, batch: Batch): boolean {
   return (
-    raftCrc(segment.subarray(start + 8, data)) === segment.readUInt32LE(start) &&
-    raftCrc(segment.subarray(data, end)) === segment.readUInt32LE(start + 4)
+    hasIntactHeader(segment, batch) &&
+    raftCrc(segment.subarray(batch.data, batch.end)) === segment.readUInt32LE(batch.start + 4)
   );
 }

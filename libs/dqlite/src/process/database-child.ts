@@ -13,11 +13,17 @@ import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { CrashOutput } from './crash-output.js';
 import { deserializeError } from './serialized-error.js';
-import { parseFromChild, TRANSACTION_STATE, type ToChild } from './messages.js';
+import {
+  parseFromChild,
+  TRANSACTION_STATE,
+  type Results,
+  type StorageEvent,
+  type ToChild,
+} from './messages.js';
 import { SocketQueue } from './socket-queue.js';
 
 /** What a response carries, depending on the request. */
-interface Result {
+interface Result extends Results {
   readonly socket?: Socket | undefined;
   readonly index?: bigint;
 }
@@ -36,6 +42,8 @@ export type ChildRequest = Request extends infer R
 const STOP_MS = 20_000;
 const EXIT_MS = 5_000;
 const STDERR_DRAIN_MS = 500;
+/** The pinned engine exits with this code, `EX_IOERR`, when it cannot write to its disk. */
+const DISK_ERROR = 74;
 /** The tracing variables take effect whatever their value, and two processes cannot share debugger options. */
 const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS'];
 
@@ -64,6 +72,7 @@ export class DatabaseChild {
    */
   readonly exited: Promise<DqliteError>;
   readonly #process: ChildProcess;
+  readonly #onStorage: (event: StorageEvent) => void;
   readonly #pending = new Map<number, Settle>();
   readonly #sockets = new SocketQueue((...next) => this.#sendSocket(...next));
   /**
@@ -77,7 +86,8 @@ export class DatabaseChild {
   #library: LibraryProfile | undefined;
   #killReason: string | undefined;
 
-  private constructor(child: ChildProcess) {
+  private constructor(child: ChildProcess, onStorage: (event: StorageEvent) => void) {
+    this.#onStorage = onStorage;
     this.#process = child;
     child.on('message', (value: unknown, socket: unknown) => {
       this.#receive(value, socket instanceof Socket ? socket : undefined);
@@ -101,7 +111,10 @@ export class DatabaseChild {
       };
       // Listen for 'exit', because Node does not emit 'close' after the parent has disconnected.
       child.once('exit', (code, signal) => {
-        void drainStderr(child).then(() => onEnd(this.#describeExit(code, signal)));
+        void drainStderr(child).then(() => {
+          if (code === DISK_ERROR) onStorage({ kind: 'failed', detail: this.#output.lastLine });
+          return onEnd(this.#describeExit(code, signal));
+        });
       });
       child.on('error', (error) => {
         if (child.pid === undefined) onEnd(error.message);
@@ -109,7 +122,7 @@ export class DatabaseChild {
     });
   }
 
-  static spawn(): DatabaseChild {
+  static spawn(onStorage: (event: StorageEvent) => void = () => undefined): DatabaseChild {
     const environment: NodeJS.ProcessEnv = { ...ALLOCATOR, ...process.env, ...THREAD_POOL };
     for (const name of NOT_INHERITED) delete environment[name];
     return new DatabaseChild(
@@ -119,6 +132,7 @@ export class DatabaseChild {
         serialization: 'advanced',
         stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
       }),
+      onStorage,
     );
   }
 
@@ -144,8 +158,8 @@ export class DatabaseChild {
    *
    * @throws DqliteError the child's error, `NODE_CRASHED` if the child exits first, or `ABORTED` if `signal` aborts
    */
-  async request(request: ChildRequest, signal: AbortSignal): Promise<void> {
-    await this.#request(request, signal);
+  request(request: ChildRequest, signal: AbortSignal): Promise<Results> {
+    return this.#request(request, signal);
   }
 
   /** Returns a socket that is connected directly to the node. Its data bypasses the child's event loop. */
@@ -254,14 +268,18 @@ export class DatabaseChild {
       this.#library = profileOf(message.library);
       return;
     }
+    if (message.type === 'storage') {
+      this.#onStorage(message);
+      // Other builds than the pinned engine continue after a failed write, with files that do not match their log.
+      if (message.kind === 'failed') this.kill(message.detail);
+      return;
+    }
     const settle = this.#pending.get(message.request);
     if (settle === undefined) {
       // The request was aborted in the meantime.
       socket?.destroy();
-    } else if (message.type === 'waiting-index') {
-      settle({ index: message.index });
     } else {
-      settle(message.type === 'failed' ? deserializeError(message) : { socket });
+      settle(message.type === 'failed' ? deserializeError(message) : { ...message, socket });
     }
   }
 

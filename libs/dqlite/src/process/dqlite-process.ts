@@ -21,6 +21,7 @@ import { AcceptedStreams } from './peers/accepted-streams.js';
 import { Backoff } from './backoff.js';
 import { DatabaseChild } from './database-child.js';
 import type { ParentWatch } from './messages.js';
+import { NodeStorage, nodeStorage } from './node-storage.js';
 import { StallWatch, type StallCause } from './stall-watch.js';
 import { StatusReport } from './status-report.js';
 import { Suspension } from './suspension.js';
@@ -93,6 +94,10 @@ interface Run {
  * stops gracefully if this process dies, and gives up leadership if this process hangs.
  */
 export class DqliteProcess implements NodeHost {
+  readonly #storage: NodeStorage = nodeStorage.attach(
+    this,
+    new NodeStorage(() => this.#run?.child),
+  );
   readonly #watch: ParentWatch;
   readonly #lockWaitMs: number;
   readonly #stallTimeoutMs: number;
@@ -308,7 +313,7 @@ export class DqliteProcess implements NodeHost {
 
   async #spawn(run: Run, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const child = DatabaseChild.spawn();
+    const child = DatabaseChild.spawn((event) => this.#storage.record(event));
     run.child = child;
     try {
       await this.#startNode(run, child, signal);
@@ -380,6 +385,8 @@ export class DqliteProcess implements NodeHost {
         if (signal.aborted) return;
         ranMs = 0;
         this.#report.set('restarting', this.#crashOf(error));
+        if (isDqliteError(error, 'STATE_FILES', 'NODE_START_FAILED'))
+          this.#storage.recordFailedStart(error);
       }
     }
   }

@@ -3,18 +3,31 @@
  * the channel closes, it stops the node and exits.
  */
 import { Socket } from 'node:net';
+import { constants, getPriority, setPriority } from 'node:os';
 import { findLibrary } from '../native/library.js';
+import { findDamagedFiles } from '../native/log-check/log-check.js';
 import { endLostPeers } from '../native/lost-peers.js';
+import { exitOnStorageError } from '../native/native-storage.js';
 import { clearInterval, setInterval, setTimeout } from '../timers.js';
 import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
-import { parseToChild, TRANSACTION_STATE, type FromChild, type ToChild } from './messages.js';
+import { DiskWatch } from './disk-watch.js';
+import {
+  parseToChild,
+  TRANSACTION_STATE,
+  type FromChild,
+  type Results,
+  type StorageEvent,
+  type ToChild,
+} from './messages.js';
 import { NodeRunner } from './node-runner.js';
 
 /** The timeout for stopping after the application has exited. A hung node must not outlive the application. */
 const ORPHAN_STOP_MS = 10_000;
 /** How often to check that the application is still running. */
 const PARENT_CHECK_MS = 1_000;
+/** A process that only checks files gets a third of the CPU time of one that serves. */
+const CHECK_NICENESS = 5;
 
 const parent = process.ppid;
 let isExiting = false;
@@ -22,6 +35,7 @@ let isReportingCrashes = false;
 
 const runner = new NodeRunner();
 let guard: DeadMansSwitch | undefined;
+let diskWatch: DiskWatch | undefined;
 
 function send(message: FromChild, socket?: Socket): void {
   if (!process.connected) {
@@ -31,10 +45,9 @@ function send(message: FromChild, socket?: Socket): void {
   process.send?.(message, socket, undefined, () => socket?.destroy());
 }
 
-async function respond(request: number, act: () => Promise<void> | void): Promise<void> {
+async function respond(request: number, act: () => Promise<void> | Results | void): Promise<void> {
   try {
-    await act();
-    send({ type: 'done', request });
+    send({ type: 'done', request, ...(await act()) });
   } catch (error) {
     send({ type: 'failed', request, ...serializeError(error) });
   }
@@ -44,7 +57,28 @@ async function respond(request: number, act: () => Promise<void> | void): Promis
 function reportCrashes(): void {
   if (isReportingCrashes) return;
   findLibrary().reportCrashes?.();
+  exitOnStorageError();
   isReportingCrashes = true;
+}
+
+function watchDisk(directory: string): void {
+  const { storage } = runner;
+  const report = (event: StorageEvent): void => send({ type: 'storage', ...event });
+  for (const detail of storage.droppedFiles) report({ kind: 'replaced', detail });
+  diskWatch = new DiskWatch({
+    directory,
+    unreadableSnapshot: () => storage.unreadableSnapshot,
+    report,
+  });
+}
+
+function checkFiles(directory: string): Results {
+  try {
+    setPriority(Math.min(getPriority() + CHECK_NICENESS, constants.priority.PRIORITY_LOW));
+  } catch {
+    // A sandbox may forbid the call.
+  }
+  return { damage: findDamagedFiles(directory) };
 }
 
 async function handle(message: ToChild, socket: Socket | undefined): Promise<void> {
@@ -55,6 +89,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
         await runner.start(message.options);
         const { profile, versionNumber } = findLibrary();
         send({ type: 'library', library: { ...profile, versionNumber } });
+        watchDisk(message.options.directory);
         guard = new DeadMansSwitch(message.watch, {
           ping: () => send({ type: 'ping' }),
           onSilent: (resumed) => runner.giveUpLeadership(resumed).catch(() => undefined),
@@ -63,6 +98,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'stop':
       guard?.close();
+      diskWatch?.close();
       await respond(message.request, () => runner.stop());
       break;
     case 'recover':
@@ -76,6 +112,18 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'catch-up':
       await respond(message.request, () => runner.waitForCatchUp());
+      break;
+    case 'check-files':
+      await respond(message.request, () => checkFiles(message.directory));
+      break;
+    case 'rewrite-files':
+      await respond(message.request, () => runner.storage.rewriteFiles());
+      break;
+    case 'expect-marker':
+      await respond(message.request, () => runner.storage.expectMarker(message.marker));
+      break;
+    case 'hash':
+      await respond(message.request, () => ({ hash: runner.storage.readHash(message.marker) }));
       break;
     case 'dial':
       try {
@@ -102,6 +150,7 @@ async function exitWithParent(): Promise<void> {
   isExiting = true;
   clearInterval(watch);
   guard?.close();
+  diskWatch?.close();
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), ORPHAN_STOP_MS).unref();
   await runner.stop();
   process.exit(0);

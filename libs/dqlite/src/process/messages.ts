@@ -1,4 +1,5 @@
 /** The messages of the IPC channel between the application and its database process, and their parsers. */
+import type { DataHash } from '../native/native-storage.js';
 import type { LibraryIdentity } from '../native/library-profile.js';
 import type { NodeStartOptions, NodeTransport, TlsIdentity, TunnelTrust } from '../node-host.js';
 import type { NodeInfo, NodeRole } from '../values.js';
@@ -13,6 +14,7 @@ import {
   stringMapIn,
   stringsIn,
 } from './parse.js';
+import type { SerializedError } from './serialized-error.js';
 
 /** The timing of the child's checks on its parent, in milliseconds. */
 export interface ParentWatch {
@@ -20,6 +22,20 @@ export interface ParentWatch {
   readonly silenceMs: number;
   /** Replaces `silenceMs` while the application is inside a transaction. Defaults to `silenceMs`. */
   readonly transactionSilenceMs?: number;
+}
+
+const STORAGE_EVENTS = ['working', 'hung', 'failed', 'replaced'] as const;
+
+/** A write has completed in time, does not complete, or has failed; or the node has replaced a damaged file. */
+export interface StorageEvent {
+  readonly kind: (typeof STORAGE_EVENTS)[number];
+  readonly detail: string;
+}
+
+/** What the response `done` carries, depending on the request. */
+export interface Results {
+  readonly damage?: readonly string[];
+  readonly hash?: DataHash | undefined;
 }
 
 /** Messages from the application. Those with a `request` ID get a response. */
@@ -39,6 +55,9 @@ export type ToChild =
     }
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
   | { readonly type: 'catch-up'; readonly request: number }
+  | { readonly type: 'check-files'; readonly request: number; readonly directory: string }
+  | { readonly type: 'rewrite-files'; readonly request: number }
+  | { readonly type: 'expect-marker' | 'hash'; readonly request: number; readonly marker: bigint }
   /** The response is `dialed`, with a socket. */
   | { readonly type: 'dial'; readonly request: number }
   /** The response has the same type. */
@@ -56,15 +75,11 @@ export const TRANSACTION_STATE = { closed: 0, open: 1 } as const;
 
 /** Messages from the database process. */
 export type FromChild =
-  | { readonly type: 'done'; readonly request: number }
+  | ({ readonly type: 'done'; readonly request: number } & Results)
   | { readonly type: 'dialed'; readonly request: number }
   | { readonly type: 'waiting-index'; readonly request: number; readonly index: bigint }
-  | {
-      readonly type: 'failed';
-      readonly request: number;
-      readonly code: string;
-      readonly message: string;
-    }
+  | ({ readonly type: 'failed'; readonly request: number } & SerializedError)
+  | ({ readonly type: 'storage' } & StorageEvent)
   /** Sent before the response to `start`. */
   | { readonly type: 'library'; readonly library: LibraryIdentity }
   | { readonly type: 'ping' };
@@ -83,9 +98,19 @@ export function parseToChild(value: unknown): ToChild {
       };
     case 'stop':
     case 'catch-up':
+    case 'rewrite-files':
     case 'dial':
     case 'waiting-index':
       return { type, request: numberIn(fields, 'request') };
+    case 'check-files':
+      return {
+        type,
+        request: numberIn(fields, 'request'),
+        directory: stringIn(fields, 'directory'),
+      };
+    case 'expect-marker':
+    case 'hash':
+      return { type, request: numberIn(fields, 'request'), marker: bigintIn(fields, 'marker') };
     case 'recover':
       return {
         type,
@@ -114,6 +139,12 @@ export function parseFromChild(value: unknown): FromChild {
   const type = stringIn(fields, 'type');
   switch (type) {
     case 'done':
+      return {
+        type,
+        request: numberIn(fields, 'request'),
+        ...(fields['damage'] !== undefined && { damage: stringsIn(fields, 'damage') }),
+        ...(fields['hash'] !== undefined && { hash: parseHash(fields['hash']) }),
+      };
     case 'dialed':
       return { type, request: numberIn(fields, 'request') };
     case 'waiting-index':
@@ -124,7 +155,10 @@ export function parseFromChild(value: unknown): FromChild {
         request: numberIn(fields, 'request'),
         code: stringIn(fields, 'code'),
         message: stringIn(fields, 'message'),
+        ...(fields['damage'] !== undefined && { damage: stringIn(fields, 'damage') }),
       };
+    case 'storage':
+      return { type, kind: parseStorageKind(fields['kind']), detail: stringIn(fields, 'detail') };
     case 'library':
       return { type, library: parseLibrary(fields['library']) };
     case 'ping':
@@ -132,6 +166,17 @@ export function parseFromChild(value: unknown): FromChild {
     default:
       throw new TypeError(`'${type}' is not a message from the database process`);
   }
+}
+
+function parseHash(value: unknown): DataHash {
+  const fields = fieldsOf(value, 'hash');
+  return { index: bigintIn(fields, 'index'), value: bigintIn(fields, 'value') };
+}
+
+function parseStorageKind(value: unknown): StorageEvent['kind'] {
+  const kind = STORAGE_EVENTS.find((known) => known === value);
+  if (kind === undefined) throw new TypeError(`'${String(value)}' is not a storage event`);
+  return kind;
 }
 
 function parseStartOptions(value: unknown): NodeStartOptions {

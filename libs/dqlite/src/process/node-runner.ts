@@ -6,6 +6,7 @@ import { DqliteError } from '../errors/index.js';
 import { connectingTcpSocket } from '../native/dial-fd.js';
 import { DEFAULT_LATENCY_MS, DqliteNode } from '../native/dqlite-node.js';
 import { findLibrary } from '../native/library.js';
+import { nativeStorage, type NativeStorage } from '../native/native-storage.js';
 import { countAccepted, shutdownAccepted, silenceListener } from '../native/node-sockets.js';
 import { ipv4SocketAddress, parseHostAndPort } from '../native/socket-address.js';
 import type { NodeStartOptions, TunnelTrust } from '../node-host.js';
@@ -49,6 +50,11 @@ export class NodeRunner {
   #isDraining = false;
   /** Whether this node has transferred leadership since its application last responded. */
   #hasGivenUp = false;
+
+  /** @throws DqliteError `NOT_OPEN` */
+  get storage(): NativeStorage {
+    return nativeStorage.of(this.#require().node);
+  }
 
   /** See {@link DqliteNode.waitingIndex}. */
   get waitingIndex(): bigint {

@@ -216,6 +216,13 @@ export class MicroclusterClient {
     return this.#parse('compactionReplySchema', reply, path);
   }
 
+  /** `POST /core/1.0/database/verify`: checks and compares the members' copies. It has no timeout unless you pass one. */
+  async verifyDatabase(options?: RequestOptions): Promise<types.VerificationReply> {
+    const path = '/core/1.0/database/verify';
+    const reply = await this.request('POST', path, { timeoutMs: 0, ...options });
+    return this.#parse('verificationReplySchema', reply, path);
+  }
+
   /**
    * `PUT /core/1.0/cluster/certificates/{name}`
    *

@@ -28,6 +28,7 @@ import { StatusEndpoints } from './status.endpoints.js';
 import { SupportEndpoints } from './support.endpoints.js';
 import { TokensEndpoints } from './tokens.endpoints.js';
 import { TruststoreEndpoints } from './truststore.endpoints.js';
+import { VerificationEndpoints } from './verification.endpoints.js';
 
 /** The injectable classes that declare the Core API's routes. */
 export const CORE_ENDPOINTS: readonly Type<object>[] = [
@@ -48,6 +49,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   HooksEndpoints,
   SqlEndpoints,
   CompactionEndpoints,
+  VerificationEndpoints,
   DaemonEndpoints,
   ReportEndpoints,
   RemovalEvidenceEndpoints,

@@ -54,6 +54,7 @@ export type {
   TokenRecord,
   TokenRequest,
   TokenResponse,
+  VerificationReply,
   WireKeyPair,
 } from '../protocol/schemas.js';
 export type {

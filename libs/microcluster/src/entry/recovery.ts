@@ -1,5 +1,6 @@
 /** `@microcluster/nest/recovery`: recovers a cluster that has lost its quorum. It works without a running daemon. */
 export { recoverAtStart, type RecoveryLog } from '../operations/recovery/at-start.js';
+export { describeDataLoss } from '../operations/recovery/damaged-data.js';
 export type { LoadOptions } from '../operations/recovery/load.js';
 export { loadRecoveryArchive, type LoadOutcome } from '../operations/recovery/load-archive.js';
 export { readLogPosition, type MemberLogPosition } from '../operations/recovery/log-position.js';

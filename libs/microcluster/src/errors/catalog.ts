@@ -248,6 +248,18 @@ export const MICROCLUSTER_ERRORS = {
     'A compaction needs {needed} MiB of {resource} on {member}, but only {free} MiB are free',
     'free some there, or delete more data first',
   ),
+  CANNOT_VERIFY: entry(409, 'Cannot verify the database: {reason}'),
+  /** See [Continue with damaged data](../how-to/disk-faults.md#continue-with-damaged-data). */
+  DATABASE_DAMAGED: entry(
+    500,
+    'The database is damaged, and no other member has a copy ({damage})',
+    'check the disk. Then bootstrap a new cluster and restore a backup, or continue with the readable data: "microctl cluster edit --discard-damaged-data"',
+  ),
+  /** See [Continue with damaged data](../how-to/disk-faults.md#continue-with-damaged-data). */
+  RECOVERY_SOURCE_DAMAGED: entry(
+    409,
+    "This member's database is damaged: {loss} Nothing was changed. Recover from an intact member, or {otherwise}.",
+  ),
   // Leadership transfer
   MEMBER_UNKNOWN: entry(404, 'There is no member {name}; the members are {names}'),
   NO_SUCCESSOR: entry(409, 'Cannot transfer leadership: {reason}'),

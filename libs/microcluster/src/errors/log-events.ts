@@ -69,16 +69,22 @@ export const WARNING_EVENTS = {
     '`management-credentials.json` could not be written. Until the next change succeeds, a restart loses the revocations that are not in the database.',
   'database-close-hook-failed':
     'A `databaseClose` hook failed or timed out. The database closed anyway.',
+  'database-damaged':
+    "This member's copy of the database is damaged. It [repairs itself](../how-to/disk-faults.md) if it can. Run `microctl doctor`.",
   'database-engine-can-lose-data':
     "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).",
   'database-engine-untested':
     'The engine was built from a later libdqlite or SQLite than it was tested with. In production, [build the pinned releases](engine.md).',
   'database-process-restarting':
     'The database process crashed, hung or stopped applying entries. If this repeats, check for low memory, a slow disk or an endless statement. Include any `backtrace` in a bug report.',
+  'database-repaired':
+    'This member has replaced a damaged file, or its whole copy of the database. Check its disk.',
   'database-suspended-on-full-disk':
     'The disk is full, so this member serves only reads. Free some space.',
   'diagnosis-failed':
     'A background diagnosis failed, so the start times of problems may be late. Run `microctl doctor`.',
+  'disk-failed':
+    'This member [cannot store entries](../how-to/disk-faults.md#a-disk-fails-or-hangs). It returns when its disk does.',
   'disk-space-exhausted':
     'The disk is almost full, so the member stops replicating. Free some space.',
   'disk-space-low':
@@ -158,6 +164,10 @@ export const WARNING_EVENTS = {
     '`microctl status` will not name this release as the target of a rollback. Check the disk.',
   'removed-while-away':
     'This member was removed while stopped, or was restored from an old image. Join it with a new token, after `cluster remove` if it is still listed.',
+  'repair-delayed':
+    'This member cannot replace its damaged database yet, and keeps retrying. Follow the advice in `reason`.',
+  'repair-failed':
+    'A repair of the database could not be completed or recorded. Check the disk and its free space. If the daemon exits, its next start continues the repair.',
   'rollback-failed':
     'A failed bootstrap or join was not fully rolled back. Restart the daemon to finish.',
   'scheduled-backup-failed':
@@ -212,6 +222,8 @@ export const WARNING_EVENTS = {
     'A database connection between two members was rejected. The other member reconnects.',
   'upgrade-notice-failed':
     'Another member was not told to recheck the schema versions. If it keeps waiting, run `microctl doctor`.',
+  'verification-failed':
+    'The daily verification of the database could not run. The leader tries again in ten minutes.',
   'virtual-address-not-released':
     'The machine kept the virtual address during a shutdown. Check keepalived, or remove the address with `ip`.',
   'withdrawal-failed': 'A failed join left an incomplete member, which the cluster will remove.',

@@ -65,6 +65,23 @@ export const removalReplySchema = goObject({
 });
 export type RemovalReply = z.output<typeof removalReplySchema>;
 
+export const memberVerdictSchema = z.object({
+  name: z.string(),
+  /**
+   * - `ok`: its files are intact, and its data equals that of a majority of the voters.
+   * - `repaired`: it has replaced a damaged file.
+   * - `repairing`: it is fetching a new copy from the leader.
+   * - `failed`: it has damage or a difference that it cannot repair.
+   * - `unchecked`: its data was not compared.
+   */
+  status: z.enum(['ok', 'repaired', 'repairing', 'failed', 'unchecked']),
+  detail: z.string(),
+});
+
+/** Reply to `POST /core/1.0/database/verify`. */
+export const verificationReplySchema = z.object({ members: z.array(memberVerdictSchema) });
+export type VerificationReply = z.output<typeof verificationReplySchema>;
+
 /** Reply to `POST /core/1.0/database/compact`. Sizes are in bytes. */
 export const compactionReplySchema = z.object({
   size_before: z.number(),

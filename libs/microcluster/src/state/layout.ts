@@ -70,6 +70,7 @@ export const STATE_LAYOUT = {
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),
+  repairs: file('repairs.json', PRIVATE),
   localFiles: folder('features'),
 
   // Certificates and keys

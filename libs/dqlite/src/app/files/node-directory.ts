@@ -3,11 +3,12 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
 import { DqliteError, errorMessage, ifExists } from '../../errors/index.js';
+import { damagedFiles } from '../../native/damage.js';
 import { generateNodeId } from '../../native/index.js';
-import { listRaftFiles } from '../../native/raft-files.js';
+import { LOST_VOTE } from '../../native/log-check/votes.js';
+import { listRaftFiles, METADATA_FILES } from '../../native/raft-files.js';
 import type { NodeInfo } from '../../values.js';
 import { formatNode, formatNodes, parseNode, parseNodes } from './node-records.js';
-import { checkRaftFiles } from './raft-damage.js';
 import { decideStart, type StartPlan } from './start-plan.js';
 
 /** Only the owner may read and write a node's files. */
@@ -52,7 +53,7 @@ export class NodeDirectory {
       const request = { directory: this.path, address, join: servers };
       const plan = decideStart(await this.#read(), request, generateNodeId);
       // Skip the check after an interrupted first start, which has no data to lose and may leave incomplete Raft files.
-      if (plan.kind === 'restart' && interrupted === undefined) await checkRaftFiles(this.path);
+      if (plan.kind === 'restart' && interrupted === undefined) await this.#requireVote(plan);
       if (plan.kind !== 'restart') {
         // The first record is this node, and the others are its known servers.
         const self: NodeInfo = { id: plan.id, address, role: 'voter' };
@@ -145,6 +146,15 @@ export class NodeDirectory {
       const text = await ifExists(readFile(this.#cluster, 'utf8'));
       return text === undefined ? undefined : parseNodes(text, this.#cluster);
     });
+  }
+
+  /** The node checks Raft's files itself, but would take a voter that has lost all of them for a new node. */
+  async #requireVote({ id, servers }: StartPlan): Promise<void> {
+    const isVoter = servers.some((server) => server.id === id && server.role === 'voter');
+    const names = await listRaftFiles(this.path);
+    if (isVoter && !METADATA_FILES.some((name) => names.includes(name))) {
+      throw damagedFiles(this.path, LOST_VOTE);
+    }
   }
 
   async #read(): Promise<Parameters<typeof decideStart>[0]> {

@@ -2,10 +2,9 @@
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { segmentsOf, snapshotsOf } from '../../native/raft-files.js';
+import { isRaftFile, segmentsOf, snapshotsOf } from '../../native/raft-files.js';
 import { timeLimit } from '../../time-limit.js';
 import { TestCluster, type TestMember } from '../app.fixture.js';
-import { NodeDirectory } from './index.js';
 
 const REMEDY =
   'remove this node from the cluster and rejoin it with an empty directory, or, if it is the only node, bootstrap a new cluster and restore a backup';
@@ -57,7 +56,8 @@ function overwrite(file: string, from: number, bytes: number): void {
   writeFileSync(file, content);
 }
 
-const start = (directory: string) => new NodeDirectory(directory).prepareStart(node.address, []);
+const start = (directory: string) =>
+  cluster.open(node.address, directory).then(({ app }) => app.close());
 
 describe('a start on existing Raft files', () => {
   it.each<[string, string, (directory: string) => string]>([
@@ -92,6 +92,14 @@ describe('a start on existing Raft files', () => {
       'it is missing or truncated, so this node has lost its Raft term and vote',
       (directory) => {
         for (const name of metadataIn(directory)) rmSync(join(directory, name));
+        return 'metadata1';
+      },
+    ],
+    [
+      'a voter without any Raft file',
+      'it is missing or truncated, so this node has lost its Raft term and vote',
+      (directory) => {
+        for (const name of readdirSync(directory).filter(isRaftFile)) rmSync(join(directory, name));
         return 'metadata1';
       },
     ],
@@ -149,25 +157,32 @@ describe('a start on existing Raft files', () => {
     },
   );
 
+  it('names info.yaml if a digit of its ID has changed', async () => {
+    const directory = copy();
+    const file = join(directory, 'info.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('ID: 3', 'ID: 2'));
+
+    await expect(start(directory)).rejects.toThrow(/the ID 2\d+ in info.yaml, but 3\d+ in/);
+  });
+
   it('succeeds with one metadata file if a crash has truncated the other', async () => {
     const directory = copy();
     const [whole] = metadataIn(directory);
     writeFileSync(join(directory, whole === 'metadata1' ? 'metadata2' : 'metadata1'), 'torn');
 
-    await expect(start(directory)).resolves.toMatchObject({ kind: 'restart' });
+    await expect(start(directory)).resolves.toBeUndefined();
   });
 
   it('succeeds with the empty segments of a joining node that no leader has contacted', async () => {
     const directory = cluster.directory();
-    for (const name of ['info.yaml', 'cluster.yaml']) {
-      cpSync(join(node.directory, name), join(directory, name));
-    }
+    writeFileSync(join(directory, 'info.yaml'), `{ ID: 7, Address: "${node.address}", Role: 0 }`);
+    writeFileSync(join(directory, 'cluster.yaml'), '[]');
     writeFileSync(join(directory, 'open-1'), Buffer.alloc(4096));
 
-    await expect(start(directory)).resolves.toMatchObject({ kind: 'restart' });
+    await expect(start(directory)).resolves.toBeUndefined();
   });
 
-  it('also names the directory and the remedy if libdqlite itself rejects the files', async () => {
+  it('names a segment and the remedy if the snapshots are missing', async () => {
     const directory = copy();
     for (const { name } of snapshotsOf(readdirSync(directory))) rmSync(join(directory, name));
 
@@ -175,8 +190,7 @@ describe('a start on existing Raft files', () => {
       .open(node.address, directory)
       .catch((error: unknown) => String(error));
 
-    expect(rejection).toContain(`the directory ${directory} cannot be used (`);
-    expect(rejection).toContain('first index should have been 1');
+    expect(rejection).toMatch(/\/\d+-\d+: it does not continue the log, which ends at entry 0/);
     expect(rejection).toContain(REMEDY);
   });
 

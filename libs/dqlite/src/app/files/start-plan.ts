@@ -77,6 +77,14 @@ export function decideStart(
         'it with a recovery',
     );
   }
+  // With a wrong ID, the node would conclude that it was removed. An ID of 0 means that it is not known yet.
+  const listedId = servers.find((server) => server.address === address)?.id ?? 0n;
+  if (!joining && listedId !== 0n && listedId !== info.id) {
+    throw invalid(
+      `this node has the ID ${info.id} in info.yaml, but ${listedId} in cluster.yaml; correct the file that ` +
+        'differs from the cluster.yaml of another node',
+    );
+  }
   if (joining && info.id === BOOTSTRAP_ID) {
     throw invalid("bootstrap node can't join a cluster; empty the directory to join");
   }

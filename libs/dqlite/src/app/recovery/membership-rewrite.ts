@@ -1,5 +1,6 @@
 /** Gives a stopped node a new Raft configuration after a loss of quorum. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { damageOf } from '../../native/damage.js';
 import type { NodeHost } from '../../node-host.js';
 import type { NodeInfo } from '../../values.js';
 import { NodeDirectory } from '../files/index.js';
@@ -56,14 +57,17 @@ async function rewriteLog(
 
 /** Whether the host failed before it touched any file. After any other error, Raft's files may be partly written. */
 function leftFilesUntouched(error: unknown): boolean {
-  return isDqliteError(
-    error,
-    'DIRECTORY_LOCKED',
-    'UNSUPPORTED_PLATFORM',
-    'KOFFI_MISSING',
-    'LIBRARY_MISSING',
-    'LIBRARY_SYMBOL_MISSING',
-    'NODE_STATE',
+  return (
+    damageOf(error) !== undefined ||
+    isDqliteError(
+      error,
+      'DIRECTORY_LOCKED',
+      'UNSUPPORTED_PLATFORM',
+      'KOFFI_MISSING',
+      'LIBRARY_MISSING',
+      'LIBRARY_SYMBOL_MISSING',
+      'NODE_STATE',
+    )
   );
 }
 

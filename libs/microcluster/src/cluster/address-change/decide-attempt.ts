@@ -74,15 +74,21 @@ function noQuorum({ from }: MoveCheck, findings: readonly Finding[]): Objection 
         `certificate, start it once at ${from}, or remove it and join it again`,
     );
   }
-  const states = findings.map((finding) => `"${finding.name}" ${stateOf(finding)}`);
   return wait(
-    `the members that it reaches have no quorum without it (${states.join(', ')}). Check the network, start any that are stopped, or restart this member at ` +
+    `the members that it reaches have no quorum without it (${describeFindings(findings)}). Check the network, start any that are stopped, or restart this member at ` +
       `${from}. If most members have new addresses, stop all and run "microctl cluster edit". Members with host ` +
       'names need no quorum when their IPs change',
   );
 }
 
+/** What each member has responded, when none has reported a leader. */
+export function describeFindings(findings: readonly Finding[]): string {
+  return findings.map((finding) => `"${finding.name}" ${stateOf(finding)}`).join(', ');
+}
+
 function stateOf(finding: Finding): string {
   if (finding.kind === 'report') return 'knows no leader';
+  if (finding.kind === 'distrusts') return 'does not trust this member';
+  if (finding.kind === 'untrusted') return 'presents an unknown certificate';
   return finding.kind === 'silent' ? 'does not respond' : 'does not support moves';
 }

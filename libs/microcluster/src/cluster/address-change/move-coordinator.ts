@@ -47,21 +47,28 @@ export class MoveCoordinator {
     if (!sameAddress(leader ?? '', identity.address)) return wait('the leader has changed');
     let records = await this.readRecords(signal);
     const moves = cycleOf(move, this.waiting, records);
-    for (let isChecked = false; ; records = await this.readRecords(signal)) {
-      const step = decideStep(moves, records);
-      if (step.kind === 'done') return { kind: 'moved', nodes: [...records.nodes] };
-      if (step.kind === 'removed' || 'reason' in step) return step;
-      if (isChecked) {
-        await this.take(step, moves, signal);
-        continue;
+    let resumeRoles: (() => void) | undefined;
+    try {
+      for (let isChecked = false; ; records = await this.readRecords(signal)) {
+        const step = decideStep(moves, records);
+        if (step.kind === 'done') return { kind: 'moved', nodes: [...records.nodes] };
+        if (step.kind === 'removed' || 'reason' in step) return step;
+        if (isChecked) {
+          await this.take(step, moves, signal);
+          continue;
+        }
+        for (const each of moves) {
+          const objection = await this.check(each, records.rows, signal);
+          if (objection === undefined) continue;
+          return each === move ? objection : wait(`"${each.name}" is not ready to swap addresses`);
+        }
+        isChecked = true;
+        await failpoints.reach('move:checked');
+        // Until the new node is added, three members are two nodes, of which the leader would demote the other one.
+        if (step.kind === 'vacate') resumeRoles = await runtime.opened.node?.pauseRoles();
       }
-      for (const each of moves) {
-        const objection = await this.check(each, records.rows, signal);
-        if (objection === undefined) continue;
-        return each === move ? objection : wait(`"${each.name}" is not ready to swap addresses`);
-      }
-      isChecked = true;
-      await failpoints.reach('move:checked');
+    } finally {
+      resumeRoles?.();
     }
   }
 

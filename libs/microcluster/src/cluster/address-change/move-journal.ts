@@ -11,8 +11,10 @@ const recordSchema = z.discriminatedUnion('phase', [
   /** This member's files are being changed. Its node must not start. */
   z.object({
     phase: z.literal('accepted'),
-    /** Whether this member rewrites its own configuration, or the leader has replaced its node. */
-    method: z.enum(['rewrite', 'replace']),
+    /** This member rewrites its own configuration, or the leader has replaced its node. A `repair` also drops the log. */
+    method: z.enum(['rewrite', 'replace', 'repair']),
+    /** The reason for a repair. */
+    damage: z.string().optional(),
     address: z.string(),
     node: nodeIdSchema,
     nodes: nodesSchema,

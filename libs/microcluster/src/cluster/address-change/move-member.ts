@@ -1,6 +1,6 @@
 /** Moves this member to its configured address before its database starts (protocol.md, "Moves"). */
 import type { NodeInfo } from '@microcluster/dqlite';
-import { generateNodeId } from '@microcluster/dqlite/internal';
+import { generateNodeId, setDamagedFilesAside } from '@microcluster/dqlite/internal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { StoppedNode } from '../../database/engine/stopped-node.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -19,6 +19,7 @@ import { encodeValue, parseValue } from '../../protocol/parse-body.js';
 import { wantedAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { RepairHistory } from '../../state/repair-history.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
@@ -47,12 +48,13 @@ export interface MoveDeps {
   readonly trust: TrustStore;
   readonly runtime: MemberRuntime;
   readonly peers: Peers;
-  readonly lifecycle: Pick<DaemonState, 'accepts' | 'transition'>;
+  readonly lifecycle: Pick<DaemonState, 'name' | 'accepts' | 'transition'>;
+  readonly repairs: Pick<RepairHistory, 'read' | 'add'>;
   readonly failpoints: Failpoints;
   readonly logger: EventLogger;
 }
 
-/** One start's move. The member's listeners are closed before and after each method. */
+/** One start's move. The member's listeners are closed before and after {@link run}. */
 export class MemberMove {
   private readonly node: StoppedNode;
   private ownConfiguration: readonly NodeInfo[] | undefined;
@@ -86,7 +88,7 @@ export class MemberMove {
    * @throws MicroclusterError `MOVE_REJECTED`, `MEMBER_REMOVED`, or the error of the listener
    */
   async run(signal: AbortSignal, { hasLostNode = false } = {}): Promise<void> {
-    const { state, identity, failpoints, logger } = this.deps;
+    const { identity, logger } = this.deps;
     const from = identity.address;
     let accepted: AcceptedMove | undefined;
     while (accepted === undefined) {
@@ -94,10 +96,42 @@ export class MemberMove {
       if (sameAddress(to, from) && !hasLostNode) return;
       accepted = await this.runAt(to, signal);
     }
-    await moveJournal.begin(state.path, accepted);
-    await failpoints.reach('move:accepted');
-    await this.switchFiles(accepted);
+    await this.complete(accepted);
     logger.warn({ event: 'address-changed', from, to: accepted.address });
+  }
+
+  /**
+   * Asks `leader` once to replace this member's stopped node at the same address. The listener must be open.
+   *
+   * @returns `undefined` if the directory now belongs to the new node
+   * @throws MicroclusterError `MEMBER_REMOVED`
+   */
+  async replaceDamagedNode(
+    leader: string,
+    damage: string,
+    signal: AbortSignal,
+  ): Promise<Objection | undefined> {
+    const { name, address } = this.deps.identity;
+    const request = await this.recordRequest(address);
+    const reply = await this.send(leader, request, signal);
+    if (reply.kind === 'removed') throw new MicroclusterError('MEMBER_REMOVED', { name });
+    if (reply.kind !== 'moved') return reply;
+    const { node } = request;
+    await this.complete({
+      phase: 'accepted',
+      method: 'repair',
+      damage,
+      address,
+      node,
+      nodes: reply.nodes,
+    });
+    return undefined;
+  }
+
+  private async complete(accepted: AcceptedMove): Promise<void> {
+    await moveJournal.begin(this.deps.state.path, accepted);
+    await this.deps.failpoints.reach('move:accepted');
+    await this.switchFiles(accepted);
   }
 
   /** @returns `undefined` if this machine's address has changed again */
@@ -195,8 +229,18 @@ export class MemberMove {
   }
 
   /** Idempotent. */
-  private async switchFiles({ method, address, node, nodes }: AcceptedMove): Promise<void> {
-    const { state, identity, trust, failpoints } = this.deps;
+  private async switchFiles({
+    method,
+    damage = '',
+    address,
+    node,
+    nodes,
+  }: AcceptedMove): Promise<void> {
+    const { state, identity, trust, repairs, failpoints } = this.deps;
+    if (method === 'repair') {
+      await setDamagedFilesAside(state.databasePath, node);
+      await repairs.add(damage, node);
+    }
     if (method === 'rewrite') await this.node.rewrite(nodes);
     else await this.node.replace({ id: node, address }, nodes);
     const config = await state.readDaemonConfig();

@@ -34,7 +34,7 @@ export async function claimAddress({ state, identity, records }: SettleDeps): Pr
 }
 
 /** Tells the online members this member's address. It retries the others in the background, until `signal` aborts. */
-export async function announceAddress(deps: SettleDeps, signal: AbortSignal): Promise<void> {
+export async function announceAddress(deps: MoveDeps, signal: AbortSignal): Promise<void> {
   const { failpoints, logger } = deps;
   const informed = new Set<string>();
   const isComplete = await announce(deps, informed, signal);
@@ -46,7 +46,7 @@ export async function announceAddress(deps: SettleDeps, signal: AbortSignal): Pr
 }
 
 async function keepAnnouncing(
-  deps: SettleDeps,
+  deps: MoveDeps,
   informed: Set<string>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -57,7 +57,7 @@ async function keepAnnouncing(
 
 /** Ends the move if all members are now in `informed`, and returns whether they are. */
 async function announce(
-  { args, state, identity, peers }: SettleDeps,
+  { args, state, identity, peers }: MoveDeps,
   informed: Set<string>,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -71,6 +71,8 @@ async function announce(
     if ('answer' in reply || isUnsupported(reply.error)) informed.add(reply.member.name);
   }
   if (rest.some(({ name }) => !informed.has(name))) return false;
-  await moveJournal.end(state.path);
+  // A repair may have begun meanwhile, and needs the journal.
+  if ((await moveJournal.pending(state.path))?.phase === 'switched')
+    await moveJournal.end(state.path);
   return true;
 }

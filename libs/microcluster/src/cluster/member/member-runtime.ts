@@ -9,6 +9,7 @@ import type { ApplicationDataSource } from '../../database/application/applicati
 import type {
   RuntimeRound,
   DatabaseRuntime,
+  FoundDamage,
   OpenPlan,
 } from '../../database/engine/database-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -49,6 +50,7 @@ export class MemberRuntime {
   private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
   private readonly removalListeners = new Set<() => void>();
+  private readonly damageListeners = new Set<(found: FoundDamage) => void>();
   private readonly roundListeners = new Set<(round: RuntimeRound) => Promise<void>>();
 
   constructor(private readonly deps: RuntimeDeps) {
@@ -82,6 +84,15 @@ export class MemberRuntime {
   /** Calls `listener` after each role check while the database is open. The next check waits for it. */
   onRound(listener: (round: RuntimeRound) => Promise<void>): void {
     this.roundListeners.add(listener);
+  }
+
+  onDamage(listener: (found: FoundDamage) => void): void {
+    this.damageListeners.add(listener);
+  }
+
+  /** Why the open database cannot store entries, if it cannot. */
+  get diskFailure(): string | undefined {
+    return this.database?.node?.storage.failure;
   }
 
   get isOpen(): boolean {
@@ -123,6 +134,7 @@ export class MemberRuntime {
         directory: this.deps.state.databasePath,
         trust,
         onDialed: (...dialed) => this.trackSqlConnection(...dialed),
+        onDamage: (found) => this.damageListeners.forEach((listener) => listener(found)),
         memberAddresses: () => this.deps.trust.list().map(({ address }) => address),
         exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
         signal,

@@ -76,7 +76,7 @@ async function brokenTrust(
     ...fault(
       (error) => isClientError(error, 'REPLIED') && error.status === 403,
       'reject',
-      "this member's certificate; check the clocks, and run microctl doctor on another member. If " +
+      `this member's certificate; check the clocks and ${path.join(state.path, 'server.crt')}, and run microctl doctor on another member. If ` +
         'the cluster no longer lists this member, move its state directory aside, and join it again',
     ),
   ];

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isDqliteError } from '@microcluster/dqlite';
+import { damageOf } from '@microcluster/dqlite/internal';
 import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { OpenPlan } from '../../database/engine/database-runtime.js';
@@ -22,6 +23,7 @@ import { announceAddress, claimAddress } from '../address-change/settle-move.js'
 import type { CoreTables } from '../records/core-tables.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
+import type { SelfRepair } from '../repair/self-repair.js';
 import type { UpgradeCoordinator, Waiting } from '../upgrade/upgrade-coordinator.js';
 import { sendUpgradeNotice } from '../upgrade/upgrade-notices.js';
 import { certificateFaults } from './certificate-faults.js';
@@ -34,6 +36,7 @@ import { isAccepted, untilRejected } from './rejection-watch.js';
 export interface RestartDeps extends MoveDeps {
   readonly schema: UpgradeCoordinator;
   readonly records: CoreTables;
+  readonly repair: Pick<SelfRepair, 'run'>;
   readonly management: { readonly isEnabled: boolean };
 }
 
@@ -145,7 +148,10 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   await guessIdentity(deps, () => isAccepted({ ...deps, probeMs: args.timeouts.probe }, signal));
 }
 
-/** If this member has abandoned a move, a leader may have removed its node. It then moves to its old address. */
+/**
+ * The member needs a new node if its files are damaged. It also does if it has abandoned a move for which a leader has
+ * removed its node, and then moves to its old address.
+ */
 async function openDatabase(
   deps: RestartDeps,
   move: MemberMove,
@@ -160,10 +166,14 @@ async function openDatabase(
   try {
     await runtime.openDatabase(plan, signal);
   } catch (error) {
-    if (signal.aborted || !isRemovalError(error) || !(await move.wasRequested())) throw error;
-    await runtime.close();
-    await move.run(signal, { hasLostNode: true });
-    await runtime.openListener();
+    if (signal.aborted) throw error;
+    const damage = damageOf(error);
+    if (damage !== undefined) await deps.repair.run(damage, signal);
+    else if (isRemovalError(error) && (await move.wasRequested())) {
+      await runtime.close();
+      await move.run(signal, { hasLostNode: true });
+      await runtime.openListener();
+    } else throw error;
     await runtime.openDatabase(plan, signal);
   }
   const resumed = { type: 'delay', obstacle: undefined } as const;

@@ -9,6 +9,7 @@ import type {
   StallReport,
   TunnelTrust,
 } from '@microcluster/dqlite';
+import type { NodeStorage } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
@@ -37,7 +38,23 @@ export interface OpenOptions {
   readonly exemptFromMemoryLimit?: readonly string[];
   /** Called with each connection of the SQL client to another member, and the fingerprint that its server presented. */
   readonly onDialed?: (stream: Duplex, address: string, fingerprint: string) => void;
+  readonly onDamage?: (found: FoundDamage) => void;
   readonly signal: AbortSignal;
+}
+
+/** Damage that does not fail the opening: the node has replaced the file, or has found it when it restarted. */
+export interface FoundDamage {
+  readonly damage: string;
+  readonly isReplaced: boolean;
+}
+
+/** The operations on a dqlite node that verifications and repairs need. */
+export interface DatabaseNode {
+  readonly storage: NodeStorage;
+  /** Keeps this member from adjusting roles until the returned function is called. */
+  pauseRoles(): Promise<() => void>;
+  /** Stops the node, and starts the one that `switchFiles` leaves in the directory. If this rejects, close the engine. */
+  replace(switchFiles: (signal: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>;
 }
 
 /** The result of one round of the engine's background loop. */
@@ -72,6 +89,8 @@ export interface DatabaseRuntime {
   readonly library?: LibraryProfile | undefined;
   /** Whether the database process is responsive. Absent for the embedded engine. */
   readonly stalls?: StallReport | undefined;
+  /** Absent for the embedded engine. */
+  readonly node?: DatabaseNode;
   /** The SQL engine for the data sources. */
   readonly sql: SqlEngine;
   /** Whether this member's disk has room for writes. */

@@ -12,6 +12,8 @@ import {
   compactDatabase,
   dialPinned,
   LeaderConnector,
+  nodeReplacement,
+  nodeStorage,
   routeTo,
   watchLostPeer,
 } from '@microcluster/dqlite/internal';
@@ -22,6 +24,7 @@ import { CompactionTable } from '../tables/compaction-table.js';
 import { exhaustedBelow } from './decide-space.js';
 import type { RuntimeRound, DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
+import { trustWhileHung } from './hung-disk.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
 import { SharedLayout } from './shared-layout.js';
@@ -50,6 +53,9 @@ export async function openDqlite(
 ): Promise<DatabaseRuntime> {
   const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
+  const storage = nodeStorage.of(host);
+  storage.on('replaced', (damage) => options.onDamage?.({ damage, isReplaced: true }));
+  storage.on('damaged', (damage) => options.onDamage?.({ damage, isReplaced: false }));
   const { routes = {} } = args;
   let trust: TunnelTrust = { ...options.trust, routes };
   const dial: Dial = async (address, signal) => {
@@ -110,8 +116,30 @@ export async function openDqlite(
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   layout = new SharedLayout({ args, app, sql });
   handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
+  const pushTrust = (): Promise<void> => host.updateTrust(trustWhileHung(trust, app, storage));
+  storage.on('change', () => {
+    if (storage.failure === undefined) logger.log({ event: 'disk-recovered' });
+    else logger.error({ event: 'disk-failed', reason: storage.failure });
+    pushTrust().catch((error: unknown) => logger.error({ event: 'trust-update-failed', error }));
+  });
+  const closing = new AbortController();
+  let replacing: Promise<void> | undefined;
+  let { failureDomain } = args;
   return {
     name: 'dqlite',
+    node: {
+      storage,
+      pauseRoles: nodeReplacement.of(app).pauseRounds,
+      replace(switchFiles, caller) {
+        const signal = anySignal(caller, closing.signal);
+        const settings = () => ({
+          transport: { kind: 'tunnel', ...trust } as const,
+          failureDomain,
+        });
+        replacing = nodeReplacement.of(app).run(() => switchFiles(signal), settings, signal);
+        return replacing;
+      },
+    },
     get processId() {
       return host.pid;
     },
@@ -173,11 +201,16 @@ export async function openDqlite(
     dialLocal: (signal) => host.dialLocal(signal),
     async updateTrust(next) {
       trust = { ...next, routes };
-      await host.updateTrust(trust);
+      await pushTrust();
     },
-    useFailureDomain: (failureDomain, signal) => app.restart({ failureDomain }, signal),
+    async useFailureDomain(domain, signal) {
+      await app.restart({ failureDomain: domain }, signal);
+      failureDomain = domain;
+    },
     handover: (signal) => app.handover({ signal }),
     async close() {
+      closing.abort();
+      await Promise.allSettled([replacing]);
       await guard.close();
       await memory.close();
       await spare.close();

@@ -36,7 +36,8 @@ const DEFAULTS: NodeSettings = { voters: DEFAULT_VOTERS, witness: false };
 export class SharedLayout {
   /** The rows that were read last. */
   private rows: Map<string, NodeSettings> | undefined;
-  private isRecorded = false;
+  /** A repair gives the member a new node, which needs its own row. */
+  private recordedId: bigint | undefined;
 
   constructor(private readonly deps: SharedLayoutDeps) {}
 
@@ -52,15 +53,15 @@ export class SharedLayout {
 
   /** Stores this member's settings, unless an earlier call has. Never rejects: the next round retries. */
   async record(signal: AbortSignal): Promise<void> {
-    if (this.isRecorded) return;
     const { app, args } = this.deps;
+    if (this.recordedId === app.id) return;
     await this.update({ signal }, async (table) => {
       const stored = this.settingsOf(app.id);
       if (stored.voters !== args.voters || stored.witness !== args.witness) {
         await this.write(table, String(app.id), { voters: args.voters, witness: args.witness });
       }
       await this.adoptAgreement(table, app.knownMembers);
-      this.isRecorded = true;
+      this.recordedId = app.id;
     });
   }
 

@@ -82,6 +82,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_audit_log', 'definition'),
   frameworkTable('core_backup_id', 'definition'),
   frameworkTable('core_compaction', 'definition'),
+  frameworkTable('core_verification', 'definition'),
   frameworkTable('core_layout', 'definition'),
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_update_turn', 'definition'),

@@ -14,6 +14,7 @@ import { MEMBER_PROVIDERS } from './member.providers.js';
 import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
 import { MONITORING_PROVIDERS } from './monitoring.providers.js';
 import { NETWORK_PROVIDERS } from './network.providers.js';
+import { REPAIR_PROVIDERS } from './repair.providers.js';
 import { STATE_PROVIDERS } from './state.providers.js';
 import { STATUS_PROVIDERS } from './status.providers.js';
 
@@ -38,5 +39,6 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...EXTENSION_PROVIDERS,
   ...MANAGEMENT_PROVIDERS,
   ...CREDENTIAL_PROVIDERS,
+  ...REPAIR_PROVIDERS,
   ...STATUS_PROVIDERS,
 ];

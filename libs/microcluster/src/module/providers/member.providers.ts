@@ -15,6 +15,7 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
+import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { isInitialized } from '../../cluster/start/is-initialized.js';
 import { restartMember } from '../../cluster/start/restart.js';
 import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
@@ -30,6 +31,7 @@ import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { Features } from '../../settings/features.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { RepairHistory } from '../../state/repair-history.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
@@ -85,6 +87,8 @@ export const MEMBER_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       management: ManagementServer,
       clockWatch: ClockWatch,
+      repair: SelfRepair,
+      repairs: RepairHistory,
     },
     (deps) =>
       new Daemon({

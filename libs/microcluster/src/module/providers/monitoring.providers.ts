@@ -7,6 +7,7 @@ import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
@@ -57,11 +58,13 @@ export const MONITORING_PROVIDERS: Provider[] = [
       checks: ExtensionChecks,
       formation: FormationStatus,
       addresses: AddressMonitor,
+      repair: SelfRepair,
     },
-    ({ args, state, identity, listeners, checks, addresses, ...deps }) =>
+    ({ args, state, identity, listeners, checks, addresses, repair, ...deps }) =>
       new Health({
         ...deps,
         isListening: () => listeners.has(CORE_LISTENER),
+        diskFailure: () => repair.pending?.damage ?? deps.runtime.diskFailure,
         lostAddress: () => addresses.check(),
         certificates: () => presentedExpiries({ identity, state }),
         extraChecks: () => checks.readiness(),

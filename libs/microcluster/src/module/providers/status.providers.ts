@@ -4,6 +4,7 @@ import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
@@ -20,6 +21,7 @@ import { ProblemHistory } from '../../operations/status/problem-history.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { RepairHistory } from '../../state/repair-history.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
@@ -34,6 +36,8 @@ export const STATUS_PROVIDERS: Provider[] = [
     runtime: MemberRuntime,
     schema: UpgradeCoordinator,
     records: CoreTables,
+    repair: SelfRepair,
+    repairs: RepairHistory,
     checks: ExtensionChecks,
     addresses: AddressMonitor,
     formation: FormationStatus,

@@ -34,6 +34,7 @@ export function checkOpenDatabases(facts: Facts): Finding[] {
     isServed && RESTARTING.includes(report.database_status);
   return reporters
     .filter(({ address, report }) => !report.database_open && !isBlockedByUpgrade(facts, address))
+    .filter(({ report }) => report.storage?.pending_repair === undefined)
     .map(({ name, address, report }) => ({
       severity: isRestarting(report) ? 'warning' : 'critical',
       check: 'database',

@@ -21,6 +21,7 @@ import {
 } from './check-reachability.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
+import { checkStorage } from './check-storage.js';
 import { checkTrust } from './check-trust.js';
 import { checkUpgrade } from './check-upgrade.js';
 import { checkVersions } from './check-versions.js';
@@ -35,6 +36,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkLocalDaemon,
   checkClocks,
   checkMachines,
+  checkStorage,
   checkCertificates,
   checkTrust,
   checkReachability,

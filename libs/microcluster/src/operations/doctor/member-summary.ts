@@ -15,7 +15,7 @@ export const memberSummarySchema = z.object({
   version: z.string(),
   database_open: z.boolean(),
   database_status: z.string(),
-  /** Whether the member's database node responds, so that it can vote. */
+  /** Whether the member's database node responds and its disk works, so that it can vote. */
   node_responds: z.boolean(),
   /** The address of the leader that the node follows; empty if there is none. */
   leader: z.string(),
@@ -45,7 +45,9 @@ export async function askLocalNode(
   signal: AbortSignal,
 ): Promise<Pick<MemberSummary, 'node_responds' | 'leader'>> {
   try {
-    return { node_responds: true, leader: (await runtime.opened.knownLeader(signal)) ?? '' };
+    const { opened } = runtime;
+    const leader = (await opened.knownLeader(signal)) ?? '';
+    return { node_responds: opened.node?.storage.failure === undefined, leader };
   } catch {
     return { node_responds: false, leader: '' };
   }

@@ -1,5 +1,4 @@
 /** Builds this member's report for the doctor. Fields that cannot be read are left empty. */
-import { totalmem } from 'node:os';
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
@@ -7,28 +6,28 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
-import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
+import type { SelfRepair } from '../../cluster/repair/self-repair.js';
 import type { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { readDatabaseSize, readRejectedBytes } from '../../database/engine/database-size.js';
 import type { RaftView } from '../../database/engine/database-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
-import { memberMemory } from '../../database/engine/process-memory.js';
-import { readSpace } from '../../database/engine/space-guard.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
-import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
-import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { StateDirectory } from '../../state/state-directory.js';
-import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
+import {
+  lostMembers,
+  readLocalFiles,
+  UNREAD_FILES,
+  type LocalFiles,
+  type LocalFilesDeps,
+} from './local-files.js';
 import { askLocalNode } from './member-summary.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { describeCertificate } from './reported-certificate.js';
@@ -37,6 +36,8 @@ import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
+/** How long the report waits for local files: normally, and while the disk is known to fail. */
+const FILES_TIMEOUT_MS = { working: 10_000, failing: 500 };
 
 type Sizes = Pick<MemberReport, 'database_size' | 'database_free' | 'rejected_write_size'>;
 
@@ -54,13 +55,10 @@ type Exposure = Awaited<ReturnType<Tables['exposedKeys']['list']>>[number] & {
   readonly address?: string | undefined;
 };
 
-export interface ReportBuilderDeps {
-  readonly args: ParsedDaemonArgs;
-  readonly state: StateDirectory;
+export interface ReportBuilderDeps extends LocalFilesDeps {
+  readonly repair: Pick<SelfRepair, 'pending'>;
   readonly identity: MemberIdentity;
-  readonly trust: TrustStore;
   readonly daemon: Daemon;
-  readonly runtime: MemberRuntime;
   readonly schema: UpgradeCoordinator;
   readonly records: Pick<CoreTables, 'read'>;
   readonly checks: { findings(): Promise<ReportedFinding[]> };
@@ -82,6 +80,7 @@ export class ReportBuilder {
   private readonly layout = new SingleFlight(async () =>
     this.deps.runtime.opened.layout(this.queryLimit()),
   );
+  private readonly files = new SingleFlight(() => readLocalFiles(this.deps));
   private readonly size = new SingleFlight(() => this.readSize());
   private readonly findings = new SingleFlight(() => this.deps.checks.findings());
   private readonly upgrade = new SingleFlight(() => this.deps.schema.status(this.queryLimit()));
@@ -96,16 +95,25 @@ export class ReportBuilder {
 
   /** @param signal ends the wait for the database, and the report is built from what is known by then */
   async build(signal: AbortSignal): Promise<MemberReport> {
-    const [disk, { exposures, findings, ...database }, lostAddress, node] = await Promise.all([
-      this.disk(),
-      this.clusterPart(signal),
-      this.deps.addresses.check(),
-      askLocalNode(this.deps.runtime, signal),
-    ]);
-    const exposed = await this.exposedKeys(exposures);
-    const memory = await this.memory();
+    const { diskFailure: failure } = this.deps.runtime;
+    const { pending } = this.deps.repair;
+    const [files = UNREAD_FILES, { exposures, findings, ...database }, lostAddress, node] =
+      await Promise.all([
+        this.files.resultOrPrevious(
+          timeLimit(FILES_TIMEOUT_MS[failure === undefined ? 'working' : 'failing']),
+        ),
+        this.clusterPart(signal),
+        this.deps.addresses.check(),
+        askLocalNode(this.deps.runtime, signal),
+      ]);
+    const exposed = this.exposedKeys(files.exposedKeys, exposures);
+    const storage = {
+      ...files.storage,
+      ...(failure !== undefined && { failure }),
+      ...(pending && { pending_repair: pending }),
+    };
     const former = [
-      ...(await this.lostMembers()),
+      ...files.lostMembers,
       ...exposures.flatMap(({ member: name, address }) => (address ? [{ name, address }] : [])),
     ];
     const formation = [...this.deps.formation.findings];
@@ -145,8 +153,8 @@ export class ReportBuilder {
       },
       certificates: this.certificates(),
       exposed_keys: exposed,
-      ...disk,
-      ...memory,
+      ...files.resources,
+      ...(Object.keys(storage).length > 0 && { storage }),
       ...(features.length > 0 && { features }),
       ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
       // Omit the findings without a leader, because every check that uses the database would only repeat that problem.
@@ -166,15 +174,8 @@ export class ReportBuilder {
   }
 
   async splitEvidence(): Promise<SplitEvidence> {
-    const lost = (await this.lostMembers()).map(({ fingerprint }) => fingerprint);
+    const lost = (await lostMembers(this.deps)).map(({ fingerprint }) => fingerprint);
     return { member: fingerprintOf(this.deps.identity.server.certificate), lost };
-  }
-
-  /** Omits a member that has joined again with the same certificate. */
-  private async lostMembers(): Promise<{ name: string; address: string; fingerprint: string }[]> {
-    return (await readLostMembers(this.deps.state.path))
-      .filter(({ fingerprint }) => this.deps.trust.byFingerprint(fingerprint) === undefined)
-      .map(({ name, address, fingerprint }) => ({ name, address, fingerprint }));
   }
 
   /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
@@ -254,11 +255,11 @@ export class ReportBuilder {
   }
 
   /** The exposures of this member's keys, from its local record and from the cluster's table. */
-  private async exposedKeys(known: readonly Exposure[]): Promise<MemberReport['exposed_keys']> {
-    const { state, args, identity } = this.deps;
-    // Record readable keys now, or fixing a file's mode would hide the exposure from the doctor.
-    await recordReadableKeys(state.path, args.logger);
-    const inFiles = await exposedKeys(state.path).catch(() => []);
+  private exposedKeys(
+    inFiles: LocalFiles['exposedKeys'],
+    known: readonly Exposure[],
+  ): MemberReport['exposed_keys'] {
+    const { state, identity } = this.deps;
     const local = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
     if (identity.hasCluster) local.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
     // If the server key is also the cluster key, every member has it.
@@ -280,26 +281,5 @@ export class ReportBuilder {
     const { certificate } = this.deps.management;
     if (certificate !== undefined) pairs.push([MANAGEMENT_CERTIFICATE, certificate]);
     return pairs.map(([name = '', pem = '']) => describeCertificate(name, pem));
-  }
-
-  private async memory(): Promise<Pick<MemberReport, 'memory'>> {
-    const { processId } = this.deps.runtime.isOpen ? this.deps.runtime.opened : {};
-    // Without a limit, Node reports 0 or a huge number, depending on its version.
-    const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-    try {
-      return { memory: { ...(await memberMemory(processId)), total } };
-    } catch {
-      return {};
-    }
-  }
-
-  /** The database directory can be a mount point, and does not exist before initialization. */
-  private async disk(): Promise<Pick<MemberReport, 'disk_free' | 'disk_total' | 'disk_full'>> {
-    const { state, runtime } = this.deps;
-    const read = await Promise.allSettled([state.path, state.databasePath].map(readSpace));
-    const spaces = read.flatMap((space) => (space.status === 'fulfilled' ? [space.value] : []));
-    const [{ free, size } = { free: 0, size: 0 }] = spaces.toSorted((a, b) => a.free - b.free);
-    const isFull = runtime.isOpen && !runtime.opened.space.hasSpace;
-    return { disk_free: free, disk_total: size, ...(isFull && { disk_full: true }) };
   }
 }

@@ -142,6 +142,17 @@ export const memberReportSchema = goObject({
   disk_total: countSchema,
   /** Present while the member rejects writes because its disk is full. Earlier releases omit it. */
   disk_full: z.boolean().optional(),
+  /** Faults of the disk and of the database's files. Absent if there are none, and in the reports of earlier releases. */
+  storage: z
+    .object({
+      /** Why the member cannot store entries. */
+      failure: z.string().optional(),
+      pending_repair: z.object({ damage: z.string(), obstacle: z.string().optional() }).optional(),
+      /** What the last verification has found, if the member could not repair it. */
+      unrepaired: z.string().optional(),
+      last_repair: z.object({ damage: z.string(), seconds_ago: countSchema }).optional(),
+    })
+    .optional(),
   /** In bytes. Absent if it cannot be read, and in the reports of earlier releases. */
   memory: z
     .object({

@@ -32,6 +32,8 @@ export interface ReadyFacts {
   readonly query: Outcome<number>;
   /** Why a disk keeps this member from writing, if one does. */
   readonly fullDisk?: string | undefined;
+  /** Why this member cannot store entries, if it cannot. */
+  readonly diskFailure?: string | undefined;
   /** Whether the listener at the member's address accepts connections. */
   readonly isListening: boolean;
   /** Why this machine no longer has the member's address, if it has lost it. */
@@ -69,9 +71,7 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('database', facts.database.text),
     leaderCheck(facts.leader),
     queryCheck(facts.query),
-    facts.fullDisk === undefined
-      ? ok('disk', 'no full disk blocks writes')
-      : failed('disk', facts.fullDisk),
+    diskCheck(facts),
     listenerCheck(facts),
     certificatesCheck(facts),
   ];
@@ -138,6 +138,13 @@ function daemonCheck({ isShuttingDown, hasStarted }: ReadyFacts): HealthCheck {
   return hasStarted
     ? ok('daemon', 'the daemon has started')
     : failed('daemon', 'the daemon is still starting');
+}
+
+function diskCheck({ fullDisk, diskFailure }: ReadyFacts): HealthCheck {
+  if (fullDisk !== undefined) return failed('disk', fullDisk);
+  return diskFailure === undefined
+    ? ok('disk', 'no full disk blocks writes')
+    : failed('disk', `this member cannot store entries: ${diskFailure}`);
 }
 
 function listenerCheck({ isListening, lostAddress }: ReadyFacts): HealthCheck {

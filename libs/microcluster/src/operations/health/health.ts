@@ -1,6 +1,7 @@
 /** Checks the daemon's health for `livez`, `readyz`, `rolloutz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import { SingleFlight } from '../../async/single-flight.js';
 import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
@@ -25,6 +26,8 @@ export interface HealthDeps {
   readonly formation?: Pick<FormationStatus, 'waiting'>;
   readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
   readonly isListening: () => boolean;
+  /** Returns why this member cannot store entries, if it cannot. */
+  readonly diskFailure?: () => string | undefined;
   /** Returns why this machine no longer has the member's address, if it has lost it. */
   readonly lostAddress?: () => Promise<string | undefined>;
   /** The certificates that this member presents, with their expiry times. */
@@ -46,6 +49,8 @@ type RuntimeCall<T> = (
 export class Health {
   private readonly readiness = cacheReport(() => this.checkReadiness());
   private readonly waiting = cacheReport(() => this.checkWaiting());
+  /** It reads files, so a hung disk can block it. */
+  private readonly certificates = new SingleFlight(() => outcomeOf(this.deps.certificates()));
 
   constructor(private readonly deps: HealthDeps) {}
 
@@ -88,12 +93,12 @@ export class Health {
   }
 
   private async checkReadiness(): Promise<HealthReport> {
-    const { daemon, isListening, certificates, extraChecks } = this.deps;
+    const { daemon, isListening, extraChecks, timeoutMs } = this.deps;
     const [leader, query, fullDisk, presented, lostAddress, extra = []] = await Promise.all([
       this.leader(),
       this.query(),
       this.fullDisk(),
-      outcomeOf(certificates()),
+      this.certificates.resultOrPrevious(timeLimit(timeoutMs)),
       this.deps.lostAddress?.(),
       daemon.databaseStatus().open ? extraChecks?.() : [],
     ]);
@@ -106,9 +111,13 @@ export class Health {
         leader,
         query,
         fullDisk,
+        diskFailure: this.deps.diskFailure?.(),
         isListening: isListening(),
         lostAddress,
-        certificates: presented,
+        certificates: presented ?? {
+          kind: 'failed',
+          reason: `they were not read within ${timeoutMs} ms`,
+        },
         now: currentDate(),
       }),
       ...extra,

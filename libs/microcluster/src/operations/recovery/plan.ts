@@ -21,6 +21,8 @@ export interface RecoveryPlan {
   readonly lost?: readonly LostMember[] | undefined;
   /** The digest of the archive that a `load` has unpacked. Earlier releases did not record it. */
   readonly archive?: string | undefined;
+  /** Whether a `rewrite` first cuts off the log before its damage. */
+  readonly discardsDamage?: boolean | undefined;
 }
 
 /** A member that is no longer trusted. Its certificate is replaced by one whose private key was discarded. */
@@ -50,6 +52,7 @@ const planSchema = z.object({
   ),
   lost: z.array(z.object({ name: z.string(), certificate: z.string() })).optional(),
   archive: z.string().optional(),
+  discardsDamage: z.boolean().optional(),
 });
 
 /** Once it has begun, the recovery will be completed even after a crash. */
@@ -65,15 +68,15 @@ export const recoveryJournal = new Journal({
 });
 
 function parsePlan(text: string): RecoveryPlan {
-  const { kind, self, members, lost, archive } = planSchema.parse(JSON.parse(text));
+  const { kind, self, members, lost, archive, discardsDamage } = planSchema.parse(JSON.parse(text));
   if (!members.some(({ id }) => id === self)) throw new Error('The plan does not list this member');
-  return { kind, self, members: checkEdit(members, members), lost, archive };
+  return { kind, self, members: checkEdit(members, members), lost, archive, discardsDamage };
 }
 
 function formatPlan(plan: RecoveryPlan): string {
-  const { kind, self, lost, archive } = plan;
+  const { kind, self, lost, archive, discardsDamage } = plan;
   const members = plan.members.map((member) => ({ ...member, id: String(member.id) }));
-  return `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
+  return `${JSON.stringify({ kind, self: String(self), members, lost, archive, discardsDamage }, null, 2)}\n`;
 }
 
 /** Runs the steps of a plan that has been written. The last step removes the plan. */

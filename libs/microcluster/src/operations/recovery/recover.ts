@@ -7,6 +7,7 @@ import { generateLostMemberCertificate } from '../../state/trust/lost-member.js'
 import { backUpDatabase } from './archives.js';
 import { completeInterrupted, stepsOf } from './at-start.js';
 import { checkEdit } from './check-edit.js';
+import { checkDamage } from './damaged-data.js';
 import { rejectRunningMembers } from './running-members.js';
 import type { DqliteMember } from './member-records.js';
 import { readOfflineMembers } from './offline-members.js';
@@ -30,6 +31,11 @@ export interface RecoveryOptions {
    * form a quorum with their stale data.
    */
   readonly lost?: readonly string[];
+  /**
+   * If this member's files are damaged, continue with the log up to the damage, which can lose acknowledged writes.
+   * Otherwise the call fails with `RECOVERY_SOURCE_DAMAGED`, which says what would be lost. Default `false`.
+   */
+  readonly discardDamagedData?: boolean;
   /** Aborts the recovery if it has not changed anything yet. Once the rewrite has begun, it runs to completion. */
   readonly signal?: AbortSignal;
   /** The timeout for checking that no member is running, in milliseconds. Default 10,000. */
@@ -65,6 +71,7 @@ export async function recoverFromQuorumLoss(
       await readLocalNodeId(stateDir),
       options.lost ?? [],
     );
+    const discardsDamage = checkDamage(stateDir, options.discardDamagedData === true);
     await requireData(path.join(stateDir, 'database'));
     await rejectPendingArchive(stateDir);
     await rejectRunningMembers(
@@ -81,6 +88,7 @@ export async function recoverFromQuorumLoss(
       self: await requireLocalNodeId(stateDir),
       members: edited,
       lost,
+      ...(discardsDamage && { discardsDamage }),
     };
     const backup = await backUpDatabase(stateDir, currentDate());
     await recoveryJournal.begin(stateDir, plan);

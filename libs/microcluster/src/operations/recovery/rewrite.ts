@@ -7,7 +7,7 @@ import {
   syncDirectory,
   writeFileAtomic,
 } from '@microcluster/dqlite/internal/atomic-file';
-import { NodeDirectory } from '@microcluster/dqlite/internal';
+import { discardDamage, NodeDirectory } from '@microcluster/dqlite/internal';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { packDatabase } from './archives.js';
@@ -27,13 +27,15 @@ const LIST_FILE = 'recovery.yaml';
 /** The steps of a `rewrite`. The plan must already be durable. */
 export function rewriteSteps(
   stateDir: string,
-  { self, members, lost }: RecoveryPlan,
+  { self, members, lost, discardsDamage = false }: RecoveryPlan,
 ): readonly RecoveryStep[] {
   const database = path.join(stateDir, 'database');
   const list = path.join(database, LIST_FILE);
   const tarball = path.join(stateDir, RECOVERY_ARCHIVE);
   const nodes = members.map(nodeOf);
+  const discard = { name: 'discard the damaged data', run: async () => discardDamage(database) };
   return [
+    ...(discardsDamage ? [discard] : []),
     {
       name: 'rewrite the Raft configuration',
       run: () =>

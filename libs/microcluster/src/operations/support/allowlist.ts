@@ -23,6 +23,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'engine',
   'database_process',
   'node_responds',
+  'storage',
   'schema_internal_version',
   'schema_external_version',
   'extensions',

@@ -3,6 +3,8 @@ import {
   createHash,
   createPrivateKey,
   createPublicKey,
+  sign,
+  verify,
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
@@ -105,12 +107,30 @@ export function keyPairProblem(pair: {
       ? 'the private key is encrypted; remove its passphrase with openssl pkey'
       : 'the private key is not in PEM format';
   }
-  if (certificate.checkPrivateKey(key)) return undefined;
+  if (certificate.checkPrivateKey(key)) {
+    return signsFor(key, certificate) ? undefined : 'the private key is damaged';
+  }
   const position = certificateBlocks(pair.certificate).findIndex((pem) => belongsTo(pem, key));
   return position > 0
     ? `the certificate that matches the private key is number ${position + 1} in its file; put it first, ` +
         'followed by its CA certificates'
     : 'the private key does not belong to the certificate';
+}
+
+/** Whether a certificate names itself as its issuer, but does not match its own signature. */
+export function hasBrokenSelfSignature(pem: string): boolean {
+  const certificate = parseCertificate(pem);
+  return certificate.subject === certificate.issuer && !certificate.verify(certificate.publicKey);
+}
+
+/** `checkPrivateKey` compares only the public part that a key file also has. */
+function signsFor(key: KeyObject, { publicKey, raw }: X509Certificate): boolean {
+  try {
+    return verify(null, raw, publicKey, sign(null, raw, key));
+  } catch {
+    // The handshake check explains a type of key that cannot sign.
+    return true;
+  }
 }
 
 function belongsTo(pem: string, key: KeyObject): boolean {

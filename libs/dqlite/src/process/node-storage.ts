@@ -1,0 +1,93 @@
+/** The state of a supervised node's disk and files, and the requests that verify them (docs/internals/storage.md). */
+import { EventEmitter } from 'node:events';
+import { DqliteError } from '../errors/index.js';
+import { InternalPart } from '../internal-part.js';
+import { damageOf } from '../native/damage.js';
+import type { DataHash } from '../native/native-storage.js';
+import { sleep } from '../timers.js';
+import { DatabaseChild } from './database-child.js';
+import type { StorageEvent } from './messages.js';
+
+const HASH_POLL_MS = 50;
+
+interface Events {
+  /** {@link NodeStorage.failure} has appeared or disappeared. */
+  change: [];
+  /** The node has dropped or rewritten a damaged file, and has lost nothing. */
+  replaced: [damage: string];
+  /** The process has exited, and its files are too damaged for a restart. */
+  damaged: [damage: string];
+}
+
+/** Of a `DqliteProcess`. */
+export const nodeStorage = new InternalPart<object, NodeStorage>();
+
+export class NodeStorage extends EventEmitter<Events> {
+  readonly #child: () => DatabaseChild | undefined;
+  #failure: StorageEvent | undefined;
+
+  constructor(child: () => DatabaseChild | undefined) {
+    super();
+    this.#child = child;
+  }
+
+  /** Why the node cannot store entries. It lasts across restarts of the process, until a write has completed in time. */
+  get failure(): string | undefined {
+    return this.#failure?.detail;
+  }
+
+  /** Whether the failure is a write that does not complete, which the node survives. */
+  get isHung(): boolean {
+    return this.#failure?.kind === 'hung';
+  }
+
+  /** Called by the supervisor with each report of the process. */
+  record(event: StorageEvent): void {
+    if (event.kind === 'replaced') return void this.emit('replaced', event.detail);
+    const failure = event.kind === 'working' ? undefined : event;
+    if (failure?.kind === this.#failure?.kind) return;
+    this.#failure = failure;
+    this.emit('change');
+  }
+
+  /** Called by the supervisor when a restart has failed because of the directory. */
+  recordFailedStart(error: Error): void {
+    const damage = damageOf(error);
+    this.record({ kind: 'failed', detail: damage ?? error.message });
+    if (damage !== undefined) this.emit('damaged', damage);
+  }
+
+  /** Reads all files in `directory`, and describes the damaged ones. It uses a process of its own, because it blocks. */
+  async findDamagedFiles(directory: string, signal: AbortSignal): Promise<readonly string[]> {
+    const child = DatabaseChild.spawn();
+    try {
+      return (await child.request({ type: 'check-files', directory }, signal)).damage ?? [];
+    } finally {
+      child.kill();
+    }
+  }
+
+  /** Makes the node replace its files with a snapshot of its memory, as soon as it has an entry after its last one. */
+  async rewriteFiles(signal: AbortSignal): Promise<void> {
+    await this.#running().request({ type: 'rewrite-files' }, signal);
+  }
+
+  /** Makes the node hash a database when it applies the next entry that contains `marker`, in little-endian order. */
+  async expectMarker(marker: bigint, signal: AbortSignal): Promise<void> {
+    await this.#running().request({ type: 'expect-marker', marker }, signal);
+  }
+
+  /** Waits for the hash that {@link expectMarker} has requested. */
+  async hash(marker: bigint, signal: AbortSignal): Promise<DataHash> {
+    for (const child = this.#running(); ; await sleep(HASH_POLL_MS, { signal })) {
+      const { hash } = await child.request({ type: 'hash', marker }, signal);
+      if (hash !== undefined) return hash;
+    }
+  }
+
+  #running(): DatabaseChild {
+    const child = this.#child();
+    if (child === undefined) throw new DqliteError('NOT_OPEN', { what: 'The local node' });
+    return child;
+  }
+}

@@ -1,0 +1,240 @@
+/**
+ * Cuts a node's power at every flush of an operation, then writes and cuts again. The node must start on its own files
+ * each time, because nothing at this level repairs it.
+ */
+import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { compactDatabase } from '../../src/client/compact-database.js';
+import { LeaderConnector } from '../../src/client/index.js';
+import { describeLastEntry } from '../../src/native/last-entry.js';
+import { temporaryDirectory } from '../../src/native/node.fixture.js';
+import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
+import { nodeStorage } from '../../src/process/node-storage.js';
+import { timeLimit } from '../../src/time-limit.js';
+import { dialTcp } from '../../src/transport/dial.js';
+import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
+import {
+  addVoter,
+  clientOf,
+  connect,
+  DATABASE,
+  isPinned,
+  open,
+  startNode,
+  type TestNode,
+} from './nodes.fixture.js';
+
+const TIMEOUT_MS = 900_000;
+/** A cut loses all unflushed sectors. With `ALL_FAILPOINTS=1`, another one at the same flush loses half of them. */
+const LOST_SHARES = process.env['ALL_FAILPOINTS'] === '1' ? [1, 0.5] : [1];
+const FAST = { networkLatencyMs: 30 };
+const CREATE = 'CREATE TABLE t (body)';
+const INSERT = 'INSERT INTO t VALUES (randomblob(6000))';
+
+async function nodeOnDisk() {
+  const disk = await FaultyDisk.create();
+  onTestFinished(() => disk[Symbol.asyncDispose]());
+  const node = await startNode({ ...FAST, directory: disk.path });
+  const replaced: string[] = [];
+  nodeStorage.of(node.host).on('replaced', (damage) => replaced.push(damage));
+  onTestFinished(() => expect(replaced).toEqual([]));
+  await (await open(node)).exec(CREATE);
+  return { disk, node };
+}
+
+async function kill({ host }: TestNode): Promise<void> {
+  host.suspend();
+  await host.stop();
+  host.resume();
+}
+
+async function insert(leader: TestNode, rows: number): Promise<void> {
+  const connection = await open(leader);
+  for (let row = 0; row < rows; row += 1) await connection.exec(INSERT);
+}
+
+function compact({ address }: TestNode, signal?: AbortSignal): Promise<number> {
+  const servers = () => [{ address, role: 'voter' as const }];
+  return compactDatabase(new LeaderConnector({ dial: dialTcp, servers }), DATABASE, { signal });
+}
+
+const lastEntry = ({ directory }: TestNode) => describeLastEntry(directory);
+
+let markers = 0x6d61726b65720000n;
+
+/** Resolves when the follower has applied a new entry, with the same data as the leader. */
+async function expectEqualData(leader: TestNode, follower: TestNode): Promise<void> {
+  const [marker, signal] = [(markers += 1n), timeLimit(60_000)];
+  const storages = [nodeStorage.of(leader.host), nodeStorage.of(follower.host)];
+  for (const storage of storages) await storage.expectMarker(marker, signal);
+  const bytes = Buffer.from(BigUint64Array.of(marker).buffer);
+  await (await open(leader)).exec('INSERT INTO t VALUES (?)', [bytes]);
+  const [expected, actual] = await Promise.all(storages.map((it) => it.hash(marker, signal)));
+  expect(actual).toEqual(expected);
+  expect(actual?.index).toBeGreaterThan(0n);
+}
+
+/**
+ * Runs `operation` with a cut at its first flush, then at its second, and so on until it completes without one.
+ * Returns the number of flushes.
+ */
+async function cutAtEveryFlush(
+  { disk, node }: { disk: FaultyDisk; node: TestNode },
+  steps: {
+    before?: () => Promise<void>;
+    operation: (cut: AbortSignal) => Promise<unknown>;
+    after: (cutAgain: () => Promise<void>) => Promise<void>;
+  },
+): Promise<number> {
+  for (let flush = 1; ; flush += 1) {
+    for (const share of LOST_SHARES) {
+      const cutPower = () => disk.cutPower(() => kill(node), { share, seed: flush });
+      await steps.before?.();
+      await disk.sync();
+      await disk.set({ hangsAtFlush: flush });
+      const cut = new AbortController();
+      let isDone = false;
+      const operation = steps.operation(cut.signal).then(
+        () => (isDone = true),
+        () => false,
+      );
+      await expect.poll(async () => isDone || (await disk.state()).isHung).toBe(true);
+      const { isHung } = await disk.state();
+      cut.abort();
+      await cutPower();
+      await operation;
+      await node.start();
+      await steps.after(cutPower);
+      if (!isHung) return flush - 1;
+    }
+  }
+}
+
+/** A stopped node whose log ends with entries that the current leader lacks, in two segments. */
+async function formerLeader(uncommitted: number) {
+  const { disk, node } = await nodeOnDisk();
+  const others = [
+    await addVoter(node, { ...FAST, id: 2n }),
+    await addVoter(node, { ...FAST, id: 3n }),
+  ];
+  await insert(node, 3);
+  const writers = await Promise.all(Array.from({ length: uncommitted }, () => connect(node)));
+  for (const [at, writer] of writers.entries()) await writer.open(`other-${at}`);
+  await Promise.all(others.map(kill));
+  // The two large entries do not fit into one segment.
+  await Promise.allSettled(
+    writers.map((writer, at) =>
+      writer.exec(`CREATE TABLE t AS SELECT zeroblob(${at < 2 ? 4_300_000 : 1})`),
+    ),
+  );
+  await node.host.stop();
+  await Promise.all(others.map((other) => other.start()));
+  await clientOf(others).exec(INSERT);
+  const elected = await (await connect(others[0])).leader();
+  const [leader, other] = others[0]?.id === elected?.id ? others : others.toReversed();
+  // The only voter needs no election after a restart.
+  const admin = await connect(leader);
+  await admin.assign(node.id, 'stand-by');
+  await admin.remove(other.id);
+  await kill(other);
+  return { disk, node, leader };
+}
+
+/** Lets the stopped follower catch up from the same files again and again. */
+function cutWhileCatchingUp(cluster: Awaited<ReturnType<typeof formerLeader>>): Promise<number> {
+  const { node, leader } = cluster;
+  const saved = temporaryDirectory();
+  onTestFinished(() => saved.remove());
+  cpSync(node.directory, saved.path, { recursive: true });
+  return cutAtEveryFlush(cluster, {
+    async before() {
+      // The leader must forget what the follower has acknowledged.
+      await Promise.all([kill(leader), kill(node)]);
+      for (const name of readdirSync(node.directory)) rmSync(join(node.directory, name));
+      cpSync(saved.path, node.directory, { recursive: true });
+      await node.start();
+    },
+    async operation() {
+      await leader.start();
+      await expectEqualData(leader, node);
+    },
+    async after(cutAgain) {
+      await insert(leader, 20);
+      await expectEqualData(leader, node);
+      await cutAgain();
+      expect(await lastEntry(node)).toEqual(await lastEntry(leader));
+      await node.start();
+      await expectEqualData(leader, node);
+    },
+  });
+}
+
+describe.runIf(isPinned && canInjectDiskFaults)(
+  'a power cut at every flush',
+  { timeout: TIMEOUT_MS },
+  () => {
+    it.for([
+      { log: 'ends before it', uncommitted: 0 },
+      { log: 'conflicts with it', uncommitted: 12 },
+    ])(
+      "of a snapshot's installation loses nothing if the log $log",
+      async ({ uncommitted }, { annotate }) => {
+        const cluster = await formerLeader(uncommitted);
+        const index = await compact(cluster.leader);
+        await expect.poll(() => oldestStoredIndex(cluster.leader.directory)).toBeGreaterThan(index);
+        expect(Number((await lastEntry(cluster.node))?.index) > index).toBe(uncommitted > 0);
+
+        const flushes = await cutWhileCatchingUp(cluster);
+
+        await annotate(`${flushes} flushes`);
+        expect(flushes).toBeGreaterThan(8);
+      },
+    );
+
+    it('of a truncation loses nothing', async ({ annotate }) => {
+      const cluster = await formerLeader(12);
+      const [own, leaders] = [await lastEntry(cluster.node), await lastEntry(cluster.leader)];
+      expect(own?.index).toBeGreaterThan(Number(leaders?.index));
+
+      const flushes = await cutWhileCatchingUp(cluster);
+
+      await annotate(`${flushes} flushes`);
+      expect(flushes).toBeGreaterThan(8);
+    });
+
+    it('of a compaction loses nothing on the only node', async ({ annotate }) => {
+      const { disk, node } = await nodeOnDisk();
+      let rows = 0;
+      const addRows = () => insert(node, 5).then(() => void (rows += 5));
+
+      const flushes = await cutAtEveryFlush(
+        { disk, node },
+        {
+          before: addRows,
+          async operation(cut) {
+            const index = await compact(node, cut);
+            await expect
+              .poll(
+                async () => cut.aborted || Number(await oldestStoredIndex(node.directory)) > index,
+              )
+              .toBe(true);
+            await disk.sync();
+          },
+          async after(cutAgain) {
+            await addRows();
+            await cutAgain();
+            await node.start();
+            const { rows: found } = await (
+              await open(node)
+            ).query('SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t');
+            expect(found).toEqual([[rows, 'ok']]);
+          },
+        },
+      );
+
+      await annotate(`${flushes} flushes`);
+      expect(flushes).toBeGreaterThan(8);
+    });
+  },
+);

@@ -1,0 +1,52 @@
+/** Checks that each member can store entries, and reports damage to its copy of the database. */
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { microctl, reportersOf, type Reporter } from './fact-queries.js';
+import type { Facts } from './facts.js';
+import type { Finding, Severity } from './finding.js';
+
+/** A repair is a warning for a day, and is mentioned for a month. */
+const DAY_SECONDS = 86_400;
+const MONTH_SECONDS = 30 * DAY_SECONDS;
+
+export function checkStorage(facts: Facts): Finding[] {
+  return reportersOf(facts).flatMap((reporter) => findingsOf(facts, reporter));
+}
+
+function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
+  const { failure, pending_repair: pending, unrepaired, last_repair: last } = report.storage ?? {};
+  const checkDisk = `On ${name}, check the disk and the kernel's log`;
+  const findings: Finding[] = [];
+  const add = (severity: Severity, problem: string, repair: string): void =>
+    void findings.push({ severity, check: 'disk', member: name, problem, repair });
+  if (pending !== undefined) {
+    add(
+      'critical',
+      `The database of ${name} is damaged: ${pending.damage}`,
+      pending.obstacle === undefined
+        ? `Wait while ${name} repairs itself. ${checkDisk}`
+        : `${name} cannot repair itself yet, because ${pending.obstacle}`,
+    );
+  } else if (failure !== undefined) {
+    add(
+      'critical',
+      `${name} cannot store entries: ${failure}`,
+      `${checkDisk}. The member returns when its file system accepts writes again. Until then it does not count ` +
+        'toward the quorum, so do not stop another voter',
+    );
+  }
+  if (unrepaired !== undefined) {
+    add(
+      'critical',
+      `The database of ${name} has failed its verification: ${unrepaired}`,
+      `Take a backup. ${checkDisk}. With all voters online, run: ${microctl(facts, 'database verify')}`,
+    );
+  }
+  if (last !== undefined && last.seconds_ago < MONTH_SECONDS) {
+    add(
+      last.seconds_ago < DAY_SECONDS ? 'warning' : 'info',
+      `${name} repaired its database ${Math.floor(last.seconds_ago / 3_600)} h ago: ${last.damage}`,
+      `${checkDisk}. Then delete ${STATE_LAYOUT.repairs.name} and any database/damaged.* in its state directory`,
+    );
+  }
+  return findings;
+}
