@@ -1,0 +1,129 @@
+/** Builds the previous release from Git, upgrades its members under load, and rolls one back. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { CLOSED, fileIn, flipBit } from '../../libs/dqlite/test/disk/damage.fixture.js';
+import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
+import { databaseOf, expectEqualCopies, nodeOf, untilHealthy } from '../disk/members.js';
+import { DaemonCluster } from '../support/cluster.js';
+import { MICROD, type Daemon } from '../support/daemon.js';
+import { databaseLibraries } from '../support/mapped-libraries.js';
+import { REPOSITORY } from '../support/programs.js';
+import { lostWrites, Writer } from '../support/writer.js';
+
+/** Version 0.3.0. */
+const PREVIOUS = '7b0b4fe8';
+const TIMEOUT_MS = 15 * 60_000;
+/** A shallow clone lacks the commit. */
+const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS], { cwd: REPOSITORY }).status === 0;
+
+let release: string;
+let previous: string;
+
+async function buildRelease({
+  target,
+  scratch,
+}: {
+  target: string;
+  scratch: string;
+}): Promise<void> {
+  const archive = join(scratch, 'source.tar');
+  await runOrThrow('git', ['archive', '--output', archive, PREVIOUS], { cwd: REPOSITORY });
+  await runOrThrow('tar', ['-xf', archive, '-C', target]);
+  for (const script of ['setup', 'build'])
+    await runOrThrow(process.execPath, [`scripts/${script}.mjs`], { cwd: target });
+}
+
+/** Stores a file, whose job takes a lock and counts its words. */
+async function upload(member: Daemon, name: string): Promise<string> {
+  const send = () =>
+    member.request('PUT', `/1.0/documents/files/${name}`, Buffer.from('one two three'));
+  await expect.poll(send).toMatchObject({ status: 200 });
+  return name;
+}
+
+const read = async (member: Daemon, path: string) => (await member.request('GET', path)).metadata;
+
+describe.runIf(hasHistory)('a cluster of the previous release', { timeout: TIMEOUT_MS }, () => {
+  beforeAll(async () => {
+    release = await cacheEntry(
+      await cacheFolder(REPOSITORY),
+      `release-${PREVIOUS}-${process.arch}`,
+      buildRelease,
+    );
+    previous = join(release, 'dist/microd/main.js');
+  }, TIMEOUT_MS);
+
+  it('is upgraded under load with the services, and a member is rolled back', async () => {
+    await using cluster = await DaemonCluster.form(3, { program: previous, args: ['--services'] });
+    const { members } = cluster;
+    const [c1, c2, c3] = members;
+    const nodes = await Promise.all(members.map(nodeOf));
+    const writers = members.map((member) => new Writer(member, member.name, 20));
+    for (const writer of writers) onTestFinished(() => writer.stop());
+    const documents: string[] = [];
+
+    /** After a crash, the other release must also read the open segments. */
+    const change = async (member: Daemon, program: string, how: 'stop' | 'destroy') => {
+      for (const each of members) documents.push(await upload(each, `${documents.length}.txt`));
+      await member[how]();
+      member.nextProgram = program;
+      await member.start();
+      await untilHealthy(members);
+      const [engine] = (await databaseLibraries(member.pid)).filter((it) =>
+        it.includes('/libdqlite.'),
+      );
+      expect(engine.startsWith(release)).toBe(program === previous);
+
+      // Reads go to the leader, so a member must lead for its own copy to be checked.
+      await member.control('cluster', 'transfer-leadership', member.name);
+      const summaries = await read(member, '/1.0/documents/summaries');
+      await Promise.all(writers.map((writer) => writer.progress(20)));
+      expect(
+        await lostWrites(
+          member,
+          writers.flatMap((it) => it.acknowledged),
+        ),
+      ).toEqual([]);
+      await expect
+        .poll(() => read(member, '/1.0/documents'))
+        .toEqual(
+          expect.arrayContaining(
+            documents.map((name) => expect.objectContaining({ name, words: 3 })),
+          ),
+        );
+      await expect.poll(() => read(member, '/1.0/documents/summaries')).not.toEqual(summaries);
+    };
+
+    await change(c1, MICROD, 'stop');
+    await c1.control('database', 'compact');
+    await change(c2, MICROD, 'destroy');
+    expect((await c1.tryControl('database', 'verify')).out).toMatch(
+      /^c1: ok .*\nc2: ok .*\nc3: unchecked .*earlier release/,
+    );
+    await change(c3, MICROD, 'stop');
+    await expectEqualCopies(c1);
+
+    await change(c1, previous, 'destroy');
+    expect(existsSync(join(databaseOf(c1), 'tmp-log-record'))).toBe(false);
+    await change(c1, MICROD, 'destroy');
+    await expectEqualCopies(c1);
+    expect(await Promise.all(members.map(nodeOf))).toEqual(nodes);
+  });
+
+  it('replaces the damaged node of an upgraded member', async () => {
+    await using cluster = await DaemonCluster.form(3, { program: previous });
+    const c3 = cluster.member(3);
+    const node = await nodeOf(c3);
+    await c3.stop();
+    flipBit(fileIn(databaseOf(c3), CLOSED));
+
+    c3.nextProgram = MICROD;
+    await c3.start();
+
+    await untilHealthy(cluster.members);
+    expect(await nodeOf(c3)).not.toBe(node);
+  });
+});
