@@ -25,6 +25,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --kills N         leaders killed at the end to measure unavailability (default 30)
   --cuts N          leaders partitioned after that, to measure the same (default 0)
   --network KIND    ${NETWORKS.join(', ')} (default auto)
+  --disks KIND      faulty, or memory, which is faster but can only be filled; both need root (default faulty)
   --upgrade-to FILE another release of the application, to which the members are upgraded by the
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;
 
@@ -53,12 +54,15 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
       kills: { type: 'string', default: '30' },
       cuts: { type: 'string', default: '0' },
       network: { type: 'string', default: 'auto' },
+      disks: { type: 'string', default: 'faulty' },
       'upgrade-to': { type: 'string' },
     },
   });
   if (values.help === true) return USAGE;
   const network = NETWORKS.find((kind) => kind === values.network);
   if (network === undefined) throw new Error(`--network must be one of ${NETWORKS.join(', ')}`);
+  if (!['faulty', 'memory'].includes(values.disks))
+    throw new Error('--disks must be faulty or memory');
   const layout = layoutOf(values.layout, values.members);
   const workloads = values.workload.split(',').filter(isWorkloadName);
   if (workloads.length !== values.workload.split(',').length) {
@@ -78,6 +82,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
     clients: number('--clients', values.clients, 1, 100),
     network,
     diskMiB: DISK_MIB,
+    hasFaultyDisks: values.disks === 'faulty',
     leaderKills: number('--kills', values.kills, 0, 1000),
     leaderCuts: number('--cuts', values.cuts, 0, 1000),
     ...(values.faults !== undefined && { faults: faultNames('--faults', values.faults, layout) }),

@@ -1,6 +1,7 @@
 /** One run: puts a cluster under load, injects the scheduled faults, and checks the histories. */
 import { join } from 'node:path';
 import { eventually } from '../support/eventually.js';
+import { checkCopies } from './checkers/copies.js';
 import { checkElections } from './checkers/elections.js';
 import { checkLayout } from './checkers/layout.js';
 import { checkMembership } from './checkers/membership.js';
@@ -47,6 +48,12 @@ const OPENING_STEPS = [
   // A run of five minutes is too short for every fault. These last long enough for jobs to run at the wrong date.
   { faults: [STEP_CLOCKS.name], durationMs: 12_000, pauseMs: 1_000 },
   { faults: [BOOT_WITH_WRONG_CLOCKS.name], durationMs: 20_000, pauseMs: 1_000 },
+  // It must also include each kind of disk fault.
+  ...['power-cut-all', 'damage-files', 'fail-disk', 'hang-disk'].map((name) => ({
+    faults: [name],
+    durationMs: 2_000,
+    pauseMs: 1_000,
+  })),
 ];
 
 /** The steps for the layout's own faults follow them. These outlast a failover and the services' leases. */
@@ -125,6 +132,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   const unavailabilityMs: number[] = [];
   const cutOffMs: number[] = [];
   let failure: string | undefined;
+  let copiesVerdict: Verdict | undefined;
   let membershipVerdict: Verdict | undefined;
   try {
     for (const workload of workloads) {
@@ -141,6 +149,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     await cluster.settled();
     await cluster.ready();
     await finalReads(cluster, workloads);
+    copiesVerdict = checkCopies(await cluster.copies());
     const reconciled = workloads.filter(({ name }) => name === 'changes');
     if (options.upgradesReconciler && reconciled.length > 0 && options.signal?.aborted !== true) {
       options.log('rolling upgrade of the reconciler');
@@ -195,6 +204,10 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
       witnessExecutions: cluster.witnesses.flatMap((witness) => witness.executions()),
     });
     reports.push(reportOf({ name: 'layout', counts }, verdict));
+  }
+  if (copiesVerdict !== undefined) {
+    const counts = { ok: cluster.members.length, failed: 0, unknown: 0 };
+    reports.push(reportOf({ name: 'copies', counts }, copiesVerdict));
   }
   if (membershipVerdict !== undefined) {
     const counts = { ok: cluster.all.length, failed: 0, unknown: 0 };
@@ -258,7 +271,9 @@ async function inject(
     await nemesis.carryOut({ ...LAYOUT_STEP, faults: [name], seed: options.seed }, signal);
   }
   // Many faults need a leader in order to begin, and would wait for one until their timeout.
-  const steps = options.steps ?? schedule(random.fork('schedule'), names, PARTITION_ALL.name);
+  const steps =
+    options.steps ??
+    schedule(random.fork('schedule'), names, PARTITION_ALL.name, 'power-cut', 'power-cut-all');
   for (const step of steps) {
     if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
     await nemesis.carryOut(step, signal);

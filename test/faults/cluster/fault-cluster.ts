@@ -1,7 +1,13 @@
 /** A cluster of real daemons on a network with injectable faults, and spare daemons that can join it. */
-import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { verificationReplySchema } from '@microcluster/nest/internal/protocol';
+import {
+  canInjectDiskFaults,
+  FaultyDisk,
+} from '../../../libs/dqlite/test/disk/faulty-disk.fixture.js';
+import type { Copy } from '../checkers/copies.js';
 import type { HookRun } from '../checkers/membership.js';
 import type { Execution } from '../history/execution.js';
 import { votersOf, type Layout } from '../layouts.js';
@@ -27,6 +33,8 @@ export interface FaultClusterOptions extends Layout {
    * Mounts a separate file system of this many MiB for each state directory, so that a fault can fill it. Needs root.
    */
   readonly diskMiB?: number;
+  /** Whether those file systems are on disks that can also lose power, fail and hang. Needs FUSE and loop devices. */
+  readonly hasFaultyDisks?: boolean;
   readonly heartbeat?: string;
   readonly program?: string;
   readonly log: (text: string) => void;
@@ -210,6 +218,28 @@ export class FaultCluster implements AsyncDisposable {
     });
   }
 
+  /** Verifies the members' copies of the database. */
+  async copies(): Promise<Copy[]> {
+    const { metadata, error } = await (
+      await this.leader()
+    ).daemon.request('POST', '/core/1.0/database/verify');
+    if (error) throw new Error(`the verification failed: ${error}`);
+    const verdicts = verificationReplySchema.parse(metadata).members;
+    return Promise.all(
+      this.members.map(async ({ name, damages, daemon }) => {
+        const lines = (await readFile(daemon.logFile, 'utf8')).split('\n');
+        const { status = 'missing', detail = '' } = verdicts.find((it) => it.name === name) ?? {};
+        return {
+          name,
+          status,
+          detail,
+          damages,
+          repairs: lines.filter((line) => line.includes('database-repaired')),
+        };
+      }),
+    );
+  }
+
   /** The hook logs of all daemons that run the application. */
   async hookRuns(): Promise<HookRun[]> {
     const logs = this.all
@@ -229,6 +259,8 @@ export class FaultCluster implements AsyncDisposable {
 
   /** Kills all processes, and removes the file systems, namespaces and files. */
   async close(): Promise<void> {
+    // A process on a hung disk cannot exit.
+    for (const { disk } of this.all) await disk?.[Symbol.asyncDispose]();
     for (const member of this.all) await member.daemon.destroy();
     await this.network.close();
     for (const directory of this.mounted.splice(0)) await run(['umount', '--lazy', directory]);
@@ -243,7 +275,14 @@ export class FaultCluster implements AsyncDisposable {
   private async mountDisks(): Promise<void> {
     const { diskMiB, log } = this.options;
     if (diskMiB === undefined) return;
-    for (const { daemon } of this.all) {
+    for (const member of this.all) {
+      const { daemon } = member;
+      if (this.options.hasFaultyDisks && canInjectDiskFaults) {
+        const disk = await FaultyDisk.create(diskMiB);
+        member.useDisk(disk);
+        await symlink(disk.path, daemon.stateDir);
+        continue;
+      }
       await mkdir(daemon.stateDir, { mode: 0o700 });
       try {
         const options = `size=${diskMiB}m,mode=0700`;
@@ -259,7 +298,7 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   /** Whether the member has a separate file system that a fault can fill. */
-  hasOwnDisk({ daemon }: Member): boolean {
-    return this.mounted.includes(daemon.stateDir);
+  hasOwnDisk({ daemon, disk }: Member): boolean {
+    return disk !== undefined || this.mounted.includes(daemon.stateDir);
   }
 }

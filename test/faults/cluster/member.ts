@@ -1,6 +1,7 @@
 /** One daemon of the cluster under test, with the operations that faults need. */
 import { existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
+import type { FaultyDisk } from '../../../libs/dqlite/test/disk/faulty-disk.fixture.js';
 import { databaseProcess } from '../../cluster/processes.js';
 import { Daemon, type DaemonOptions } from '../../support/daemon.js';
 import { raftTerm } from '../../support/raft-term.js';
@@ -27,6 +28,10 @@ export type MemberOptions = DaemonOptions & {
 export class Member {
   /** Whether its clients wait instead of starting their next operation. */
   areClientsPaused = false;
+  /** How often a fault has damaged its files. */
+  damages = 0;
+  /** The disk of its state directory, if faults can be injected into it. */
+  disk: FaultyDisk | undefined;
   readonly host: number;
   readonly name: string;
   readonly address: string;
@@ -55,6 +60,14 @@ export class Member {
   /** Sets the program for the next start, for a rolling upgrade. The daemon must not be running. */
   useProgram(program: string): void {
     this.options = { ...this.options, program };
+    this.current = this.make();
+  }
+
+  /** Call it before the first start. */
+  useDisk(disk: FaultyDisk): void {
+    this.disk = disk;
+    const prefix = [...(this.options.prefix ?? []), ...disk.prefix];
+    this.options = { ...this.options, prefix, controlPrefix: disk.prefix };
     this.current = this.make();
   }
 

@@ -13,6 +13,8 @@ export interface FaultContext {
   readonly taken: Set<Member>;
   /** Whether another simultaneous fault has cut a link. */
   isPartitioned?: boolean;
+  /** Whether another simultaneous fault has damaged a disk, or made one fail or hang. */
+  hasBadDisk?: boolean;
   /** Set by a fault that leaves a quorum: the serving members that must keep writing, unless another fault interferes. */
   survivors?: readonly Member[];
 }
@@ -22,8 +24,8 @@ export type Heal = () => Promise<void>;
 
 export interface Fault {
   readonly name: string;
-  /** Network faults are healed first, because a restarting member may need the network. */
-  readonly concerns: 'network' | 'members';
+  /** Member faults are healed last, because a restarting member may need the network and the other members' disks. */
+  readonly concerns: 'network' | 'disks' | 'members';
   /** Whether this machine and this cluster allow it. */
   isPossible(cluster: FaultCluster): boolean;
   /** Resolves when the fault is in effect. If it rejects, there is nothing to heal. */

@@ -21,12 +21,12 @@ const MAX_SEED = 2 ** 31;
  * An endless schedule that uses every fault before it repeats one.
  *
  * @param names the faults to choose from, in an order that is stable between runs
- * @param last a fault that begins after the other one of its pair
+ * @param last the faults that begin after the other one of their pair
  */
 export function* schedule(
   random: Random,
   names: readonly string[],
-  last?: string,
+  ...last: readonly string[]
 ): Generator<FaultStep, never> {
   let rest: string[] = [];
   const next = (): string => {
@@ -38,7 +38,7 @@ export function* schedule(
     const isPair = random.fraction() < SHARE_OF_PAIRS;
     const faults = isPair ? [first, next()] : [first];
     yield {
-      faults: first === last ? faults.toReversed() : faults,
+      faults: last.includes(first) ? faults.toReversed() : faults,
       durationMs: random.integer(DURATION_MS.least, DURATION_MS.most),
       pauseMs: random.integer(PAUSE_MS.least, PAUSE_MS.most),
       seed: random.integer(0, MAX_SEED),

@@ -1,6 +1,7 @@
 /** Fills a member's disk, and frees the space again. */
-import { open, rm } from 'node:fs/promises';
+import { open, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { run } from '../../cluster/command.js';
 import type { Member } from '../../cluster/member.js';
 import { take, type Fault, type Heal } from '../fault.js';
 
@@ -28,6 +29,9 @@ export const FULL_DISK: Fault = {
 /** Fills the member's disk completely, and returns a function that frees the space. */
 export async function fillDisk({ daemon }: Member): Promise<Heal> {
   const filler = join(daemon.stateDir, FILLER);
+  // Allocate most of the space without writing it, because a faulty disk is slow.
+  const { bavail, bsize } = await statfs(daemon.stateDir);
+  await run(['fallocate', '--length', String(Math.ceil(bavail * 0.9) * bsize), filler]);
   await fill(filler);
   return () => rm(filler, { force: true });
 }
@@ -46,7 +50,7 @@ async function useUpWhatIsAllocated(others: readonly Member[]): Promise<void> {
 
 /** Writes until there is no space left, to the last byte. */
 async function fill(path: string): Promise<void> {
-  const file = await open(path, 'w');
+  const file = await open(path, 'a');
   try {
     for (let size = BLOCK.length; size > 0;) {
       try {

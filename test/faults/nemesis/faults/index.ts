@@ -9,6 +9,7 @@ import { JOIN_AND_LEAVE, TOKEN_USED_TWICE } from './membership.js';
 import { MINORITY_FAULTS } from './minority.js';
 import { PROCESS_FAULTS } from './processes.js';
 import { ROLLING_RESTART } from './rolling.js';
+import { STORAGE_FAULTS } from './storage.js';
 
 export { BOOT_WITH_WRONG_CLOCKS, SKEW_CLOCKS, STEP_CLOCKS } from './clocks.js';
 export { DELAY_REPLICATION, PARTITION_ALL } from './links.js';
@@ -24,6 +25,7 @@ export const FAULTS: readonly Fault[] = [
   STEP_CLOCKS,
   BOOT_WITH_WRONG_CLOCKS,
   FULL_DISK,
+  ...STORAGE_FAULTS,
   BUSY_PROCESSORS,
   JOIN_AND_LEAVE,
   TOKEN_USED_TWICE,
