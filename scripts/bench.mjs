@@ -3,7 +3,7 @@
  *
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
  *                     shop, save, items, http, large-results, queue, watches, reconciler, backups, large-database,
- *                     cluster-size, layouts, heartbeats, tcp, tunnel, data-source, go
+ *                     verification, cluster-size, layouts, heartbeats, tcp, tunnel, data-source, go
  *   --duration 3      seconds per measurement
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
@@ -38,6 +38,7 @@ const OWN_CLUSTERS = {
   heartbeats: ['heartbeat-cases', 'measureHeartbeats'],
   'large-results': ['large-results', 'measureLarge'],
   'large-database': ['growing-data', 'measureGrowingData'],
+  verification: ['verification', 'measureVerification'],
   backups: ['backups', 'measureBackups'],
   watches: ['changes-cases', 'measureChanges'],
   reconciler: ['changes-reconciled', 'measureReconciled'],

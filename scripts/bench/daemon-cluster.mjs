@@ -12,11 +12,11 @@ const ROLES_TIMEOUT_MS = 60_000;
 
 /**
  * @param {string} directory an existing directory
- * @param {{places?: {address: string, prefix?: readonly string[], env?: NodeJS.ProcessEnv}[], voters?: number}} [layout]
- *   by default, three voters on loopback
+ * @param {{places?: {address: string, prefix?: readonly string[], env?: NodeJS.ProcessEnv}[], voters?: number,
+ *   database?: string}} [layout] by default, three voters on loopback, and a database beside the daemon's
  * @returns an object with `client(poolSize)`, `pids`, `members` and `close()`
  */
-export async function startDaemonCluster(directory, { places, voters = 3 } = {}) {
+export async function startDaemonCluster(directory, { places, voters = 3, database } = {}) {
   const addresses = places?.map(({ address }) => address) ?? (await freeAddresses(3));
   const members = addresses.map((address, at) => {
     const name = `b${at + 1}`;
@@ -39,7 +39,7 @@ export async function startDaemonCluster(directory, { places, voters = 3 } = {})
     await formCluster(members, voters);
     const dial = await tunnelAs(members[0]);
     return {
-      client: (poolSize) => clientOf(addresses, dial, poolSize),
+      client: (poolSize) => clientOf(addresses, dial, poolSize, database),
       get pids() {
         return members.flatMap(({ pid }) => processesOf(pid));
       },

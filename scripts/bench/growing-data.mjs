@@ -59,7 +59,8 @@ export async function measureGrowingData(directory, { rounds, durationMs, log })
   }
 }
 
-async function fill(cluster, rows) {
+/** Adds rows of 10 kB, and creates the table of `WRITE`. */
+export async function fill(cluster, rows) {
   const client = cluster.client(FILLING_WRITERS);
   try {
     await client.exec(CREATE_TABLE);

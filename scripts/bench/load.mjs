@@ -18,18 +18,20 @@ export function randomRow() {
 }
 
 /**
- * @param {{workers: number, durationMs: number, operation: () => Promise<unknown>, pids?: readonly number[]}} options
+ * @param {{workers: number, durationMs: number, operation: () => Promise<unknown>, pids?: readonly number[],
+ *   signal?: AbortSignal}} options `signal` ends the load early.
  *   `pids` are the database processes, whose CPU time is added to this process's
  * @returns figures, see statistics.mjs
  */
-export async function underLoad({ workers, durationMs, operation, pids = [] }) {
+export async function underLoad({ workers, durationMs, operation, pids = [], signal }) {
   const latencies = [];
   let failed = 0;
   const cpuTime = startCounting([process.pid, ...pids]);
   const began = performance.now();
   const end = began + durationMs;
+  const isOver = () => performance.now() >= end || signal?.aborted;
   const worker = async () => {
-    while (performance.now() < end) {
+    while (!isOver()) {
       const start = performance.now();
       try {
         await operation();

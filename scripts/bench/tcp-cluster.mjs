@@ -46,12 +46,12 @@ export async function startTcpCluster(directory) {
 }
 
 /** Creates a client with group commit, as a member does, on a separate benchmark database. */
-export function clientOf(addresses, dial, poolSize) {
+export function clientOf(addresses, dial, poolSize, database = 'bench.bin') {
   const servers = addresses.map((address) => ({ address, role: 'voter' }));
   return new DqliteClient({
     dial,
     servers: () => servers,
-    database: 'bench.bin',
+    database,
     poolSize,
     groupCommit: true,
   });
