@@ -97,6 +97,8 @@ it.runIf(isPinned)('elects the voter with the newest log when its term is far be
   for (const name of ['metadata1', 'metadata2']) {
     const file = join(behind.member.directory, name);
     const metadata = await readFile(file).catch(() => undefined);
+    // Each election also raises the version. A new term without that would be damage.
+    metadata?.writeBigUInt64LE(metadata.readBigUInt64LE(8) + 8n, 8);
     metadata?.writeBigUInt64LE(9n, 16);
     if (metadata !== undefined) await writeFile(file, metadata);
   }
