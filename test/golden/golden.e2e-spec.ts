@@ -1,84 +1,35 @@
-/**
- * Checks that this version opens the state directories of every release with all their data, and restores their
- * backups.
- */
-import { createHash } from 'node:crypto';
+/** Checks that this version opens the state directories of every release with all their data. */
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { DaemonCluster } from '../support/cluster.js';
 import { REPOSITORY, runFile } from '../support/programs.js';
 import { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
+import {
+  argsFor,
+  ENGINES,
+  expectResults,
+  expectServicesToContinue,
+  recordedBy,
+  TIMEOUT_MS,
+  versions,
+  withServices,
+  type Engine,
+} from './recorded-data.js';
 
-const TIMEOUT_MS = 60_000;
 /** The golden members have fixed addresses. Listening on this port is the lock for using them. */
 const TURN = { host: '127.87.65.1', port: 18_442 };
 
-const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
-  .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'))
-  .map(({ name }) => name);
 const ADDRESSES = { dqlite: '127.87.65.1:18443', sqlite: '127.87.65.3:18443' };
 const ITEMS = ['anvil', 'bellows', 'crucible'];
-/** These releases had neither the services nor the management server. */
-const WITHOUT_SERVICES = ['0.1.0', '0.1.0-5f95f7c'];
-const withServices = versions.filter((version) => !WITHOUT_SERVICES.includes(version));
-const argsFor = (version: string) => (withServices.includes(version) ? ['--services'] : []);
 
 const named = z.array(z.object({ name: z.string() }));
 const namesOf = (metadata: unknown) => named.parse(metadata).map(({ name }) => name);
-
-const ENGINES = ['dqlite', 'sqlite'] as const;
-type Engine = (typeof ENGINES)[number];
-
-/** Rows by query. */
-const results = z.record(z.string(), z.unknown());
-const recorded = z.record(
-  z.enum(ENGINES),
-  z.object({ application: results, cluster: results, apiToken: z.string().optional() }),
-);
-const sqlBatch = z.object({ Results: z.tuple([z.object({ rows: z.unknown() })]) });
-
-/** The query results that the release recorded for its own data. The first release recorded none. */
-async function recordedBy(version: string, engine: Engine) {
-  if (version === '0.1.0') return { application: {}, cluster: {} };
-  const text = await readFile(join(import.meta.dirname, version, 'expected.json'), 'utf8');
-  return recorded.parse(JSON.parse(text))[engine];
-}
-
-async function expectResults(daemon: Daemon, expected: Record<string, unknown>): Promise<void> {
-  const all = { ...expected, 'SELECT * FROM pragma_integrity_check': [['ok']] };
-  for (const [query, rows] of Object.entries(all)) {
-    const { error, metadata } = await daemon.request('POST', '/core/internal/sql', { query });
-    expect(sqlBatch.safeParse(metadata).data?.Results[0].rows, `${query} ${error}`).toEqual(rows);
-  }
-}
-
-/** The files have their content, and the jobs that were running or waiting complete once the queue is resumed. */
-async function expectServicesToContinue(daemon: Daemon): Promise<void> {
-  const query = 'SELECT key, sha256 FROM cluster_files';
-  const { metadata } = await daemon.request('POST', '/core/internal/sql', { query });
-  const files = z.array(z.array(z.string())).parse(sqlBatch.parse(metadata).Results[0].rows);
-  for (const [key, sha256] of files) {
-    const { text } = await daemon.request('GET', `/1.0/documents/files/${key}`);
-    expect(createHash('sha256').update(text).digest('hex'), key).toBe(sha256);
-  }
-  await daemon.control('queue', 'resume', 'count-words');
-  await eventually('the unfinished jobs to complete', 2 * TIMEOUT_MS, async () => {
-    expect((await daemon.request('GET', '/1.0/documents')).metadata).toMatchObject([
-      { name: 'binary.txt', words: null },
-      { name: 'long.txt', words: 35_000 },
-      { name: 'running.txt', words: 2 },
-      { name: 'waiting.txt', words: 3 },
-    ]);
-  });
-}
 
 let turn: Server;
 beforeAll(async () => {
@@ -158,27 +109,6 @@ describe.each(withServices)('a member of version %s with the services', (version
       metadata: { entries: expect.arrayContaining([expect.objectContaining(creation)]) },
     });
   });
-});
-
-const backups = versions.flatMap((version) =>
-  readdirSync(join(import.meta.dirname, version))
-    .filter((name) => name.endsWith('.mcb'))
-    .map((name) => ({ version, name, source: z.enum(ENGINES).parse(name.split('-')[0]) })),
-);
-
-describe.each(ENGINES)('a new cluster on %s', (engine) => {
-  it.each(backups)(
-    'restores $name of version $version',
-    async ({ version, name, source }) => {
-      await using cluster = await DaemonCluster.form(1, { engine, args: argsFor(version) });
-      const target = cluster.member(1);
-      await target.control('restore', join(import.meta.dirname, version, name), '--yes');
-      await expectResults(target, (await recordedBy(version, source)).application);
-      expect((await target.request('POST', '/1.0/items', { name: 'new' })).status).toBe(200);
-      if (withServices.includes(version)) await expectServicesToContinue(target);
-    },
-    3 * TIMEOUT_MS,
-  );
 });
 
 it('the generator does not overwrite a folder', async () => {
