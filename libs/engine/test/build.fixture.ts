@@ -60,6 +60,17 @@ async function addTestFiles(tree: string): Promise<void> {
   const aio = join(tree, 'test/raft/lib/aio.c');
   await writeFile(aio, (await readFile(aio, 'utf8')).replace('if (used > 2)', 'if (1)'));
 
+  // One test polls for a leadership transfer, which can end before the first poll. A stopped target keeps it pending.
+  const membership = join(tree, 'test/integration/test_membership.c');
+  const stopTarget =
+    'f->servers[0].dqlite->raft.election_timeout = 5000; test_server_stop(&f->servers[1]);';
+  await writeFile(
+    membership,
+    (await readFile(membership, 'utf8'))
+      .replace('/* Initiate transfer of leadership.', `${stopTarget} $&`)
+      .replace('free(errmsg);', '$& test_server_start(&f->servers[1], params);'),
+  );
+
   await mkdir(join(tree, 'tmp'));
   for (const file of FILES_WITH_TMP_PATH) {
     const text = await readFile(join(tree, file), 'utf8');
