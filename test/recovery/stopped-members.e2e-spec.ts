@@ -186,7 +186,7 @@ describe('a member', () => {
   );
 
   it(
-    'does not start with damaged Raft metadata, explains the fix, and changes nothing',
+    'waits with damaged Raft metadata if no other member leads, explains the fix, and changes nothing',
     async () => {
       const database = join(first.stateDir, 'database');
       const names = (await readdir(database)).filter((name) => name.startsWith('metadata'));
@@ -194,12 +194,13 @@ describe('a member', () => {
       for (const name of names) await writeFile(join(database, name), 'cut');
       const before = await contentOf(first);
 
-      const failure = await failureOf(first);
+      first.spawn();
+      await expect.poll(() => first.log(10)).toContain('microctl cluster edit --help');
 
-      expect(failure).toContain(
-        `Error: Failed to re-establish cluster connection: ${join(database, 'metadata1')}: it is missing or truncated`,
+      expect(await first.log(10)).toContain(
+        `${join(database, 'metadata1')}: it is missing or truncated`,
       );
-      expect(failure).toContain('remove this node from the cluster and rejoin it');
+      expect(await first.stop()).toEqual({ code: 0, signal: null });
       expect(await contentOf(first)).toEqual(before);
       for (const [at, name] of names.entries()) {
         await writeFile(join(database, name), whole[at] ?? '');
