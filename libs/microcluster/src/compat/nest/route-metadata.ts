@@ -1,6 +1,6 @@
 /** Reads and writes the metadata that Nest's decorators store on route handlers. */
 import 'reflect-metadata';
-import { HttpCode, Post, RequestMethod } from '@nestjs/common';
+import { HttpCode, Post, RequestMethod, UseGuards } from '@nestjs/common';
 import { RouteConfig } from '@nestjs/platform-fastify';
 // Namespace imports, so that a missing key reaches the check below instead of failing to link.
 import * as commonKeys from '@nestjs/common/constants.js';
@@ -11,11 +11,13 @@ import { requireApi } from '../require-api.js';
 export function checkRouteMetadata(): void {
   const handler = (): void => undefined;
   const config = {};
-  for (const decorate of [Post(), HttpCode(202), RouteConfig(config)]) {
+  const guard = { canActivate: (): boolean => true };
+  for (const decorate of [Post(), HttpCode(202), RouteConfig(config), UseGuards(guard)]) {
     decorate({}, 'handler', { value: handler });
   }
   requireApi(requestMethodOf(handler) === RequestMethod.POST, '@nestjs/common', 'METHOD_METADATA');
   requireApi(hasHttpCode(handler), '@nestjs/common', 'HTTP_CODE_METADATA');
+  requireApi(guardsOn(handler).includes(guard), '@nestjs/common', 'GUARDS_METADATA');
   requireApi(
     routeConfigOf(handler) === config,
     '@nestjs/platform-fastify',
@@ -31,6 +33,11 @@ export function requestMethodOf(handler: object): RequestMethod | undefined {
 /** Whether `handler` is decorated with `@HttpCode()`. */
 export function hasHttpCode(handler: object): boolean {
   return Reflect.hasMetadata(commonKeys.HTTP_CODE_METADATA, handler);
+}
+
+/** The classes and instances that `@UseGuards()` has bound to a class or a method. */
+export function guardsOn(target: object): readonly object[] {
+  return Reflect.getMetadata(commonKeys.GUARDS_METADATA, target) ?? [];
 }
 
 /** Adds `entries` to the `@RouteConfig()` of `handler`, which Nest passes to Fastify. */

@@ -2,6 +2,7 @@
 import { UseGuards, type CanActivate, type ExecutionContext, type Type } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { rejectCaller } from './guards.js';
 import { callerOf } from './parameter-decorators.js';
 import type { RequestContext } from './request-context.js';
 
@@ -34,7 +35,7 @@ class AccessCheckGuard implements CanActivate {
   async canActivate(context: ExecutionContext): Promise<boolean> {
     const request = context.switchToHttp().getRequest<FastifyRequest>();
     if (await this.check(callerOf(context), request)) return true;
-    throw new MicroclusterError('NOT_AUTHORIZED', {});
+    return rejectCaller(context, new MicroclusterError('NOT_AUTHORIZED', {}));
   }
 }
 

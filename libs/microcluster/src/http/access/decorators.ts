@@ -17,7 +17,17 @@ export function CoreApi(): ClassDecorator {
   };
 }
 
-/** Also serves the controller before this member has bootstrapped or joined a cluster. */
+/**
+ * Also serves the controller before this member has bootstrapped or joined a cluster. It selects no listener by itself.
+ * With `@CoreApi()`, it adds the listener at `preInitListenAddress`, which trusts every client.
+ *
+ * @example
+ * \@CoreApi()
+ * \@PreInit()
+ * \@ServeUnix()
+ * \@Controller('1.0/hardware')
+ * export class HardwareController {}
+ */
 export function PreInit(): ClassDecorator {
   return (target) => {
     addPlacement(target, { preInit: true });
@@ -43,6 +53,10 @@ export function ServeUnix(): ClassDecorator {
  * Serves the controller on the named additional server.
  *
  * @param name a key of `DaemonArgs.servers`
+ * @example
+ * \@Server('reports')
+ * \@Controller('1.0/reports')
+ * export class ReportsController {}
  */
 export function Server(name: string): ClassDecorator {
   return (target) => {

@@ -17,6 +17,12 @@ export const FORMATION_LISTENER = 'core:formation';
 /** The management server, for people and scripts. No additional server can have this name. */
 export const MANAGEMENT_LISTENER = 'core:management';
 
+/**
+ * A wildcard for all public servers in a rule's listeners. An unplaced route may be registered before the servers are
+ * defined.
+ */
+export const EVERY_PUBLIC_SERVER = '*';
+
 /** The listeners of the endpoints under `/core/1.0` that Microcluster defines. */
 export const CLUSTER_LISTENERS: readonly string[] = [
   UNIX_LISTENER,

@@ -1,17 +1,21 @@
 /** Parameter decorators that inject the request context into a handler. */
 import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
-import { requestContext, type RequestContext } from './request-context.js';
+import { clientContext } from './gateway-clients.js';
+import { UNKNOWN_ORIGIN, requestContext, type RequestContext } from './request-context.js';
 
 /**
- * Returns the caller and the listener of a request. Use it in guards, interceptors and anything else that has an
- * execution context.
+ * Returns the caller and the listener of a request, or of a gateway's message. Use it in guards, interceptors and
+ * anything else that has an execution context. In other contexts, such as GraphQL, the caller is untrusted.
  *
  * @example
  * canActivate(context: ExecutionContext) { return callerOf(context).peer?.name === 'c1'; }
  */
 export function callerOf(context: ExecutionContext): RequestContext {
-  return requestContext(context.switchToHttp().getRequest<FastifyRequest>());
+  // Applications' unit tests pass a context that has only `switchToHttp()`.
+  const type = context.getType?.() ?? 'http';
+  if (type === 'http') return requestContext(context.switchToHttp().getRequest<FastifyRequest>());
+  return type === 'ws' ? clientContext(context.switchToWs().getClient()) : UNKNOWN_ORIGIN;
 }
 
 /**

@@ -35,7 +35,11 @@ export class RequestWithContext extends IncomingMessage {
 const contexts = new WeakMap<IncomingMessage, RequestContext>();
 
 /** The context of a request that has no listener. It grants nothing. */
-const UNKNOWN_ORIGIN: RequestContext = { listener: '', trusted: false, isNotification: false };
+export const UNKNOWN_ORIGIN: RequestContext = {
+  listener: '',
+  trusted: false,
+  isNotification: false,
+};
 
 /** Stores the context of a request. The dispatch calls it once per request. */
 export function setRequestContext(request: IncomingMessage, context: RequestContext): void {

@@ -17,9 +17,10 @@ import {
   routeOriginIn,
   type RouteOrigin,
 } from '../access/controller-identity.js';
+import { EVERY_PUBLIC_SERVER } from '../access/listener-names.js';
 import { HeadRoutes, methodsOf } from './head-routes.js';
 import { LISTENER_CONSTRAINT, constrainRoute, isConstrained } from './listener-constraint.js';
-import { EVERY_PUBLIC_SERVER, UNPLACED_RULE, RouteAccess } from './route-access.js';
+import { UNPLACED_RULE, RouteAccess } from './route-access.js';
 import { RouteRegistry } from './route-registry.js';
 import { ServerPlacements, type ResolvedPlacement } from './server-placements.js';
 
@@ -141,7 +142,8 @@ export class ControllerPlacements {
     });
   }
 
-  private placementOf(controller: object): ResolvedPlacement {
+  /** The placement of a controller or a gateway, from all sources. */
+  placementOf(controller: object): ResolvedPlacement {
     const decorated = mergePlacements(placementOn(controller), this.assigned.get(controller) ?? {});
     return this.servers.resolve(controller, decorated);
   }

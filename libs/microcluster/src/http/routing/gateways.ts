@@ -1,8 +1,9 @@
 /** Maps listeners to the WebSocket gateways that are attached to the application's HTTP server. */
 import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
+import type { Type } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { AccessRule } from '../access/access-rule.js';
+import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
 import { requestContext } from '../access/request-context.js';
@@ -11,8 +12,7 @@ import { requestTarget } from '../listeners/request-target.js';
 import { isServedBy } from './listener-constraint.js';
 
 export interface GatewayRoute {
-  /** The class name, for error messages. */
-  readonly name: string;
+  readonly type: Type;
   /** The path that clients connect to. */
   readonly path: string;
   readonly rule: AccessRule;
@@ -35,11 +35,16 @@ export class Gateways {
         known.path === path && !isDeepStrictEqual(normalizedRule(known), normalizedRule(route)),
     );
     if (other !== undefined) {
-      const names = { gateway: route.name, other: other.name };
+      const names = { gateway: route.type.name, other: other.type.name };
       throw new MicroclusterError('GATEWAY_CONFLICT', { ...names, path });
     }
     this.all.push({ ...route, path });
     this.hasSocketIo ||= route.isSocketIo;
+  }
+
+  /** The access rule of a gateway. No listener serves one that has a dedicated port. */
+  ruleOf(gateway: Type): AccessRule {
+    return this.all.find(({ type }) => type === gateway)?.rule ?? CLOSED_RULE;
   }
 
   /** The gateway that serves this upgrade on this listener, if any. */

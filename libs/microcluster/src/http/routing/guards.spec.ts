@@ -1,19 +1,31 @@
-/** The access guards, and errors that occur outside handlers. */
+/** How the guards combine with exemptions, and errors that occur outside handlers. See also `guard-table.spec.ts`. */
 import {
   Controller,
   ForbiddenException,
   Get,
   UseGuards,
+  applyDecorators,
   type MiddlewareConsumer,
   type NestModule,
   Module,
 } from '@nestjs/common';
-import { HttpAdapterHost } from '@nestjs/core';
+import { APP_FILTER, APP_GUARD, HttpAdapterHost } from '@nestjs/core';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
-import { afterEach, describe, expect, it } from 'vitest';
-import { AllowUntrusted, CoreApi, PreInit, ServeUnix } from '../access/decorators.js';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { AccessHandler } from '../access/access-handler.js';
+import {
+  AllowUntrusted,
+  AllowedBeforeInit,
+  AllowedDuringShutdown,
+  CoreApi,
+  PreInit,
+  Server,
+  ServeUnix,
+} from '../access/decorators.js';
 import { InitializedGuard, ListenerGuard, TrustGuard } from '../access/guards.js';
 import { TestDaemon } from './daemon.fixture.js';
+import { EnvelopeExceptionFilter } from './envelope-exception-filter.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
 
 let daemon: TestDaemon | undefined;
@@ -37,7 +49,119 @@ class Guarded {
   }
 }
 
+const CLOSED = { database: { open: false, text: 'Database is not yet initialized' } };
+
+/** The status for an anonymous client of a public server that has `preInit`, unless the control socket has the route. */
+async function statusOf({ global = [], class: onClass = [], method = [] }, state = {}) {
+  @Controller('route')
+  @applyDecorators(...onClass)
+  class Routes {
+    @Get() @applyDecorators(...method) get() {}
+  }
+  const guards = global.map((useClass) => ({ provide: APP_GUARD, useClass }));
+  const filter = { provide: APP_FILTER, useClass: EnvelopeExceptionFilter };
+  await daemon?.close();
+  daemon = await TestDaemon.create(
+    { controllers: [Routes], providers: [...guards, filter] },
+    {
+      prepare(adapter) {
+        adapter.defineServer('web', {
+          coreApi: false,
+          preInit: true,
+          serveUnix: false,
+          isPublic: true,
+        });
+        adapter.defineServer('extension', { coreApi: true, preInit: true, serveUnix: true });
+      },
+    },
+  );
+  return (await Object.assign(daemon, state).adapter.inject('/route')).statusCode;
+}
+
+describe.each([
+  ['AllowUntrusted', AllowUntrusted(), TrustGuard, {}, 403],
+  ['AllowedBeforeInit', AllowedBeforeInit(), InitializedGuard, CLOSED, 503],
+  ['AllowedDuringShutdown', AllowedDuringShutdown(), InitializedGuard, { shuttingDown: true }, 503],
+])('@%s()', (_name, exemption, guard, state, rejected) => {
+  it.each([
+    ['class', 'global', 200],
+    ['class', 'class', 200],
+    ['class', 'method', rejected],
+    ['method', 'global', 200],
+    ['method', 'class', 200],
+    ['method', 'method', 200],
+  ])('on the %s, with a %s guard, gives %i', async (exempt, guarded, status) => {
+    const levels = { global: [], class: [Server('web')], method: [] };
+    levels[exempt].push(exemption);
+    levels[guarded].push(guarded === 'global' ? guard : UseGuards(guard));
+    expect(await statusOf(levels, state)).toBe(status);
+  });
+});
+
+describe('InitializedGuard before initialization', () => {
+  const guard = UseGuards(InitializedGuard);
+
+  it.each([
+    ['@PreInit()', [Server('web'), PreInit()], [200, 200, 503]],
+    ['a Core API server with preInit', [Server('extension')], [200, 200, 503]],
+    ['an additional server with preInit', [Server('web')], [200, 503, 503]],
+    ['no placement', [], [503, 503, 503]],
+  ])('as a global, class and method guard, with %s', async (_name, placement, statuses) => {
+    expect([
+      await statusOf({ class: placement, global: [InitializedGuard] }, CLOSED),
+      await statusOf({ class: [...placement, guard] }, CLOSED),
+      await statusOf({ class: placement, method: [guard] }, CLOSED),
+    ]).toEqual(statuses);
+  });
+});
+
+describe('a controller without a placement', () => {
+  class Subclass extends TrustGuard {}
+  const guard = UseGuards(TrustGuard);
+  const instance = new TrustGuard(new HttpAdapterHost());
+  const exempt = [AllowUntrusted()];
+
+  it.each([
+    ['no guard', 200, {}],
+    ['ListenerGuard', 200, { method: [UseGuards(ListenerGuard)] }],
+    ['a global TrustGuard', 403, { global: [TrustGuard] }],
+    ['TrustGuard on the class', 403, { class: [guard] }],
+    ['TrustGuard on the method', 403, { method: [guard] }],
+    ['TrustGuard on both', 403, { class: [guard, ...exempt], method: [guard] }],
+    ['an exempt method', 200, { class: [guard], method: exempt }],
+    ['a subclass of the guard', 403, { class: exempt, method: [UseGuards(Subclass)] }],
+    ['an instance of the guard', 403, { class: exempt, method: [UseGuards(instance)] }],
+    [
+      'the guard as an access handler',
+      403,
+      { class: exempt, method: [AccessHandler(ListenerGuard, TrustGuard)] },
+    ],
+  ])('with %s gives %i', async (_name, status, levels) => {
+    expect(await statusOf(levels)).toBe(status);
+  });
+});
+
 describe('the guards', () => {
+  it.each([
+    [404, ListenerGuard],
+    [403, TrustGuard],
+    [503, InitializedGuard],
+  ])('reject with %i if another adapter serves the controller', async (status, guard) => {
+    @Controller()
+    class Routes {
+      @Get() @UseGuards(guard) get() {}
+    }
+    const module = await Test.createTestingModule({ controllers: [Routes] }).compile();
+    const adapter = new FastifyAdapter();
+    const app = module.createNestApplication(adapter, { logger: false });
+    onTestFinished(() => app.close());
+    app.useGlobalFilters({
+      catch: (error, host) => host.getArgByIndex(1).code(error.status).send(),
+    });
+    await app.init();
+    expect((await adapter.inject('/')).statusCode).toBe(status);
+  });
+
   it('allow the requests that the access check allows', async () => {
     daemon = await TestDaemon.create({ controllers: [Guarded] });
     daemon.database = { open: false, text: 'Database is not yet initialized' };

@@ -8,8 +8,9 @@ import {
   type MaskStrategy,
   type RouterConstraints,
 } from '../../compat/fastify/constraint-store.js';
+import { EVERY_PUBLIC_SERVER } from '../access/listener-names.js';
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
-import { EVERY_PUBLIC_SERVER, ROUTE_ACCESS, RouteAccess } from './route-access.js';
+import { ROUTE_ACCESS, RouteAccess } from './route-access.js';
 
 /** The key of the constraint in the route options. */
 export const LISTENER_CONSTRAINT = 'listener';

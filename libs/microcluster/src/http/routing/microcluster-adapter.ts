@@ -39,7 +39,7 @@ import { RequestDispatch } from './request-dispatch.js';
 import { publicServerOf, ruleOfRequest } from './route-access.js';
 import { RouteGate } from './route-gate.js';
 import type { ServedRoutes } from './route-registry.js';
-import type { ServerDefinition } from './server-placements.js';
+import type { ResolvedPlacement, ServerDefinition } from './server-placements.js';
 import { TestRequests } from './test-requests.js';
 import { Upgrade, UpgradeDispatch, type ProxyWebSocket } from './upgrade-dispatch.js';
 
@@ -197,6 +197,24 @@ export class MicroclusterAdapter extends FastifyAdapter {
   }
 
   /**
+   * The access rule of a gateway.
+   *
+   * @internal
+   */
+  ruleForGateway(gateway: Type): AccessRule {
+    return this.gateways.ruleOf(gateway);
+  }
+
+  /**
+   * The placement of a controller or a gateway.
+   *
+   * @internal
+   */
+  placementOf(type: Type): ResolvedPlacement {
+    return this.placements.placementOf(type);
+  }
+
+  /**
    * Notifies `observer` of each completed request. Upgrade requests are not reported.
    *
    * @internal
@@ -309,7 +327,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
    */
   assignGateway(gateway: Type, path: string, isSocketIo = false): void {
     const rule = this.placements.ruleOfGateway(gateway);
-    this.gateways.add({ name: gateway.name, path, rule, isSocketIo });
+    this.gateways.add({ type: gateway, path, rule, isSocketIo });
   }
 
   /**

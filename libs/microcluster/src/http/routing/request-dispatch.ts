@@ -5,6 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { witnessRejection } from '../../errors/witness-rejection.js';
 import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
+import { recordHandshake } from '../access/gateway-clients.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
 import type { CoreRouter } from '../core-router/core-router.js';
@@ -61,6 +62,7 @@ export class RequestDispatch {
     }
 
     // 2. Authenticate the caller. A public server trusts no caller, and skips steps 4 to 6.
+    if (output instanceof Upgrade) this.recordHandshake(request, listener);
     if (listener.isPublic === true) {
       setRequestContext(request, plainContext(listener, false));
       if (output instanceof Upgrade) this.deps.upgrades.servePublic(output, listener);
@@ -124,6 +126,7 @@ export class RequestDispatch {
 
     // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
     if (gateway !== undefined) {
+      this.recordHandshake(request, listener);
       const rejection = gatewayAccessError(gateway, request, views.application);
       if (rejection === undefined) applicationServer.emit('request', request, response);
       else respondWithError(response, rejection);
@@ -146,9 +149,21 @@ export class RequestDispatch {
     if (views.application.isWitness === true) sendUnavailable(response);
     else if (listener.isSimulated === true || gateways.isOnOtherListener(request, listener)) {
       this.route(request, response, listener);
-    } else if (gateways.findSocketIo(request, listener) && !gate.isOpenTo(listener.name)) {
-      sendUnavailable(response);
-    } else applicationServer.emit('request', request, response);
+    } else if (gateways.findSocketIo(request, listener) === undefined) {
+      applicationServer.emit('request', request, response);
+    } else if (gate.isOpenTo(listener.name)) {
+      this.recordHandshake(request, listener);
+      applicationServer.emit('request', request, response);
+    } else sendUnavailable(response);
+  }
+
+  /** Lets the guards of a gateway repeat step 2 for each message of the client that this request connects. */
+  private recordHandshake(request: IncomingMessage, listener: ListenerIdentity): void {
+    recordHandshake(request, () =>
+      listener.isPublic === true
+        ? plainContext(listener, false)
+        : establishContext(request, requestTarget(request), listener, this.deps.views.core),
+    );
   }
 
   /** 8. Pass the request to Fastify, where `RouteGate` checks access before any middleware runs. */

@@ -2,14 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
+import { EVERY_PUBLIC_SERVER } from '../access/listener-names.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { RoutedRequest } from '../listeners/request-observer.js';
-
-/**
- * A wildcard for all public servers in a rule's listeners. An unplaced route may be registered before the servers are
- * defined.
- */
-export const EVERY_PUBLIC_SERVER = '*';
 
 /** The rule of a route without a placement. The public servers serve it, as any Nest application would. */
 export const UNPLACED_RULE: AccessRule = {

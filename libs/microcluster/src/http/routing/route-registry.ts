@@ -1,8 +1,8 @@
 /** The application's routes by listener. It detects conflicts at startup, and finds the other methods of a path. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { AccessRule } from '../access/access-rule.js';
+import { EVERY_PUBLIC_SERVER } from '../access/listener-names.js';
 import type { CoreRouteDefinition } from '../core-router/core-route.js';
-import { EVERY_PUBLIC_SERVER } from './route-access.js';
 
 /** One registered route. */
 export interface RegisteredRoute {

@@ -20,6 +20,8 @@ export interface ServerDefinition {
 export interface ResolvedPlacement {
   readonly placement: Placement;
   readonly listeners: readonly string[];
+  /** Whether it has `@PreInit()` or the equivalent Core API server, as opposed to an additional server that opens early. */
+  readonly hasOwnPreInit: boolean;
   /**
    * The declared server that placed the controller on each listener. Listeners that only decorators selected are
    * omitted.
@@ -92,6 +94,7 @@ export class ServerPlacements {
     return {
       placement: { ...onCore, preInit, servers: additional },
       listeners,
+      hasOwnPreInit: onCore.preInit === true,
       serverByListener,
     };
   }
