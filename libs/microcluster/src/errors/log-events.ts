@@ -5,6 +5,8 @@
 
 /** What each event means and what to do, as Markdown for `docs/reference/errors.md`. */
 export const WARNING_EVENTS = {
+  'access-decorator-ineffective':
+    'A decorator or a guard of the named class [protects less than it appears to](core-api.md#startup-warnings). Its routes may be open to any client. `problem` says what to change.',
   'address-changed': 'This member has moved to its configured address.',
   'address-lost':
     "The machine has lost the member's IP. Restore it, or [change the address](../how-to/members.md).",

@@ -32,6 +32,7 @@ import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
+import { AccessWarnings } from './access-warnings.js';
 import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
 import { ExtensionBinder } from './extension-binder.js';
@@ -44,6 +45,7 @@ import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   constructor(
     private readonly binder: AdapterBinder,
+    private readonly accessWarnings: AccessWarnings,
     private readonly modules: ModulesContainer,
     private readonly hookGate: LifecycleHookGate,
     private readonly config: ApplicationConfig,
@@ -71,6 +73,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
         ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
         AdapterBinder,
+        AccessWarnings,
         ExtensionBinder,
         ManagementBinder,
         DaemonLifetime,
@@ -86,6 +89,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
    */
   configure(_consumer: MiddlewareConsumer): void {
     this.binder.bind();
+    this.accessWarnings.log(adapterOf(this.host));
     installFallbackFilter(this.config, this.modules, this.filter);
     adapterOf(this.host).onBeforeClose(() => {
       this.wrap(SHUTDOWN_HOOKS, (...hook) => this.hookGate.runShutdownHook(...hook));

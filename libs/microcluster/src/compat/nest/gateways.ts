@@ -7,6 +7,8 @@ import { requireApi, requireMethods } from '../require-api.js';
 const GATEWAY_METADATA = 'websockets:is_gateway';
 const GATEWAY_OPTIONS = 'websockets:gateway_options';
 const PORT_METADATA = 'port';
+/** The metadata key of `@SubscribeMessage()`. Only a warning depends on it, so it is not checked. */
+const MESSAGE_MAPPING_METADATA = 'websockets:message_mapping';
 
 /** A gateway that shares the application's HTTP server. */
 export interface Gateway {
@@ -27,12 +29,23 @@ export function checkGateways(discovery: DiscoveryService, config: ApplicationCo
   }
 }
 
+export function isGateway(type: Type): boolean {
+  return Reflect.getMetadata(GATEWAY_METADATA, type) === true;
+}
+
+export function hasDedicatedPort(type: Type): boolean {
+  return isGateway(type) && Number(Reflect.getMetadata(PORT_METADATA, type) ?? 0) !== 0;
+}
+
+export function isMessageHandler(method: object): boolean {
+  return Reflect.hasMetadata(MESSAGE_MAPPING_METADATA, method);
+}
+
 /** The gateways on the application's HTTP server. A gateway with a dedicated port listens by itself, as in plain Nest. */
 export function findGateways(discovery: DiscoveryService, config: ApplicationConfig): Gateway[] {
   const isSocketIo = usesSocketIo(config);
   return providerClasses(discovery)
-    .filter((type) => Reflect.getMetadata(GATEWAY_METADATA, type) === true)
-    .filter((type) => Number(Reflect.getMetadata(PORT_METADATA, type) ?? 0) === 0)
+    .filter((type) => isGateway(type) && !hasDedicatedPort(type))
     .map((type) => {
       const options: { path?: string } | undefined = Reflect.getMetadata(GATEWAY_OPTIONS, type);
       return { type, path: options?.path ?? (isSocketIo ? '/socket.io' : '/'), isSocketIo };

@@ -46,7 +46,8 @@ export function extendRouteConfig(handler: object, entries: object): void {
   Reflect.defineMetadata(fastifyKeys.FASTIFY_ROUTE_CONFIG_METADATA, config, handler);
 }
 
-function routeConfigOf(handler: object): object | undefined {
+/** The `@RouteConfig()` of `handler`. */
+export function routeConfigOf(handler: object): object | undefined {
   return Reflect.getMetadata(fastifyKeys.FASTIFY_ROUTE_CONFIG_METADATA, handler);
 }
 
@@ -57,23 +58,20 @@ function routeConfigOf(handler: object): object | undefined {
  * class, which may be served on another listener.
  */
 export function ownRouteHandlers(prototype: object): object[] {
-  return [...methodNames(prototype)].flatMap((name) => {
-    const method: unknown = Reflect.get(prototype, name);
-    if (typeof method !== 'function' || requestMethodOf(method) === undefined) return [];
+  return methodsOn(prototype).flatMap(([name, method]) => {
+    if (requestMethodOf(method) === undefined) return [];
     return [Object.hasOwn(prototype, name) ? method : override(prototype, name, method)];
   });
 }
 
-function methodNames(prototype: object): Set<string> {
-  const names = new Set<string>();
-  let current: object | null = prototype;
-  while (current !== null && current !== Object.prototype) {
-    for (const [name, descriptor] of Object.entries(Object.getOwnPropertyDescriptors(current))) {
-      if (name !== 'constructor' && typeof descriptor.value === 'function') names.add(name);
-    }
-    current = Object.getPrototypeOf(current);
-  }
-  return names;
+/** The own and then the inherited methods of a prototype, by name. It calls no getter. */
+export function methodsOn(prototype: object | null): [name: string, method: object][] {
+  if (prototype === null || prototype === Object.prototype) return [];
+  const own = Object.entries(Object.getOwnPropertyDescriptors(prototype))
+    .filter(([name, { value }]) => name !== 'constructor' && typeof value === 'function')
+    .map(([name, { value }]): [string, object] => [name, value]);
+  const inherited = methodsOn(Object.getPrototypeOf(prototype));
+  return [...own, ...inherited.filter(([name]) => !Object.hasOwn(prototype, name))];
 }
 
 /** Defines a method on `prototype` that calls the inherited method, and has its name and metadata. */

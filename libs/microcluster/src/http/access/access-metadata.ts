@@ -41,6 +41,11 @@ export function placementOn(target: object): Placement {
   return value ?? {};
 }
 
+/** Whether `target` or one of its base classes has a placement decorator. */
+export function hasPlacement(target: object): boolean {
+  return Reflect.hasMetadata(PLACEMENT, target);
+}
+
 /** The union of two placements. */
 export function mergePlacements(first: Placement, second: Placement): Placement {
   const servers = new Set([...(first.servers ?? []), ...(second.servers ?? [])]);
