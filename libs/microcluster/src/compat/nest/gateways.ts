@@ -37,6 +37,14 @@ export function hasDedicatedPort(type: Type): boolean {
   return isGateway(type) && Number(Reflect.getMetadata(PORT_METADATA, type) ?? 0) !== 0;
 }
 
+/** The options of `@WebSocketGateway()` that decide which requests it takes. */
+export function gatewayOptions(type: Type): {
+  readonly path?: string;
+  readonly addTrailingSlash?: boolean;
+} {
+  return Reflect.getMetadata(GATEWAY_OPTIONS, type) ?? {};
+}
+
 export function isMessageHandler(method: object): boolean {
   return Reflect.hasMetadata(MESSAGE_MAPPING_METADATA, method);
 }
@@ -47,8 +55,8 @@ export function findGateways(discovery: DiscoveryService, config: ApplicationCon
   return providerClasses(discovery)
     .filter((type) => isGateway(type) && !hasDedicatedPort(type))
     .map((type) => {
-      const options: { path?: string } | undefined = Reflect.getMetadata(GATEWAY_OPTIONS, type);
-      return { type, path: options?.path ?? (isSocketIo ? '/socket.io' : '/'), isSocketIo };
+      const path = gatewayOptions(type).path ?? (isSocketIo ? '/socket.io' : '/');
+      return { type, path, isSocketIo };
     });
 }
 

@@ -10,6 +10,7 @@ import { requestContext } from '../access/request-context.js';
 import type { ListenerIdentity } from '../listeners/listener-identity.js';
 import { requestTarget } from '../listeners/request-target.js';
 import { isServedBy } from './listener-constraint.js';
+import { UNPLACED_RULE } from './route-access.js';
 
 export interface GatewayRoute {
   readonly type: Type;
@@ -18,6 +19,8 @@ export interface GatewayRoute {
   readonly rule: AccessRule;
   /** Whether it uses Socket.IO, which also handles ordinary requests and claims all paths below its own. */
   readonly isSocketIo: boolean;
+  /** Socket.IO's option. If it is `false`, the gateway claims every path that begins with its own. */
+  readonly addTrailingSlash: boolean;
 }
 
 /** All gateways. A WebSocket library sees every event of the server, and would otherwise respond on any listener. */
@@ -49,7 +52,8 @@ export class Gateways {
 
   /** The gateway that serves this upgrade on this listener, if any. */
   find(request: IncomingMessage, listener: ListenerIdentity): GatewayRoute | undefined {
-    return this.at(request).find(({ rule }) => isServedBy(rule.listeners, listener));
+    const here = this.at(request);
+    return here.every(({ rule }) => isServedBy(rule.listeners, listener)) ? here[0] : undefined;
   }
 
   /** The Socket.IO gateway that serves this ordinary request, such as a long poll, on this listener. */
@@ -61,18 +65,42 @@ export class Gateways {
   /** Whether the request is for a gateway that only other listeners serve. */
   isOnOtherListener(request: IncomingMessage, listener: ListenerIdentity): boolean {
     if (this.all.length === 0) return false;
-    const here = this.at(request);
-    return here.length > 0 && !here.some(({ rule }) => isServedBy(rule.listeners, listener));
+    return this.at(request).some(({ rule }) => !isServedBy(rule.listeners, listener));
   }
 
+  /** The error with which a caller on a cluster listener is rejected, or `undefined` if the caller may connect. */
+  accessError(request: IncomingMessage, view: DaemonView): MicroclusterError | undefined {
+    const { listener, trusted } = requestContext(request);
+    for (const { rule } of this.at(request)) {
+      const decision = decideAccess({
+        listener,
+        method: 'GET',
+        hasHandler: true,
+        rule,
+        isShuttingDown: view.isShuttingDown(),
+        database: view.databaseStatus(),
+        trusted,
+      });
+      if (!decision.allow) return decision.error;
+    }
+    return undefined;
+  }
+
+  /**
+   * The gateways that must all admit a request. A path such as `/admin/../chat` matches several, and the library decides
+   * which one responds. One that is open to every client needs no protection from the callers of another.
+   */
   private at(request: IncomingMessage): readonly GatewayRoute[] {
     const paths = pathsOf(request);
-    return this.all.filter(({ path, isSocketIo }) =>
+    const matches = this.all.filter(({ path, isSocketIo, addTrailingSlash }) =>
       paths.some(
         (requested) =>
-          requested === path || (isSocketIo && `${requested}/`.startsWith(below(path))),
+          requested === path ||
+          (isSocketIo && `${requested}/`.startsWith(addTrailingSlash ? below(path) : path)),
       ),
     );
+    const placed = matches.filter(({ rule }) => rule !== UNPLACED_RULE);
+    return placed.length > 0 ? placed : matches;
   }
 }
 
@@ -99,23 +127,4 @@ function below(path: string): string {
 
 function trimmed(path: string): string {
   return `/${path.replaceAll(/^\/+|(?<!\/)\/+$/g, '')}`;
-}
-
-/** The error with which a caller is rejected from a gateway, or `undefined` if the caller may use it. */
-export function gatewayAccessError(
-  { rule }: GatewayRoute,
-  request: IncomingMessage,
-  view: DaemonView,
-): MicroclusterError | undefined {
-  const { listener, trusted } = requestContext({ raw: request });
-  const decision = decideAccess({
-    listener,
-    method: 'GET',
-    hasHandler: true,
-    rule,
-    isShuttingDown: view.isShuttingDown(),
-    database: view.databaseStatus(),
-    trusted,
-  });
-  return decision.allow ? undefined : decision.error;
 }

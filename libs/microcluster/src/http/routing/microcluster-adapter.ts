@@ -14,6 +14,7 @@ import type {
 import { injectRequest } from '../../compat/fastify/inject-request.js';
 import { unpatchedRouting } from '../../compat/fastify/patch-instance.js';
 import { inheritAdapterName } from '../../compat/nest/adapter-name.js';
+import { gatewayOptions } from '../../compat/nest/gateways.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Placement } from '../access/access-metadata.js';
 import type { AccessRule } from '../access/access-rule.js';
@@ -327,7 +328,8 @@ export class MicroclusterAdapter extends FastifyAdapter {
    */
   assignGateway(gateway: Type, path: string, isSocketIo = false): void {
     const rule = this.placements.ruleOfGateway(gateway);
-    this.gateways.add({ type: gateway, path, rule, isSocketIo });
+    const { addTrailingSlash = true } = gatewayOptions(gateway);
+    this.gateways.add({ type: gateway, path, rule, isSocketIo, addTrailingSlash });
   }
 
   /**

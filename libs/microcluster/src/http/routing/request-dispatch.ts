@@ -18,7 +18,7 @@ import {
 import { isCorePath, requestTarget, type RequestTarget } from '../listeners/request-target.js';
 import type { ApplicationRouter } from './application-router.js';
 import { establishContext, plainContext } from './establish-context.js';
-import { gatewayAccessError, type Gateways } from './gateways.js';
+import type { Gateways } from './gateways.js';
 import type { ManagementDispatch } from './management-dispatch.js';
 import { sendUnavailable } from './public-responses.js';
 import type { RouteGate } from './route-gate.js';
@@ -127,7 +127,7 @@ export class RequestDispatch {
     // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
     if (gateway !== undefined) {
       this.recordHandshake(request, listener);
-      const rejection = gatewayAccessError(gateway, request, views.application);
+      const rejection = gateways.accessError(request, views.application);
       if (rejection === undefined) applicationServer.emit('request', request, response);
       else respondWithError(response, rejection);
       return;
@@ -160,9 +160,7 @@ export class RequestDispatch {
   /** Lets the guards of a gateway repeat step 2 for each message of the client that this request connects. */
   private recordHandshake(request: IncomingMessage, listener: ListenerIdentity): void {
     recordHandshake(request, () =>
-      listener.isPublic === true
-        ? plainContext(listener, false)
-        : establishContext(request, requestTarget(request), listener, this.deps.views.core),
+      establishContext(request, requestTarget(request), listener, this.deps.views.core),
     );
   }
 

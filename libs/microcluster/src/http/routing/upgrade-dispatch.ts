@@ -27,7 +27,7 @@ import {
   type OnTunnel,
 } from '../listeners/tunnel.js';
 import type { ApplicationRouter } from './application-router.js';
-import { gatewayAccessError, type GatewayRoute, type Gateways } from './gateways.js';
+import type { GatewayRoute, Gateways } from './gateways.js';
 import type { RouteGate } from './route-gate.js';
 
 /** A WebSocket request with its socket and the bytes that have already been read from it. */
@@ -163,7 +163,7 @@ export class UpgradeDispatch {
   /**
    * Serves gateways and the routes of `@fastify/websocket`. That plugin passes the request through the router, and so
    * through the access check. Other subscribers of `upgrade` would bypass the check, so the event is not emitted unless
-   * the plugin is listening.
+   * the plugin is listening and no gateway would take the request.
    */
   private serveApplication(upgrade: Upgrade, listener: ListenerIdentity, fallback: Fallback): void {
     const { views, gateways, instance, applicationServer, router } = this.deps;
@@ -178,14 +178,15 @@ export class UpgradeDispatch {
     }
     const isPluginListening =
       instance.hasDecorator('websocketServer') && applicationServer.listenerCount('upgrade') > 0;
-    if (router.isReady && isPluginListening) this.emit(upgrade);
+    const isForGateway = gateways.isOnOtherListener(upgrade.request, listener);
+    if (router.isReady && isPluginListening && !isForGateway) this.emit(upgrade);
     else respondDetached(upgrade.request, upgrade.socket, fallback);
   }
 
   /** Gateways know nothing about listeners or trust, so access is checked before they see the request. */
   private serveGateway(upgrade: Upgrade, gateway: GatewayRoute): void {
     const { request } = upgrade;
-    const rejection = gatewayAccessError(gateway, request, this.deps.views.application);
+    const rejection = this.deps.gateways.accessError(request, this.deps.views.application);
     if (rejection !== undefined) {
       reject(upgrade, rejection);
       return;
