@@ -22,6 +22,7 @@ const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/database/engine/move-to-dqlite.spec.ts',
   'libs/microcluster/src/database/migrations/apply/historic-databases.spec.ts',
   'libs/microcluster/src/http/listeners/listener-set.spec.ts',
+  'libs/microcluster/src/http/routing/guard-table.spec.ts',
   'libs/microcluster/src/module/lifecycle.spec.ts',
   'libs/microcluster/src/operations/backup/backup.spec.ts',
   'libs/microcluster/src/operations/recovery/load-archive.spec.ts',

@@ -5,6 +5,7 @@ import { hashOf, newApiToken, newId } from './formats.js';
 
 const STATUS = { method: 'GET', scope: 'status' };
 const SQL = { method: 'POST', scope: 'sql' };
+const BEYOND_STATUS = [SQL, { ...SQL, method: 'GET' }, { ...STATUS, method: 'POST' }];
 const REQUEST = { name: 'ci', scopes: ['admin'] };
 
 it('records the use of a token once an hour', async () => {
@@ -16,19 +17,24 @@ it('records the use of a token once an hour', async () => {
   expect(listed?.last_used_at).not.toBeNull();
 });
 
-it('rejects a change at once if this member has missed the revocation', async () => {
-  const { apiTokens, table } = await openMember();
-  const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
-  await table.removeApiToken('ci');
-  await expect(apiTokens.authenticate(token, SQL)).rejects.toMatchObject({ status: 401 });
-});
+it.each(BEYOND_STATUS)(
+  'rejects %j at once if this member has missed the revocation',
+  async (route) => {
+    const { apiTokens, table } = await openMember();
+    const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+    await table.removeApiToken('ci');
+    await expect(apiTokens.authenticate(token, route)).rejects.toMatchObject({ status: 401 });
+  },
+);
 
 it('allows only reading the status without the database', async () => {
   const { apiTokens, database } = await openMember();
   const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
   const backup = await apiTokens.create(LOCAL_ACTOR, { name: 'backup', scopes: ['backup'] });
   database.isAvailable = false;
-  await expect(apiTokens.authenticate(token, SQL)).rejects.toMatchObject({ status: 503 });
+  for (const route of BEYOND_STATUS) {
+    await expect(apiTokens.authenticate(token, route)).rejects.toMatchObject({ status: 503 });
+  }
   expect((await apiTokens.authenticate(token, STATUS)).scopes).toEqual(['status']);
   expect((await apiTokens.authenticate(backup.token, STATUS)).scopes).toEqual([]);
   const unknown = apiTokens.authenticate(newApiToken(newId()), STATUS);

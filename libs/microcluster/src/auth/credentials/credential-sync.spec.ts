@@ -48,6 +48,28 @@ describe('a round', () => {
   });
 });
 
+describe('a change on another member', () => {
+  it('arrives with its notification', async () => {
+    const { sync, table, store } = await openMember();
+    await sync.receive([live]);
+    await table.updateRevocations([{ ...live, id: 'stored' }], []);
+    await sync.receive([]);
+    expect([...store.revocations.keys()]).toEqual(['live', 'stored']);
+  });
+
+  it('arrives with a later round if its notification is lost', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { sync, table, store } = await openMember();
+    expect(sync.isCurrent).toBe(false);
+    sync.onModuleInit();
+    await table.updateRevocations([live], []);
+    vi.advanceTimersByTime(5_000);
+    vi.useRealTimers();
+    await expect.poll(() => store.revocations.has('live')).toBe(true);
+  });
+});
+
 describe('the state file', () => {
   it('is not needed for a revocation, and its failure is logged once', async () => {
     const { sync, store, directory, logger } = await openMember();

@@ -10,6 +10,7 @@ import { ScopeCatalog } from '../../protocol/scopes.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../async/serial-queue.js';
+import type { TrustEntry } from '../../state/trust/trusted-member.js';
 import { ApiTokens } from './api-tokens.js';
 import { CredentialStore } from './credential-store.js';
 import { CredentialSync } from './credential-sync.js';
@@ -38,13 +39,20 @@ export async function openMember({ isEnabled = true } = {}) {
   const peers = {
     notify: vi.fn<() => Promise<void>>(async () => undefined),
     spread: vi.fn<() => Promise<void>>(async () => undefined),
+    redeem: async () => undefined,
     managementUrls: async () => new Map<string, string>(),
   };
   const clock = new ClusterClock();
   const reopen = () => CredentialStore.open({ directory, lifecycle, clock, isEnabled, logger });
   const store = await reopen();
   const sync = new CredentialSync({ store, records, peers, lifecycle, isEnabled });
-  const sessions = new Sessions({ identity, trust: { byName: () => undefined }, lifecycle, store });
+  const trusted = new Map<string, TrustEntry>();
+  const sessions = new Sessions({
+    identity,
+    trust: { byName: (name) => trusted.get(name) },
+    lifecycle,
+    store,
+  });
   onTestFinished(async () => {
     await sync.beforeApplicationShutdown();
     await connection.run(close);
@@ -52,6 +60,8 @@ export async function openMember({ isEnabled = true } = {}) {
   });
   return {
     directory,
+    identity,
+    trusted,
     database,
     table: tables.credentials,
     logger,

@@ -1,11 +1,25 @@
-import { once } from 'node:events';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
+import { ScopeCatalog } from '../../protocol/scopes.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
+import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { openMember } from './credentials.fixture.js';
-import { MemberCredentials } from './member-credentials.js';
-import { HAND_OVER_FORMAT, SESSION_FORMAT, SESSION_LIFETIME_MS } from './session-claims.js';
+import { LoginLinks } from './login-links.js';
+import {
+  HAND_OVER_FORMAT,
+  MAX_CLOCK_SKEW_MS,
+  SESSION_FORMAT,
+  SESSION_LIFETIME_MS,
+} from './session-claims.js';
+import { SessionDirectory } from './session-directory.js';
+import { Sessions } from './sessions.js';
 
 const GRANT = { id: 'a', name: 'ops', scopes: ['viewer'], expires_at: Infinity };
+
+function freezeDate() {
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+}
 
 it('limits a session to twelve hours', async () => {
   const { claims } = await (await openMember()).sessions.issue(GRANT);
@@ -29,6 +43,7 @@ it('gives the same error for every forged session, whatever it claims', async ()
 });
 
 it('rejects a hand-over code after ten minutes, and shows the clock', async () => {
+  freezeDate();
   const { sessions, sessionTransfers } = await openMember();
   const { claims } = await sessions.issue(GRANT);
   const old = { ...claims, signed_at: Date.now() - 600_000, target: 'n1', nonce: '1' };
@@ -37,22 +52,75 @@ it('rejects a hand-over code after ten minutes, and shows the clock', async () =
   );
 });
 
-it('ends an open request when its session expires', async () => {
-  const { sessions, apiTokens, store } = await openMember();
+it.each(['server', 'cluster'])(
+  'ends sessions and login links when the %s certificate is rotated',
+  async (name) => {
+    const member = await openMember();
+    const { sessions, identity } = member;
+    const links = new LoginLinks({ ...member, scopes: new ScopeCatalog(), server: { url: '/' } });
+    const [used, unused] = [links.issue(LOCAL_ACTOR, GRANT), links.issue(LOCAL_ACTOR, GRANT)];
+    const { token } = await links.redeem(used.code);
+    expect(sessions.verify(token).name).toBe('ops');
+    await expect(links.redeem(used.code)).rejects.toThrow('already used');
+
+    identity[name] = await generateKeyPair({ commonName: 'n1' });
+
+    expect(() => sessions.verify(token)).toThrow(/certificate .*was (?:rotated|replaced)/);
+    await expect(links.redeem(unused.code)).rejects.toMatchObject({ status: 401 });
+  },
+);
+
+it('ends the sessions of an uninitialized daemon when it becomes a member', async () => {
+  const lifecycle = { name: 'not-initialised' };
+  const sessions = new Sessions({ ...(await openMember()), lifecycle });
   const { token } = await sessions.issue(GRANT);
-  const tickets = { redeem: () => expect.unreachable('the request has no ticket') };
-  const credentials = new MemberCredentials({ sessions, apiTokens, tickets, store });
-  const { ended } = await credentials.authenticate({
-    method: 'GET',
-    path: '/core/1.0/events',
-    source: '127.0.0.1',
-    scope: 'viewer',
-    query: new URLSearchParams(),
-    headers: { authorization: `Bearer ${token}` },
-    closed: new AbortController().signal,
-  });
-  // The cached claims are what later checks see.
-  sessions.verify(token).expires_at = Date.now();
-  await once(ended, 'abort');
-  expect(ended.reason.message).toMatch(/^The session expired/);
+  lifecycle.name = 'ready';
+  expect(() => sessions.verify(token)).toThrow('ended when this daemon became a member');
+});
+
+it("accepts another member's session only while that member is trusted", async () => {
+  const [{ sessions, identity, trusted }, other] = [await openMember(), await openMember()];
+  Object.assign(other.identity, { name: 'n2', cluster: identity.cluster });
+  const { certificate } = other.identity.server;
+  trusted.set('n2', { certificate, fingerprint: fingerprintOf(certificate) });
+  const { token } = await other.sessions.issue(GRANT);
+  expect(sessions.verify(token).member).toBe('n2');
+
+  trusted.clear();
+
+  expect(() => sessions.verify(token)).toThrow('no longer a member');
+});
+
+it('redeems each hand-over code once, and only on its target', async () => {
+  const { sessions, sessionTransfers } = await openMember();
+  const { claims } = await sessions.issue(GRANT);
+  const redeem = (target, nonce) =>
+    sessionTransfers.redeem(sessions.sign(HAND_OVER_FORMAT, { ...claims, target, nonce }));
+  await expect(redeem('n2', '1')).rejects.toThrow('works only on "n2"');
+  for (const nonce of ['1', '2']) expect((await redeem('n1', nonce)).claims.id).toBe('a');
+  for (const nonce of ['1', '2']) await expect(redeem('n1', nonce)).rejects.toThrow('already used');
+});
+
+it.each([
+  ['this member', '1', 60_000],
+  ['another member', '3', 120_000],
+  ['a member that does not respond', '4', SESSION_LIFETIME_MS + MAX_CLOCK_SKEW_MS],
+])('revokes a session of %s for as long as it can be valid', async (_name, digit, lifetimeMs) => {
+  freezeDate();
+  const member = await openMember();
+  const [first, second, ...remote] = [1_000, 60_000, 1_000, 120_000].map((ms, at) => ({
+    ...GRANT,
+    id: String(at).repeat(16),
+    expires_at: Date.now() + ms,
+  }));
+  for (const grant of [first, second]) await member.sessions.issue(grant);
+  const replies = new Map().set('n2', { sessions: remote }).set('n3', undefined);
+  const revocation = { id: digit.repeat(16), expires_at: Date.now() + lifetimeMs };
+
+  await new SessionDirectory({ ...member, peers: { survey: async () => replies } }).revoke(
+    revocation.id,
+  );
+
+  expect(await member.table.revocations()).toEqual([revocation]);
+  expect(member.peers.notify).toHaveBeenCalledWith([revocation], expect.anything());
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { requireDistinctName, requireTokenName } from './admit.js';
+import { generateKeyPair } from '../../state/certificates/generate.js';
+import { checkJoinRequest, requireDistinctName, requireTokenName } from './admit.js';
 
 const bound = { name: 'c2', anyName: false };
 const free = { name: 'label', anyName: true };
@@ -47,4 +48,12 @@ describe('the name of a joiner', () => {
       'The certificate of the joining member does not name "c7"',
     );
   });
+});
+
+it("rejects a joiner at another member's address", async () => {
+  const { certificate } = await generateKeyPair({ commonName: 'c2' });
+  const joiner = { name: 'c2', address: '10.0.0.1:8443', certificate };
+  const check = (name) => () => checkJoinRequest({ byAddress: () => ({ name }) }, joiner);
+  expect(check('c1')).toThrow('Remote with address "10.0.0.1:8443" exists');
+  expect(check('c2')).not.toThrow();
 });

@@ -280,3 +280,9 @@ describe('reconciling reservations', () => {
     expect(tables).toEqual([]);
   });
 });
+
+it("rejects a joiner's retry after its reserved token has expired", async () => {
+  await tokens.issue(token('a', { expiresAt: LATER }), NOW);
+  await admit('secret-a', newMember('a'));
+  await expect(admit('secret-a', newMember('a'), LATER)).rejects.toMatchObject({ status: 403 });
+});

@@ -76,6 +76,10 @@ describe('decideTrust', () => {
     expect(decideTrust(untrusted).trusted).toBe(false);
   });
 
+  it('does not match a malformed host with a missing address', () => {
+    expect(decideTrust({ ...member, host: '[', ownAddresses: [''] }).trusted).toBe(false);
+  });
+
   it('identifies the calling member', () => {
     expect(decideTrust(member).peer).toEqual({
       name: 'c2',

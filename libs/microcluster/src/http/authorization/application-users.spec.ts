@@ -3,7 +3,7 @@ import { UnauthorizedException } from '@nestjs/common';
 import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import { ApplicationUsers, type Authenticator } from './application-users.js';
 
-const USER = { name: 'tester', scopes: ['viewer'] };
+const USER = { name: 'tester', scopes: ['viewer', 'sql'] };
 
 function authenticate(authenticators: Authenticator[], error = vi.fn<() => void>()) {
   const closed = new AbortController();
@@ -52,13 +52,13 @@ it.each<[string, Authenticator]>([
   expect(error).toHaveBeenCalledOnce();
 });
 
-it.each([undefined, { ...USER, scopes: [] }, { ...USER, name: 'other' }])(
+it.each([undefined, { ...USER, scopes: ['viewer'] }, { ...USER, name: 'other' }])(
   'ends a long request when the user becomes %j',
   async (later) => {
-    const answers = [USER, USER, USER, later];
+    const answers = [USER, USER, USER, later, USER];
     const found = await authenticate([async () => answers.shift()]);
     assert(found);
     await once(found.ended, 'abort');
-    expect(answers).toEqual([]);
+    expect(answers).toEqual([USER]);
   },
 );

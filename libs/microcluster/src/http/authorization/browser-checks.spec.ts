@@ -12,6 +12,7 @@ it.each([
   ['n1.example.com.other.test', false],
   ['10.0.0.1.other.test', false],
   ['localhost:1@other.test', false],
+  ['other.test:localhost', false],
   ['[other.test]', false],
 ])('the host %j is allowed: %s', (host, expected) => {
   expect(isAllowedHost(host, ['localhost', 'n1.example.com'])).toBe(expected);

@@ -10,6 +10,7 @@ import {
   Module,
 } from '@nestjs/common';
 import { APP_FILTER, APP_GUARD, HttpAdapterHost } from '@nestjs/core';
+import { ExecutionContextHost } from '@nestjs/core/internal';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -160,6 +161,24 @@ describe('the guards', () => {
     });
     await app.init();
     expect((await adapter.inject('/')).statusCode).toBe(status);
+  });
+
+  it('reject a client of a public gateway that no public server has accepted', async () => {
+    await statusOf({});
+    class Gateway {}
+    daemon.adapter.assignGateway(Gateway, '/');
+    const context = new ExecutionContextHost([{}], Gateway, () => undefined);
+    context.setType('ws');
+    expect(new ListenerGuard(daemon.app.get(HttpAdapterHost)).canActivate(context)).toBe(false);
+  });
+
+  it('check the state, and trust no caller, in other kinds of handler', async () => {
+    await statusOf({});
+    const host = daemon.app.get(HttpAdapterHost);
+    const context = new ExecutionContextHost([undefined], class Resolver {}, () => undefined);
+    context.setType('graphql');
+    expect(new InitializedGuard(host).canActivate(context)).toBe(true);
+    expect(() => new TrustGuard(host).canActivate(context)).toThrow('not authorized');
   });
 
   it('allow the requests that the access check allows', async () => {

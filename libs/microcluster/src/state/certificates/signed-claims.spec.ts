@@ -29,6 +29,12 @@ describe.each(['ec', 'rsa', 'ed25519'] as const)('with an %s key', (type) => {
     expect(format.read(text)?.isSignedBy(publicKey)).toBe(true);
   });
 
+  it('rejects another prefix, and text around the claims', () => {
+    for (const changed of [text.replace('x_', 'y_'), text.replace('x_', 'x_ '), `${text} `]) {
+      expect(format.read(changed)).toBeUndefined();
+    }
+  });
+
   it('rejects other claims, another key, another context and a cut signature', () => {
     const [payload] = format.sign({ name: 'root' }, privateKey).split('.');
     expect(format.read(`${payload}.${text.split('.')[1]}`)?.isSignedBy(publicKey)).toBe(false);

@@ -2,8 +2,9 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { generateKeyPair } from '../certificates/generate.js';
+import { fingerprintOf } from '../certificates/inspect.js';
 import { TrustStore } from './trust-store.js';
 import { formatTrustFile, type TrustedMember } from './trusted-member.js';
 
@@ -303,5 +304,27 @@ describe('TrustStore', () => {
     await expect(opened.remove('c1')).rejects.toThrow('The trust store is closed');
     await expect(opened.reload()).rejects.toThrow('The trust store is closed');
     expect(namesIn(opened)).toEqual(['c1']);
+  });
+});
+
+describe('an announced certificate', () => {
+  const { certificate } = member(3);
+
+  it.each([
+    ['its time ends', () => vi.advanceTimersByTime(60_000)],
+    ['its member is removed', () => store.remove('c2')],
+    ['the store is reset', () => store.reset().then(() => store.replace(members))],
+  ])('is trusted until %s', async (_name, end) => {
+    await (await openStore()).replace(members);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    store.announce('c2', certificate, 60_000);
+    expect(store.byFingerprint(fingerprintOf(certificate))).toMatchObject({ name: 'c2' });
+    expect(store.certificates()).toContain(certificate);
+
+    await end();
+
+    expect(store.byFingerprint(fingerprintOf(certificate))).toBeUndefined();
+    expect(store.certificates()).not.toContain(certificate);
   });
 });

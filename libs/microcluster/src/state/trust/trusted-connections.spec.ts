@@ -16,8 +16,10 @@ it('closes only untrusted connections, and a held one when it is released', () =
   trusted.destroy();
 });
 
-it('notices an expiry without a call', async () => {
-  const stream = new PassThrough();
-  new TrustedConnections().track(stream, () => false);
+it('notices an expiry without a call, even after another connection has closed', async () => {
+  const connections = new TrustedConnections();
+  const [stream, other] = [new PassThrough(), new PassThrough()];
+  for (const tracked of [stream, other]) connections.track(tracked, () => false);
+  other.destroy();
   await expect.poll(() => stream.destroyed).toBe(true);
 });
