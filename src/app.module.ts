@@ -8,6 +8,7 @@ import { CreateItems1700000000000 } from './items/create-items.migration.js';
 import { Item } from './items/item.entity.js';
 import { ItemsController } from './items/items.controller.js';
 import { ItemsModule } from './items/items.module.js';
+import { MemberController } from './member/member.controller.js';
 
 /** The options that the program provides. Its migrations follow the first one. `runDaemon` adds those from the command line. */
 export type AppOptions = Pick<DaemonArgs, 'version' | 'migrations'>;
@@ -42,6 +43,7 @@ export function appModule(
       ExtendedModule,
       ...optionalModules,
     ],
+    controllers: [MemberController],
   })
   class AppModule {}
   return AppModule;

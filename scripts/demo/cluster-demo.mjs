@@ -1,5 +1,6 @@
 /** The three-member demo: bootstrap, joins, replication, jobs, failover, restart, upgrade and shutdown. */
 import { isDeepStrictEqual as same } from 'node:util';
+import { callAfterInit, callBeforeInit } from './core-api.mjs';
 import { findLeader } from './leader.mjs';
 import { seconds } from './reporter.mjs';
 import { pauseSchedule, showRecovery, showUpload, startSlowJob } from './services.mjs';
@@ -27,6 +28,7 @@ export async function clusterDemo(reporter, members, { keep }) {
       'each responds on its control socket, and none is initialized',
       servers.every((server) => server.ready === false),
     );
+    await callBeforeInit(reporter, first);
   });
 
   await reporter.step(`Bootstrap a cluster on ${first.name}`, () => bootstrap(reporter, first));
@@ -43,6 +45,7 @@ export async function clusterDemo(reporter, members, { keep }) {
         (left ?? []).length === 0,
       );
     }
+    await callAfterInit(reporter, first, joiners[0]);
   });
 
   const names = [];

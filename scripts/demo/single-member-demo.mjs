@@ -1,6 +1,7 @@
 /** The demo with one member on the embedded engine, for machines without libdqlite. */
 import { isDeepStrictEqual as same } from 'node:util';
 import { bootstrap, create, itemsOf, stop } from './cluster-demo.mjs';
+import { callAfterInit, callBeforeInit } from './core-api.mjs';
 import { showRecovery, showUpload, startSlowJob } from './services.mjs';
 
 /**
@@ -13,7 +14,9 @@ export async function singleMemberDemo(reporter, member, { keep }) {
 
   await reporter.step('Start a daemon and bootstrap a single-member cluster', async () => {
     await member.start();
+    await callBeforeInit(reporter, member);
     await bootstrap(reporter, member);
+    await callAfterInit(reporter, member, member);
   });
 
   await reporter.step('Create and list items', async () => {

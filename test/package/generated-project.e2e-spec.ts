@@ -18,7 +18,7 @@ it('has no type errors, and passes its own tests', async () => {
   });
 
   expect(code, output).toBe(0);
-  expect(output).toMatch(/Tests\s+4 passed/);
+  expect(output).toMatch(/Tests\s+5 passed/);
 });
 
 it('takes the version of its daemon and its command line from package.json', async () => {

@@ -6,6 +6,7 @@ const startDemo = (...args: string[]) => startScript('scripts/demo.mjs', '--no-s
 it('runs one member on the embedded engine, and cleans up', async () => {
   const demo = await startDemo('--single');
   expect(await demo.code, demo.output()).toBe(0);
+  expect(demo.output()).toMatch(/"databaseOpen":false.*"databaseOpen":true/s);
   expect(demo.output()).toMatch(/✓ a queued job counted its \d+ words/);
   expect(demo.output()).toMatch(/✓ c1 completed it in attempt \d/);
   expect(demo.output()).toContain('each finished run wrote exactly one summary');
