@@ -49,7 +49,7 @@ ${table(
 
 ## Routes
 
-A \`public\` route needs no credential, and an \`authenticated\` route accepts any valid one. A command, a repair, an application's page and a download ticket also require the scope of their action. Every other route of [the Core API](../internals/protocol.md#endpoints) responds with 404. Libraries such as the console add the routes under \`/core/features/\`. The [OpenAPI document](../how-to/openapi.md) describes the purpose of each Core API route.
+A \`public\` route needs no credential, and an \`authenticated\` route accepts any valid one. A command, a repair, an application's page and a download ticket also require the scope of their action. Every other route of [the Core API](core-api.md) responds with 404. Libraries such as the console add the routes under \`/core/features/\`. The [OpenAPI document](../how-to/openapi.md) describes the purpose of each Core API route.
 
 ${table(
   ['Request', 'Scope', 'Action in the audit log'],

@@ -1,5 +1,5 @@
 /**
- * The endpoints of the Core API, one row for each row of protocol.md, "Endpoints".
+ * The endpoints of the Core API, one row for each row of their tables in core-api.md and protocol.md.
  *
  * Listeners: `U` is the Unix socket, `N` the core network listener, `P` the pre-init listener, and `A` an additional
  * server, which serves none of these endpoints. A `beforeInit` endpoint is also served while the database is closed,

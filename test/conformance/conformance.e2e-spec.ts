@@ -39,8 +39,11 @@ const applications = [
 ];
 
 it('the catalog lists every endpoint of the protocol', async () => {
-  const page = await readFile(join(REPOSITORY, 'docs/internals/protocol.md'), 'utf8');
-  const endpoints = [...page.matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map((match) => match[1]);
+  const paths = ['docs/reference/core-api.md', 'docs/internals/protocol.md'];
+  const pages = await Promise.all(paths.map((path) => readFile(join(REPOSITORY, path), 'utf8')));
+  const endpoints = [...pages.join('').matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map(
+    (match) => match[1],
+  );
   const rows = catalog.map(({ method, path }) => `${method} ${path}`);
   expect(rows.toSorted()).toEqual(endpoints.toSorted());
 });

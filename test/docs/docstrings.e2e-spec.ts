@@ -13,6 +13,11 @@ const NAMES: Record<string, string[]> = {
     'contract',
     'CoreApi',
     'ServeUnix',
+    'PreInit',
+    'Server',
+    'TrustGuard',
+    'InitializedGuard',
+    'ListenerGuard',
     'ClusterState',
     'ClusterEvents',
     'ClusterBus',
@@ -36,12 +41,12 @@ const APPLICATION = `
 ${Object.entries(NAMES)
   .map(([from, names]) => `import { ${names.join()} } from '${from}';`)
   .join('\n')}
-import type { HookContext, SchemaUpdate } from '@microcluster/nest';
+import { AllowUntrusted, type HookContext, type SchemaUpdate } from '@microcluster/nest';
 import type { ReconcileRequest } from '@microcluster/services/changes';
 import type { HeldLock } from '@microcluster/services/locks';
 import type { Job } from '@microcluster/services/queue';
 import type { ScheduledRun } from '@microcluster/services/schedule';
-import { Controller, Get, Module, type INestApplication } from '@nestjs/common';
+import { Controller, Get, Module, Post, UseGuards, type INestApplication } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
 import type { FastifyRequest } from 'fastify';
 import { access, writeFile } from 'node:fs/promises';
@@ -72,7 +77,7 @@ function programOf(example: string): string {
   return `${APPLICATION}\n${isMethod ? 'class Example extends Provider' : 'async function example()'} {\n${body}\n}`;
 }
 
-it('the 30 names that users need most have examples that compile', async () => {
+it('the names that users need most have examples that compile', async () => {
   await using sandbox = await Sandbox.create();
   const entries = (await entryPoints(REPOSITORY)).filter(({ specifier }) => specifier in NAMES);
   const program = ts.createProgram(
@@ -97,6 +102,5 @@ it('the 30 names that users need most have examples that compile', async () => {
   }
 
   expect([...withExample].toSorted()).toEqual(Object.values(NAMES).flat().toSorted());
-  expect(withExample.size).toBe(30);
   expect(await sandbox.run('npx tsc --noEmit')).toEqual({ code: 0, output: '' });
 });

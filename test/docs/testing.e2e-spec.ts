@@ -96,7 +96,7 @@ it('the tests in Test your application compile and pass', async () => {
     { VITEST: '' },
   );
   expect(code, output).toBe(0);
-  expect(output).toMatch(/Tests\s+5 passed/);
+  expect(output).toMatch(/Tests\s+6 passed/);
   await sandbox.idle();
 }, 800_000);
 

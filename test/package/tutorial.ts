@@ -97,9 +97,11 @@ export function followTutorial(generate: () => Promise<GeneratedProject>): void 
     async () => {
       const output = await run(
         ...(await commandsBelow('Start the first release')),
+        ...(await commandsBelow('Call the Core API')),
         ...(await commandsBelow('Upgrade online')),
       );
 
+      expect(output).toMatch(/"databaseOpen":false.*"databaseOpen":true/s);
       expect(output).toContain(
         '[{"id":1,"text":"in production","pinned":false}][{"id":1,"text":"in production"}]',
       );

@@ -1,4 +1,4 @@
-/** Checks that `docs/internals/protocol.md` lists every endpoint with its listeners and access rules. */
+/** Checks that the manual lists every endpoint with its listeners and access rules. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
@@ -6,7 +6,9 @@ import type { CoreRouteDefinition } from '../http/core-router/core-route.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { TestApplication } from '../module/application.fixture.js';
 
-const PAGE = new URL('../../../../docs/internals/protocol.md', import.meta.url);
+const PAGES = ['reference/core-api.md', 'internals/protocol.md'].map(
+  (page) => new URL(`../../../../docs/${page}`, import.meta.url),
+);
 const ROW = /^\| `([A-Z]+ \/core\S*)` *\| `([^`]+)` *\|(?: `([^`]+)`)? *\|/gm;
 
 /** The exceptions to the default access rule, as the page lists them. */
@@ -21,8 +23,9 @@ function exceptionsOf({ rule }: CoreRouteDefinition): string {
     .join(' ');
 }
 
-it('protocol.md lists every endpoint with its listeners and access rules', async () => {
-  const rows = [...(await readFile(PAGE, 'utf8')).matchAll(ROW)].map(
+it('the manual lists every endpoint with its listeners and access rules', async () => {
+  const pages = await Promise.all(PAGES.map((page) => readFile(page, 'utf8')));
+  const rows = [...pages.join('').matchAll(ROW)].map(
     ([, request = '', listeners = '', also = '']) => `${request}: ${listeners}; ${also}`,
   );
 
