@@ -6,7 +6,7 @@ import { UNKNOWN_ORIGIN, requestContext, type RequestContext } from './request-c
 
 /**
  * Returns the caller and the listener of a request, or of a gateway's message. Use it in guards, interceptors and
- * anything else that has an execution context. In other contexts, such as GraphQL, the caller is untrusted.
+ * filters. In a GraphQL resolver or a microservice, the caller is always untrusted.
  *
  * @example
  * canActivate(context: ExecutionContext) { return callerOf(context).peer?.name === 'c1'; }

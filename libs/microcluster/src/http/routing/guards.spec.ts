@@ -25,6 +25,7 @@ import {
   ServeUnix,
 } from '../access/decorators.js';
 import { InitializedGuard, ListenerGuard, TrustGuard } from '../access/guards.js';
+import { callerOf } from '../access/parameter-decorators.js';
 import { TestDaemon } from './daemon.fixture.js';
 import { EnvelopeExceptionFilter } from './envelope-exception-filter.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
@@ -215,6 +216,10 @@ describe('the guards', () => {
     ]);
     await app.close();
   });
+});
+
+it("callerOf() accepts the partial context of an application's unit test", () => {
+  expect(callerOf({ switchToHttp: () => ({ getRequest: () => ({}) }) }).trusted).toBe(false);
 });
 
 describe('errors outside handlers', () => {
