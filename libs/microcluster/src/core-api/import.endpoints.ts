@@ -25,6 +25,7 @@ import {
 } from '../operations/import/import-protocol.js';
 import { importSql } from '../operations/import/import-sql.js';
 import { receiveUpload } from '../operations/import/receive-upload.js';
+import { Features } from '../settings/features.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { withScratchDirectory } from '../state/wipe.js';
@@ -41,6 +42,7 @@ export class ImportEndpoints {
     private readonly runtime: MemberRuntime,
     private readonly daemon: Daemon,
     private readonly state: StateDirectory,
+    private readonly features: Features,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -96,7 +98,12 @@ export class ImportEndpoints {
       bytes: parameter(query, name, z.int().min(0)) ?? (suffix === '' ? Infinity : 0),
     }));
     const imported = await this.withUpload(request, parts, (file, run) =>
-      importDatabase(this.runtime.observedSql, file, { ...run, replace, exclude }),
+      importDatabase(this.runtime.observedSql, file, {
+        ...run,
+        replace,
+        exclude,
+        features: this.features.all,
+      }),
     );
     const { tables, rows } = imported;
     this.args.logger.log({ event: 'database-imported', tables, rows });

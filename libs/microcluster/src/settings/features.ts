@@ -36,6 +36,12 @@ export interface FeatureOptions {
    */
   readonly beforeRestore?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
+   * Runs at the end of the transaction of `microctl import` or `microcluster data import`, but not for a SQL script.
+   *
+   * @param tables the names of the imported tables
+   */
+  readonly afterImport?: (sql: SqlExecutor, tables: readonly string[]) => Promise<void>;
+  /**
    * Returns the problems that fail `microcluster migration check` and the dry run of an upgrade, by table. The
    * generator rejects a migration that causes one.
    *
@@ -54,7 +60,12 @@ export interface FeatureOptions {
   readonly migrationNotes?: (manager: EntityManager) => Promise<readonly string[]>;
 }
 
-type FeatureHook = 'beforeMigrations' | 'beforeRestore' | 'checkSchema' | 'migrationNotes';
+type FeatureHook =
+  | 'beforeMigrations'
+  | 'beforeRestore'
+  | 'afterImport'
+  | 'checkSchema'
+  | 'migrationNotes';
 
 /** A validated feature, with the defaults filled in. */
 export type Feature = {
@@ -88,6 +99,7 @@ const optionsSchema = z.strictObject({
     .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
     .optional(),
   beforeRestore: z.custom<Feature['beforeRestore']>(isFunction, 'must be a function').optional(),
+  afterImport: z.custom<Feature['afterImport']>(isFunction, 'must be a function').optional(),
   checkSchema: z.custom<Feature['checkSchema']>(isFunction, 'must be a function').optional(),
   migrationNotes: z.custom<Feature['migrationNotes']>(isFunction, 'must be a function').optional(),
 });

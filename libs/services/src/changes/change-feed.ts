@@ -23,6 +23,7 @@ import { entitySchema, parseEntities, type Entity as AnyEntity } from './decorat
 import { HandlerWaiter, type HandlerResults } from './handler-waiter.js';
 import { MemberReleases } from './member-releases.js';
 import { ReconcilerWaiter, type ReconcilerResults } from './reconciler-waiter.js';
+import { Reconcilers } from './reconcilers.js';
 import { foldName, type RowKey } from './row-keys.js';
 import { TRIGGER_COUNT } from './triggers.js';
 import { useOf } from './watch-problems.js';
@@ -90,6 +91,7 @@ export class ChangeFeed {
     private readonly runtime: ServiceRuntime,
     private readonly handlers: HandlerWaiter,
     private readonly reconcilers: ReconcilerWaiter,
+    private readonly methods: Reconcilers,
     private readonly releases: MemberReleases,
     notices: ChangeNotices,
   ) {
@@ -181,6 +183,19 @@ export class ChangeFeed {
     return this.wait('waitForReconcilers()', entities, options, (sources, deadline) =>
       this.reconcilers.wait(sources, deadline),
     );
+  }
+
+  /**
+   * Lets the reconcilers of a new table run for the `@ExternalKeys()` that have no row, as
+   * `microctl reconcilers confirm-cleanup` does. Use it in tests. Never call it at startup, because a rebuilt cluster
+   * would then delete all resources before its restore.
+   *
+   * @throws ServiceError `NOT_FOUND` if the entity has no `@ExternalKeys()` method; the database's error
+   */
+  async confirmCleanup(entity: EntityTarget<ObjectLiteral>): Promise<void> {
+    const call = 'confirmCleanup()';
+    const use = useOf(this.dataSource, parse(entitySchema, entity, `argument of ${call}`), call);
+    await this.methods.confirmCleanup(use.entity.tableName);
   }
 
   private async wait<Results>(

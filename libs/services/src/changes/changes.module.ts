@@ -7,6 +7,8 @@ import { ChangeHandlers } from './change-handlers.js';
 import { ChangeLog, createLog } from './change-log.js';
 import { ChangeNotices } from './change-notices.js';
 import { ChangesOperations } from './changes.operations.js';
+import { afterImport, CleanupHolds, createHolds, HOLDS_TABLE } from './cleanup-holds.js';
+import { CleanupOperations } from './cleanup.operations.js';
 import { CHANGE_HANDLERS, EXTERNAL_KEYS, RECONCILERS } from './decorators.js';
 import { HandlerWaiter } from './handler-waiter.js';
 import { createReleases, MemberReleases, RELEASES_TABLE } from './member-releases.js';
@@ -25,12 +27,13 @@ import { WatchedTables } from './watched-tables.js';
 
 export const CHANGES_FEATURE: FeatureOptions = {
   name: 'changes',
-  migrations: [createLog, createReconcilers, expand(createReleases)],
+  migrations: [createLog, createReconcilers, expand(createReleases), expand(createHolds)],
   // Exclude these tables, because a restore begins a new epoch, in which no earlier position is valid.
   excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
-  exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE],
+  exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE, HOLDS_TABLE],
   beforeMigrations,
   beforeRestore,
+  afterImport,
   checkSchema,
   migrationNotes,
 };
@@ -53,10 +56,12 @@ const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];
     Reconcilers,
     SelfTriggers,
     OrphanedKeys,
+    CleanupHolds,
     MemberReleases,
     HandlerWaiter,
     ReconcilerWaiter,
     ChangesOperations,
+    CleanupOperations,
   ],
   exports: [ChangeFeed, ...TOKENS],
 })

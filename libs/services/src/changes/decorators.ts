@@ -117,6 +117,7 @@ export function Reconcile<T extends ObjectLiteral>(
 /**
  * Marks a method that lists the keys of the resources that exist outside the database. Whenever the entity's reconcilers
  * run for all rows, as after a restore, they also run for each listed key that has no row, and can delete its resource.
+ * A new cluster that finds such keys first waits for a restore, an import or an operator's confirmation.
  *
  * @example
  * \@ExternalKeys(Zone)

@@ -20,7 +20,12 @@ export class OrphanedKeys {
    * @param result what the method `label` has returned
    * @throws ServiceError `MISUSE` if that is not a list of keys
    */
-  async *find(table: EntityKeys, result: unknown, label: string): AsyncGenerator<string[]> {
+  async *find(
+    table: EntityKeys,
+    result: unknown,
+    label: string,
+    signal: AbortSignal,
+  ): AsyncGenerator<string[]> {
     const object = Object(result);
     if (
       typeof result === 'string' ||
@@ -29,10 +34,13 @@ export class OrphanedKeys {
       throw notKeys(table, label, result);
     let page: Parameter[][] = [];
     for await (const key of object) {
+      signal.throwIfAborted();
       if (page.push(this.valuesOf(table, key, label)) < PAGE_SIZE) continue;
       yield await this.withoutRow(table, page);
       page = [];
     }
+    // An aborted method may have returned early, so its list can be incomplete.
+    signal.throwIfAborted();
     if (page.length > 0) yield await this.withoutRow(table, page);
   }
 

@@ -278,7 +278,13 @@ describe('a row that changes during its runs', () => {
 });
 
 describe('@ExternalKeys()', () => {
-  it('makes the reconciler run for resources without a row, at the first start and after a restore', async () => {
+  async function confirmCleanup(member) {
+    await member.untilIdle();
+    member.seen.length = 0;
+    await member.get(ChangeFeed).confirmCleanup(Device);
+  }
+
+  it('makes the reconciler run for resources without a row, after a confirmation and after a restore', async () => {
     const outside = new Set([1, 7]);
     const lister = provider(
       ExternalKeys(Device),
@@ -291,6 +297,7 @@ describe('@ExternalKeys()', () => {
       {},
       { ...withDevices(2), providers: [lister] },
     );
+    await confirmCleanup(member);
     expect(await member.untilIdle()).toEqual(IDLE);
     expect(member.seen).toEqual([1, 2, 7]);
     const backup = await member.backUp();
@@ -316,6 +323,11 @@ describe('@ExternalKeys()', () => {
       { concurrency: 500 },
       { ...withDevices(50), providers: [lister] },
     );
+    await member.untilIdle();
+    expect(await member.findings()).toMatchObject([
+      { problem: expect.stringMatching(/2050 external resources.*and 2040 more$/) },
+    ]);
+    await confirmCleanup(member);
     expect(await member.untilIdle()).toEqual(IDLE);
     expect(member.seen.toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 2_100 }, (_, at) => at + 1),

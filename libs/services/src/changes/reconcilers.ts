@@ -9,6 +9,7 @@ import { ServiceError } from '../common/service-error.js';
 import type { RunningJob } from '../queue/job-handler.js';
 import { JobRunner } from '../queue/job-runner.js';
 import { UNLIMITED_ATTEMPTS } from '../queue/job-schema.js';
+import { CleanupHolds } from './cleanup-holds.js';
 import {
   BACKOFF,
   EXTERNAL_KEYS,
@@ -55,6 +56,7 @@ export class Reconcilers implements OnModuleInit {
     private readonly loops: ReconcilerLoops,
     private readonly selfTriggers: SelfTriggers,
     private readonly orphans: OrphanedKeys,
+    private readonly holds: CleanupHolds,
   ) {}
 
   onModuleInit(): void {
@@ -81,6 +83,19 @@ export class Reconcilers implements OnModuleInit {
   @OnDatabaseOpen()
   async verify({ signal }: HookContext): Promise<void> {
     for (const method of this.all) await this.tableOf(method, signal);
+    await this.holds.countSeededRows(this.listedSources(), signal);
+  }
+
+  /** @throws ServiceError `NOT_FOUND` if the table has no `@ExternalKeys()` method */
+  async confirmCleanup(table: string): Promise<void> {
+    const source = foldName(table);
+    if (!this.listedSources().includes(source)) {
+      throw new ServiceError(
+        'NOT_FOUND',
+        `This member has no @ExternalKeys() method for the table "${table}". Use the name that the doctor reports`,
+      );
+    }
+    await this.holds.release(source);
   }
 
   async reconcilerOf(method: RegisteredMethod): Promise<Reconciler> {
@@ -158,12 +173,21 @@ export class Reconcilers implements OnModuleInit {
     { signal }: RunningJob,
   ): Promise<void> {
     const table = await this.tableOf(lister);
-    for await (const keys of this.orphans.find(table, await call({ signal }), lister.label)) {
-      signal.throwIfAborted();
+    const hold = await this.holds.beginListing(lister.source);
+    const pages = this.orphans.find(table, await call({ signal }), lister.label, signal);
+    if (hold !== undefined) {
+      const listers = this.ofTable(lister, 'key-lister').map(({ name }) => name);
+      return this.holds.storeListing(hold, lister.name, listers, pages);
+    }
+    for await (const keys of pages) {
       if (keys.length === 0) continue;
       for (const { name } of this.ofTable(lister, 'reconciler'))
         await this.jobs.addKeys(name, table, keys);
     }
+  }
+
+  private listedSources(): string[] {
+    return this.all.filter(({ kind }) => kind === 'key-lister').map(({ source }) => source);
   }
 
   private ofTable(

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { ConfigurationError, type SchemaUpdate, type SqlExecutor } from '@microcluster/nest';
 import { z } from 'zod';
 import { nameSchema, parse } from '../common/validation.js';
+import { holdNewTables } from './cleanup-holds.js';
 import { discardKeys } from './reconciler-jobs.js';
 import { foldName, quoteName } from './row-keys.js';
 import {
@@ -78,6 +79,7 @@ export function describeCall(table: string, columns?: readonly string[]): string
 export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<void>> {
   const read = () => readTables(sql.query.bind(sql));
   const before = await read();
+  const hold = await holdNewTables(sql);
   const watched = new Set<string>();
   newlyWatched.set(sql, watched);
   for (const table of before.values()) {
@@ -87,7 +89,9 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       await replaceTrigger(sql, update, triggers.get(update) ?? '');
   }
   return async () => {
-    for (const [source, table] of await read()) {
+    const after = await read();
+    await hold([...after.keys()].filter((source) => !before.has(source)));
+    for (const [source, table] of after) {
       if (faultyTriggers(table).length > 0) continue;
       if (watchedColumns(table) === undefined)
         await replaceTrigger(sql, triggerName(source, 'update'), allColumnsTrigger(table));

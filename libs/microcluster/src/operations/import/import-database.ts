@@ -25,6 +25,7 @@ import { mentions } from '../../database/sql/sql-comparison.js';
 import { foldName, quoteName } from '../../database/sql/sql-literals.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
+import type { Feature } from '../../settings/features.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
 import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
 import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
@@ -38,6 +39,8 @@ export interface DatabaseImportRun extends ImportRun {
   readonly replace?: boolean;
   /** Tables and views to leave out. */
   readonly exclude?: readonly string[];
+  /** This member's features, for their option `afterImport`. */
+  readonly features?: readonly Feature[];
 }
 
 /**
@@ -96,6 +99,9 @@ class DatabaseImport {
       this.notes.push(...(await describeRecomputedValues(this.connections, source.name)));
     }
     await this.advanceEpoch(plan);
+    const names = plan.tables.map(({ source, target }) => (target ?? source).name);
+    for (const { afterImport } of this.run.features ?? [])
+      await afterImport?.(executorOn(cluster, limits), names);
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
 
