@@ -3,6 +3,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { backupMarkFile } from '../../state/backup-mark.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
@@ -111,6 +112,8 @@ export function firstSteps(
         identity.address = address;
         await state.writeDaemonConfig({ name, address, servers: {} });
         await ensureServerCertificate(deps, name);
+        // With the mark of a lost cluster, the backups of the new one would replace that cluster's backups.
+        await backupMarkFile.remove(state.path);
       },
       undo: () => runPreRemove(deps),
     },

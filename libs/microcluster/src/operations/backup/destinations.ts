@@ -1,25 +1,11 @@
 /** The destinations of scheduled backups. They differ in who owns the backups, and in which member takes them. */
 import { randomBytes } from 'node:crypto';
 import { createDirectory } from '@microcluster/dqlite/internal/atomic-file';
-import { z } from 'zod';
 import type { ParsedBackups } from '../../settings/backup-settings.js';
 import { s3UrlOf, type S3Location } from '../../settings/s3-settings.js';
-import { STATE_LAYOUT } from '../../state/layout.js';
-import { StateFile, textFormat } from '../../state/state-file.js';
+import { backupMarkFile } from '../../state/backup-mark.js';
 import type { BackupStorage } from './storage/backup-storage.js';
 import { DirectoryStorage } from './storage/directory-storage.js';
-
-const markFile = new StateFile({
-  entry: STATE_LAYOUT.backupMark,
-  format: textFormat(
-    z
-      .string()
-      .trim()
-      .regex(/^[0-9a-f]{8}$/),
-    '\n',
-  ),
-  onCorrupt: { action: 'ignore' },
-});
 
 export interface Destination {
   readonly kind: 'directory' | 's3';
@@ -77,13 +63,13 @@ function clusterBucket(s3: S3Location, { clusterId, isLeader }: DestinationDeps)
 }
 
 /**
- * The ID in the names of this member's backups. It is wiped with the member's state, so a new cluster in the same state
+ * The ID in the names of this member's backups. A bootstrap or a join deletes it, so a new cluster in the same state
  * directory never deletes the previous cluster's backups.
  */
 async function loadOrCreateMark(stateDir: string): Promise<string> {
-  const stored = await markFile.read(stateDir);
+  const stored = await backupMarkFile.read(stateDir);
   if (stored !== undefined) return stored;
   const mark = randomBytes(4).toString('hex');
-  await markFile.write(stateDir, mark);
+  await backupMarkFile.write(stateDir, mark);
   return mark;
 }
