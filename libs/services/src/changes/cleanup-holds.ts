@@ -2,6 +2,7 @@
  * A new table is no evidence that an external resource is an orphan, because the cluster may be waiting for a restore.
  * While a table has a hold, its reconcilers therefore do not run for the keys of `@ExternalKeys()`. See DESIGN.md.
  */
+import { DqliteDataSource } from '@microcluster/dqlite';
 import { DATABASE_EPOCH_SQL, type SchemaUpdate, type SqlExecutor } from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import { ServiceDatabase, type Statement } from '../common/service-database.js';
@@ -80,7 +81,10 @@ export async function afterImport(sql: SqlExecutor, tables: readonly string[]): 
 export class CleanupHolds {
   private readonly logger = new Logger('ClusterChanges');
 
-  constructor(private readonly database: ServiceDatabase) {}
+  constructor(
+    private readonly database: ServiceDatabase,
+    private readonly dataSource: DqliteDataSource,
+  ) {}
 
   /** Counts the rows of each new table that has no `@ExternalKeys()` method, in case a later release adds one. */
   async countSeededRows(listedSources: readonly string[], signal: AbortSignal): Promise<void> {
@@ -161,12 +165,9 @@ export class CleanupHolds {
     return this.executeAll(releaseOf(source));
   }
 
-  private executeAll(statements: readonly Statement[]): Promise<void> {
-    return this.database.idempotent(() =>
-      this.database.transaction(async (manager) => {
-        for (const statement of statements) await this.database.execute(...statement, manager);
-      }),
-    );
+  private async executeAll(statements: readonly Statement[]): Promise<void> {
+    const batch = statements.map(([sql, parameters]) => ({ sql, parameters }));
+    await this.database.idempotent(() => this.dataSource.batch(batch));
   }
 }
 
