@@ -105,6 +105,24 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     expect(await differences(on, rows, assign, 'ROUND(v * 1.19, 2)')).toEqual([]);
   });
 
+  it('agrees with the calls in a CHECK and a view that a migration has created', async () => {
+    await using on = await open(PRICE, false);
+    const gross = 'ROUND(v * 1.19, 2)';
+    const stored: Call = async (t) => {
+      await t.source.query(
+        `CREATE TABLE copy (v decimal(14, 2), gross decimal(14, 2), CHECK (gross = ${gross}))`,
+      );
+      await t.source.query(`INSERT INTO copy (v, gross) SELECT v, ${gross} FROM item`);
+      await t.source.query(`CREATE VIEW totals AS SELECT id, ${gross} AS x FROM item`);
+      const equal = await where(
+        t,
+        'ROUND(i.v * 1.19, 2) = (SELECT x FROM totals t WHERE t.id = i.id)',
+      );
+      return [equal, await numbers(t, 'ROUND(i.v * 0.19, 2)')];
+    };
+    expect(await differences(on, ['10.50', ...rowsOf(halves(4, 2))], stored)).toEqual([]);
+  });
+
   const PRINTED: [Options, fc.Arbitrary<unknown>][] = [
     [PRICE, halves(10, 2)],
     [decimal(10, 0), decimals(10, 0)],

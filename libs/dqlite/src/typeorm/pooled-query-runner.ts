@@ -16,14 +16,14 @@ import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
-import { correctFunctions } from './ported/functions.js';
 import { portedFrom } from './ported/ported-from.js';
 import { outlivedTransaction } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { convertRows, parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
-import { rejectCasts } from './ported/untranslated.js';
+import { dependsOnSchema, portedQuery } from './ported/sent-query.js';
+import { DEFINITIONS, type Definitions } from './ported/stored-calls.js';
 
 /** One statement of a batch. */
 export interface BatchedQuery {
@@ -31,6 +31,10 @@ export interface BatchedQuery {
   readonly queries: readonly BuiltQuery[];
   readonly expectAffected: number | undefined;
 }
+
+type Call = [statement: BoundStatement, others?: Pick<SqlRunOptions, 'followedBy' | 'batch'>];
+/** Builds a call again for the stored schema. `false` if the call does not depend on it. */
+type Rebind = ((definitions: Definitions) => Call) | false;
 
 const NO_EFFECT = new BoundStatement('SELECT 1');
 
@@ -81,15 +85,22 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   /** @internal Runs the statements of `batch()`, which logs them, converts their rows and wraps their errors. */
   async queryBatch(statements: readonly BatchedQuery[]): Promise<FollowedResult[]> {
-    const bound = statements.map((statement, index) => this.bindBatched(statement, index));
-    const batch = bound.flatMap((parts, index) =>
-      parts.map(({ sql, parameters }, at): SqlBatchStatement => {
-        const expectAffected =
-          at === parts.length - 1 ? statements[index]?.expectAffected : undefined;
-        return { sql, parameters, expectAffected, isContinuation: at > 0 };
-      }),
+    const bind = (definitions?: Definitions): BoundStatement[][] =>
+      statements.map((statement, index) => this.bindBatched(statement, index, definitions));
+    const bound = bind();
+    const batchOf = (all: BoundStatement[][]): SqlBatchStatement[] =>
+      all.flatMap((parts, index) =>
+        parts.map(({ sql, parameters }, at): SqlBatchStatement => {
+          const expectAffected =
+            at === parts.length - 1 ? statements[index]?.expectAffected : undefined;
+          return { sql, parameters, expectAffected, isContinuation: at > 0 };
+        }),
+      );
+    const { following: results = [] } = await this.run(
+      [NO_EFFECT, { batch: batchOf(bound) }],
+      statements.some(({ queries }) => queries.some((it) => this.needsDefinitions(...it))) &&
+        ((definitions) => [NO_EFFECT, { batch: batchOf(bind(definitions)) }]),
     );
-    const { following: results = [] } = await this.run(NO_EFFECT, { batch });
     let next = 0;
     return bound.map((parts) => {
       const [first = new QueryResult(), ...following] = parts.map(({ parsed }) =>
@@ -99,9 +110,15 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     });
   }
 
-  private bindBatched({ queries }: BatchedQuery, index: number): BoundStatement[] {
+  private bindBatched(
+    { queries }: BatchedQuery,
+    index: number,
+    definitions?: Definitions,
+  ): BoundStatement[] {
     try {
-      const parts = queries.map(([sql, values]) => this.toEngineStatement(sql, values));
+      const parts = queries.map(([sql, values]) =>
+        this.toEngineStatement(sql, values, definitions),
+      );
       return parts.length === 0 ? [NO_EFFECT] : parts;
     } catch (error) {
       throw atStatement(error, index);
@@ -121,9 +138,15 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const consistency = consistencyOf(currentOptions());
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.withQueryErrors(sql, parameters, () => {
-      const sent = this.toEngineStatement(sql, parameters);
       const options = this.readOptions({ ...currentOptions(), ...consistency });
-      const source = executor.stream(sent.sql, sent.parameters, options);
+      const open = (definitions?: Definitions): AsyncIterable<SqlRow> => {
+        const sent = this.toEngineStatement(sql, parameters, definitions);
+        return executor.stream(sent.sql, sent.parameters, options);
+      };
+      async function* openWithDefinitions(): AsyncGenerator<SqlRow> {
+        yield* open((await executor.run(DEFINITIONS, [], options)).rows);
+      }
+      const source = this.needsDefinitions(sql, parameters) ? openWithDefinitions() : open();
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
       const level = readIn?.isWithin(createdIn) ? readIn : (createdIn ?? readIn);
@@ -174,7 +197,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       });
     }
     const probe = columnProbe(sql);
-    if (probe !== undefined) await this.run(new BoundStatement(probe));
+    if (probe !== undefined) await this.run([new BoundStatement(probe)]);
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(
@@ -187,19 +210,32 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       case 'rollback':
         await this.rollbackNow(this.requireTransaction('ROLLBACK'));
         return new QueryResult();
-      default:
-        if (following) return this.runFollowed(bound, following);
-        return this.toQueryResult(statement, await this.run(bound));
+      default: {
+        const rebind =
+          statement.kind !== 'ddl' &&
+          this.needsDefinitions(given, values) &&
+          ((definitions: Definitions): Call => [
+            this.toEngineStatement(given, values, definitions),
+          ]);
+        if (following) return this.runFollowed(bound, following, rebind);
+        return this.toQueryResult(statement, await this.run([bound], rebind));
+      }
     }
   }
 
   private async runFollowed(
     write: BoundStatement,
     following: readonly BuiltQuery[],
+    rebind: Rebind,
   ): Promise<FollowedResult> {
     for (const query of following) this.dataSource.logger.logQuery(...query, this);
-    const followedBy = following.map((query) => this.toEngineStatement(...query));
-    const result = await this.run(write, { followedBy });
+    const bind = (definitions?: Definitions): BoundStatement[] =>
+      following.map((query) => this.toEngineStatement(...query, definitions));
+    const followedBy = bind();
+    const result = await this.run(
+      [write, { followedBy }],
+      rebind && ((definitions) => [rebind(definitions)[0], { followedBy: bind(definitions) }]),
+    );
     const others = result.following?.flatMap((next, at) => {
       const statement = followedBy[at]?.parsed;
       return statement ? [this.toQueryResult(statement, next)] : [];
@@ -207,12 +243,20 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     return Object.assign(this.toQueryResult(write.parsed, result), others && { following: others });
   }
 
-  private run(...call: Parameters<PooledQueryRunner['runNow']>): Promise<SqlResult> {
+  private run(call: Call, rebind: Rebind = false): Promise<SqlResult> {
     const isRead = call[0].parsed.kind === 'read' && call[1] === undefined;
     const level = isRead ? this.levelOfRead() : this.currentLevel();
-    const send = (): Promise<SqlResult> => this.runNow(...call);
-    if (level) return level.run(this.createDeadline, send);
-    return outlivedTransaction(this.driver, this.createDeadline)?.then(send) ?? send();
+    let sent = call;
+    const send = (): Promise<SqlResult> => this.runNow(...sent);
+    // Read the definitions every time, because another member can migrate or restore the database at any time.
+    const prepare = rebind
+      ? async (): Promise<void> => {
+          sent = rebind((await this.runNow(new BoundStatement(DEFINITIONS))).rows);
+        }
+      : undefined;
+    if (level) return level.run(this.createDeadline, send, prepare);
+    const start = prepare ? () => prepare().then(send) : send;
+    return outlivedTransaction(this.driver, this.createDeadline)?.then(start) ?? start();
   }
 
   /**
@@ -225,7 +269,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   private async runNow(
     { sql, parameters, parsed: statement }: BoundStatement,
-    others?: Pick<SqlRunOptions, 'followedBy' | 'batch'>,
+    others?: Call[1],
   ): Promise<SqlResult> {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -299,12 +343,20 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   /** Converts a TypeORM query into the statement that the engine receives. */
-  private toEngineStatement(given: string, values: readonly unknown[]): BoundStatement {
+  private toEngineStatement(
+    sql: string,
+    values: readonly unknown[],
+    definitions?: Definitions,
+  ): BoundStatement {
     const from = portedFrom(this.dataSource);
-    if (from) rejectCasts(given);
-    const query = parameterizedSql(given, values);
-    const sql = from ? correctFunctions(query.sql, from) : query.sql;
-    return rewrite(new BoundStatement(sql, toSqlParameters(query.values)), 'typeorm');
+    const query = from
+      ? portedQuery([sql, values], this.dataSource, from, definitions)
+      : parameterizedSql(sql, values);
+    return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
+  }
+
+  private needsDefinitions(sql: string, values: readonly unknown[]): boolean {
+    return portedFrom(this.dataSource) !== undefined && dependsOnSchema([sql, values]);
   }
 
   private requireTransaction(statement: string): TransactionLevel {

@@ -145,11 +145,23 @@ export class TransactionLevel {
     return waitUntil(createDeadline(), ended, WAITING_FOR_END);
   }
 
-  /** Runs a statement as soon as no child is open. */
-  async run<T>(createDeadline: DeadlineFactory, statement: () => Promise<T>): Promise<T> {
+  /**
+   * Runs a statement as soon as no child is open.
+   *
+   * @param prepare runs first. Later statements wait for it, so that they keep their order.
+   */
+  async run<T>(
+    createDeadline: DeadlineFactory,
+    statement: () => Promise<T>,
+    prepare?: () => Promise<void>,
+  ): Promise<T> {
     const level = this.tryLock() ? this : await this.lockEffective(createDeadline());
     try {
       level.requireOpen();
+      if (prepare) {
+        await level.track(prepare());
+        level.requireOpen();
+      }
       return level.track(statement());
     } finally {
       level.lock.release();

@@ -11,6 +11,7 @@ interface Query {
   readonly sql: string;
   readonly values: readonly unknown[];
   readonly convertRow?: RowConversion | undefined;
+  readonly original?: NamedStatement | undefined;
 }
 
 /** Keyed by the parameter array, because TypeORM passes that array to the query runner along with the display SQL. */
@@ -40,16 +41,21 @@ export function displaySql(
     values.push(isListed ? value : toDisplayValue(value));
     return '?';
   });
-  const boundValues: unknown[] = [];
-  const text = replaceNames(sent.sql, sent.parameters, (value) => {
-    boundValues.push(value);
-    return '?';
-  });
   queries.set(values, {
     display: { sql: display, values: [...values] },
-    parameterized: { sql: text, values: boundValues, convertRow: sent.convertRow },
+    parameterized: withPlaceholders(sent),
   });
   return [display, values];
+}
+
+/** The parameterized form of a statement. */
+export function withPlaceholders({ sql, parameters, convertRow, original }: NamedStatement): Query {
+  const values: unknown[] = [];
+  const text = replaceNames(sql, parameters, (value) => {
+    values.push(value);
+    return '?';
+  });
+  return { sql: text, values, convertRow, original };
 }
 
 /**

@@ -19,6 +19,9 @@ const MYSQL_REJECTIONS: Readonly<Record<string, string>> = {
     "SQLite's function drops the value if the position is beyond the end; use json_insert(column, '$[#]', value) to append it",
 };
 
+/** The form in which the schema has a call of a statement, by the offset of the call's parentheses. */
+export type StoredCalls = ReadonlyMap<number, 'written' | 'corrected'>;
+
 /** Most statements have none of these names, and need no parsing. */
 const NAMES = /\b(?:round|concat|timediff|json_array_insert)\b/i;
 
@@ -32,7 +35,8 @@ const corrected: Readonly<Record<PortedFrom, SqlCache<{ sql: string }>>> = {
  *
  * @throws DqliteError `MISUSE` for a function that has no short equivalent
  */
-export function correctFunctions(sql: string, database: PortedFrom): string {
+export function correctFunctions(sql: string, database: PortedFrom, stored?: StoredCalls): string {
+  if (stored?.size) return new CallCorrector(sql, database, stored).correct();
   return NAMES.test(sql) ? corrected[database].get(sql).sql : sql;
 }
 
@@ -58,6 +62,7 @@ class CallCorrector {
   constructor(
     private readonly sql: string,
     private readonly database: PortedFrom,
+    private readonly stored?: StoredCalls,
   ) {
     this.editor = new StatementEditor(sql, 'query');
   }
@@ -70,7 +75,7 @@ class CallCorrector {
 
   private visit(nodes: Nodes): void {
     nodes.forEach((node, at) => {
-      if (node.kind !== 'group') return;
+      if (node.kind !== 'group' || this.stored?.get(node.start) === 'written') return;
       this.visit(node.nodes);
       if (isTableName(nodes, at - 1)) return;
       const call = this.correctedCall(keyword(nodes[at - 1]), itemsOf(node));

@@ -3,13 +3,15 @@
  * also covers subqueries, and the queries that TypeORM builds for pagination and relations.
  */
 import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
-import { keyword } from '../../client/sql/sql-tree.js';
+import { contentsOf, flatten, keyword, type Nodes } from '../../client/sql/sql-tree.js';
 import { entityScope } from './entity-scope.js';
+import type { StoredCalls } from './functions.js';
 import { portedFrom } from './ported-from.js';
 import type { Columns, Scope } from './scope.js';
 import { SqlCache } from './sql-cache.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
+import { callsIn } from './stored-calls.js';
 import { parseNodes } from './syntax.js';
 
 /** Replaces the stored values in a row with those that the original database's driver returns. */
@@ -20,6 +22,8 @@ export interface NamedStatement {
   readonly sql: string;
   readonly parameters: ObjectLiteral;
   readonly convertRow?: RowConversion;
+  /** The statement before its conversion. */
+  readonly original?: NamedStatement;
 }
 
 /** Everything that depends only on the SQL. */
@@ -30,42 +34,51 @@ interface Plan {
   readonly convertRow: RowConversion;
 }
 
-const caches = new WeakMap<readonly EntityMetadata[], SqlCache<Plan>>();
+type Planner = (sql: string, stored?: StoredCalls) => Plan;
+
+const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
 /**
+ * @param stored the calls that must keep the form that they have in the schema
  * @returns the statement itself if the data source has no `portedFrom`
  * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce
  */
-export function portStatement(statement: NamedStatement, dataSource: DataSource): NamedStatement {
-  const plan = plansOf(dataSource)?.get(statement.sql);
+export function portStatement(
+  statement: NamedStatement,
+  dataSource: DataSource,
+  stored?: StoredCalls,
+): NamedStatement {
+  const plan = plannerOf(dataSource)?.(statement.sql, stored);
   if (plan === undefined) return statement;
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
   for (const [name, derive] of plan.parameters) parameters[name] = derive(statement.parameters);
-  return { ...plan, parameters };
+  return { sql: plan.sql, parameters, convertRow: plan.convertRow, original: statement };
 }
 
 /** The columns that a query returns. Empty if the data source has no `portedFrom`. */
 export function resultsOf(sql: string, dataSource: DataSource): Columns {
-  return plansOf(dataSource)?.get(sql).results ?? [];
+  return plannerOf(dataSource)?.(sql).results ?? [];
 }
 
-function plansOf(dataSource: DataSource): SqlCache<Plan> | undefined {
+function plannerOf(dataSource: DataSource): Planner | undefined {
   const database = portedFrom(dataSource);
   if (database === undefined) return undefined;
-  let plans = caches.get(dataSource.entityMetadatas);
-  if (plans === undefined) {
+  let planner = planners.get(dataSource.entityMetadatas);
+  if (planner === undefined) {
     const schema = entityScope(dataSource, database);
-    plans = new SqlCache((sql) => planOf(sql, schema));
-    caches.set(dataSource.entityMetadatas, plans);
+    const plans = new SqlCache((sql) => planOf(sql, schema));
+    planner = (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.get(sql));
+    planners.set(dataSource.entityMetadatas, planner);
   }
-  return plans;
+  return planner;
 }
 
-function planOf(sql: string, schema: Scope): Plan {
+function planOf(sql: string, schema: Scope, stored?: StoredCalls): Plan {
   const nodes = parseNodes(sql);
   const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
   const editor = new StatementEditor(sql, isWrite ? 'write' : 'query');
+  if (stored) keepStoredCalls(nodes, stored, editor);
   const results = new StatementWalker(editor).visit(nodes, schema);
   return {
     sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
@@ -73,6 +86,14 @@ function planOf(sql: string, schema: Scope): Plan {
     results,
     convertRow: rowConversion(results),
   };
+}
+
+/** The schema converts no arguments. Quotes around a function's name keep `correctFunctions()` from changing the call. */
+function keepStoredCalls(nodes: Nodes, stored: StoredCalls, editor: StatementEditor): void {
+  for (const [name, list] of callsIn(flatten(nodes)).toReversed()) {
+    if (stored.get(list.start) === 'written') editor.wrap([name], '"', '"');
+    if (stored.has(list.start)) editor.freeze(contentsOf(list));
+  }
 }
 
 function rowConversion(results: Columns): RowConversion {

@@ -1,6 +1,6 @@
 /** Collects the changes to the SQL and the parameters of one statement. */
 import type { ObjectLiteral } from 'typeorm';
-import type { Nodes, SqlNode } from '../../client/sql/sql-tree.js';
+import { flatten, type Nodes, type SqlNode } from '../../client/sql/sql-tree.js';
 import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
 
@@ -20,6 +20,7 @@ export class StatementEditor {
   readonly parameters = new Map<string, Derivation>();
   /** Keyed by the first node that is replaced. */
   private readonly edits = new Map<SqlNode | undefined, Edit>();
+  private readonly frozen = new Set<SqlNode | undefined>();
 
   /** @param kind the changes to a view are discarded, because the database already has its definition */
   constructor(
@@ -51,7 +52,13 @@ export class StatementEditor {
   }
 
   replace(nodes: Nodes, text: string): void {
+    if (this.frozen.has(nodes[0])) return;
     this.edits.set(nodes[0], { end: spanOf(nodes).end, text });
+  }
+
+  /** Ignores all further changes to the nodes. */
+  freeze(nodes: Nodes): void {
+    for (const node of flatten(nodes)) this.frozen.add(node);
   }
 
   wrap(nodes: Nodes, before: string, after: string): void {
