@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { backupSchema } from '../../libs/microcluster/src/operations/backup/backup-contents.js';
 import { DaemonCluster } from '../support/cluster.js';
 import {
   argsFor,
@@ -19,6 +20,15 @@ const backups = versions.flatMap((version) =>
   readdirSync(join(import.meta.dirname, version))
     .filter((name) => name.endsWith('.mcb'))
     .map((name) => ({ version, name, source: z.enum(ENGINES).parse(name.split('-')[0]) })),
+);
+
+it.each(backups)(
+  'finds the members in $name of version $version',
+  async ({ version, name, source }) => {
+    const file = join(import.meta.dirname, version, name);
+    const { members } = await backupSchema(file, name, source, AbortSignal.timeout(TIMEOUT_MS));
+    expect(members[0]).toMatchObject({ id: 1, name: source });
+  },
 );
 
 describe.each(ENGINES)('a new cluster on %s', (engine) => {

@@ -172,4 +172,25 @@ describe('Data', () => {
     await expect(outcome).toShow(/Restored [\d,]+ rows/);
     expect(await valueIn(member, 'saved')).toContain('before');
   });
+
+  it('names orphaned rows before and after a restore', async ({ cluster, page, logIn }) => {
+    const member = cluster.member(1);
+    const file = path.join(cluster.directory, 'absent.mcb');
+    await member.control(
+      'sql',
+      `CREATE TABLE invited (token PRIMARY KEY REFERENCES core_token_records (name) ON DELETE CASCADE)`,
+    );
+    await member.issueToken('absent');
+    await member.control('sql', `INSERT INTO invited VALUES ('absent')`);
+    await member.control('backup', file);
+    await member.control('tokens', 'revoke', 'absent');
+    await logIn({ scopes: 'backup,restore' });
+    const line = `delete 1 row of "invited" (token='absent')`;
+
+    await chooseBackup(page, file);
+    await expect(page.getByRole('dialog')).toShow(line);
+    await confirmRestore(page);
+
+    await expect(panel(page, 'Restore')).toShow(line);
+  });
 });

@@ -46,7 +46,8 @@ export async function restore(
   const { source, options } = await selectBackup(settings, named, flags);
   requireTerminalOrYes(settings, isConfirmed, 'replace the data of the cluster');
   const app = await appOf(settings);
-  const { tables, rows } = await withProgress(settings, 'Restoring the backup', (progress) =>
+  let previewed = '';
+  const restored = await withProgress(settings, 'Restoring the backup', (progress) =>
     app.restore(source, {
       ...options,
       timeoutMs,
@@ -57,12 +58,25 @@ export async function restore(
         }),
       onPreview: (preview) =>
         progress.hiddenDuring(async () => {
-          terminal.err(describePreview(preview));
+          previewed = describeOrphans(preview.orphanedRows);
+          terminal.err(describePreview(preview) + previewed);
           if (!isConfirmed) await confirmRestore(settings);
         }),
     }),
   );
-  terminal.out(`Restored ${rows} rows in ${tables} tables\n`);
+  // A member may have left since the preview.
+  const orphans = describeOrphans(restored.orphanedRows);
+  if (orphans !== previewed) terminal.err(orphans);
+  terminal.out(`Restored ${restored.rows} rows in ${restored.tables} tables\n`);
+}
+
+function describeOrphans(rows: readonly string[] = []): string {
+  if (rows.length === 0) return '';
+  return (
+    'The backup refers to members or records that this cluster lacks, so the restore makes these changes:\n' +
+    rows.map((line) => `  ${escapeControls(line)}\n`).join('') +
+    "Reconcilers may remove the external resources of deleted rows. To keep a member's rows, add a member with its name before you restore.\n"
+  );
 }
 
 function describePreview({ droppedTables }: RestorePreview): string {

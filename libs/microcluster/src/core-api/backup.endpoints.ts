@@ -11,6 +11,7 @@ import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
 import { BackupDownloads } from '../operations/backup/backup-downloads.js';
+import { previewOrphanedRows } from '../operations/backup/preview-orphans.js';
 import { restoreBackup } from '../operations/backup/restore-backup.js';
 import {
   inspectBackup,
@@ -130,7 +131,7 @@ export class BackupEndpoints {
     audit: false,
     streamsBody: true,
     doc: {
-      summary: 'List the tables that restoring the backup in the request body would drop',
+      summary: 'List the tables and rows that restoring the backup in the request body would drop',
       reply: restorePreviewSchema,
     },
   })
@@ -138,8 +139,9 @@ export class BackupEndpoints {
     return this.withUpload(request, async (file, signal) => {
       const { sql } = this.runtime.opened;
       const backup = await inspectBackup(file, 'The backup', sql.name, signal);
-      const { droppedTables } = await previewRestore(sql, backup, this.versions(), signal);
-      return { dropped_tables: droppedTables };
+      const plan = await previewRestore(sql, backup, this.versions(), signal);
+      const orphanedRows = await previewOrphanedRows(sql, file, backup, plan, signal);
+      return { dropped_tables: plan.droppedTables, orphaned_rows: orphanedRows };
     });
   }
 
@@ -170,7 +172,7 @@ export class BackupEndpoints {
 
   private async restoreFile(file: string, signal: AbortSignal) {
     const { schema } = this;
-    const { header, tables, rows, droppedTables } = await restoreBackup(
+    const { header, tables, rows, droppedTables, orphanedRows } = await restoreBackup(
       this.runtime.observedSql,
       file,
       'The backup',
@@ -180,7 +182,7 @@ export class BackupEndpoints {
       this.features.all,
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
-    this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables });
-    return summary;
+    this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables, orphanedRows });
+    return { ...summary, orphaned_rows: orphanedRows };
   }
 }

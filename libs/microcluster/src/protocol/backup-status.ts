@@ -52,11 +52,19 @@ export type BackupDownload = z.output<typeof backupDownloadSchema>;
 /** A path of its own, because a daemon of an earlier release would ignore a parameter, and restore the backup. */
 export const RESTORE_PREVIEW_PATH = '/core/control/restore-preview';
 
+/** Describes what a restore does with the rows of absent members. Daemons up to 0.3 omit it. */
+const orphanedRows = z.array(z.string()).optional();
+
 export const restorePreviewSchema = z.object({
   /** The tables that a restore would drop, and that the backup lacks. */
   dropped_tables: z.array(z.string()),
+  orphaned_rows: orphanedRows,
 });
 export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
 
 /** The result of a restore. The response also has the fields of the backup's header. */
-export const restoreReplySchema = z.object({ tables: z.number(), rows: z.number() });
+export const restoreReplySchema = z.object({
+  tables: z.number(),
+  rows: z.number(),
+  orphaned_rows: orphanedRows,
+});

@@ -117,3 +117,23 @@ it('warns if the keys do not fit in the log, and prefers those of reconciled tab
   ).toEqual([{ source: 'devices', count: 90_000 }]);
   expect(log).toContainEqual(expect.stringContaining('removes 110000 reconciled rows'));
 });
+
+it("runs for this cluster's member IDs, and logs none of the backup's", async () => {
+  const { seen, providers } = recorder();
+  const create = statements(
+    'CREATE TABLE devices (id INTEGER PRIMARY KEY REFERENCES core_cluster_members, firmware TEXT, status TEXT)',
+  );
+  const migrations = [create, watchTable('devices')];
+  const { first: lost } = await startReleases({ migrations }, { members: 2 });
+  await lost.sql('INSERT INTO devices (id, status) SELECT id, name FROM core_cluster_members');
+  const backup = await lost.backUp();
+  const { cluster } = await startReleases({ migrations, providers }, { members: 2, form: false });
+  await cluster.bootstrap(2);
+  const spare = of(cluster.member(2));
+
+  const { orphanedRows } = await spare.admin().restore(backup);
+
+  expect(orphanedRows).toEqual([expect.stringContaining('delete 1 row of "devices" (id=1)')]);
+  expect(await logged(spare)).toEqual([]);
+  await expect.poll(() => [...seen]).toEqual([1]);
+});

@@ -1,3 +1,4 @@
+import type { RestorePreviewReply } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import { Upload } from 'lucide-preact';
 import type { JSX } from 'preact';
@@ -77,16 +78,16 @@ function ConfirmRestore(props: {
 }): JSX.Element {
   const { file, header } = props;
   const isAccepted = useSignal(false);
-  const dropped = useSignal<readonly string[] | undefined>(undefined);
+  const preview = useSignal<RestorePreviewReply | undefined>(undefined);
   const failure = useSignal<unknown>(undefined);
   useEffect(() => {
     const closed = new AbortController();
     previewRestore(file, closed.signal).then(
-      (tables) => (dropped.value = tables),
+      (reply) => (preview.value = reply),
       (error: unknown) => (failure.value = error),
     );
     return () => closed.abort();
-  }, [file, dropped, failure]);
+  }, [file, preview, failure]);
   const footer = (
     <>
       <Button onClick={closeDialog}>Cancel</Button>
@@ -114,16 +115,17 @@ function ConfirmRestore(props: {
         restore has finished.
       </Notice>
       {failure.value === undefined ? (
-        <DroppedTables tables={dropped.value} />
+        <DroppedTables tables={preview.value?.dropped_tables} />
       ) : (
         <Notice tone="critical">
           <strong>Nothing was restored.</strong> {messageOf(failure.value)}
         </Notice>
       )}
+      <OrphanedRows rows={preview.value?.orphaned_rows} />
       <Field label={`Replace all data of the cluster of ${session.value?.member}`}>
         <input
           type="checkbox"
-          disabled={dropped.value === undefined}
+          disabled={preview.value === undefined}
           onChange={({ currentTarget }) => (isAccepted.value = currentTarget.checked)}
         />
       </Field>
@@ -146,15 +148,41 @@ function DroppedTables({
   );
 }
 
+function OrphanedRows({
+  rows = [],
+}: {
+  readonly rows: readonly string[] | undefined;
+}): JSX.Element | null {
+  if (rows.length === 0) return null;
+  return (
+    <Notice tone="critical">
+      The backup refers to members or records that this cluster lacks, so the restore makes these
+      changes:
+      <ul>
+        {rows.map((line) => (
+          <li key={line}>
+            <strong>{line}</strong>
+          </li>
+        ))}
+      </ul>
+      Reconcilers may remove the external resources of deleted rows. To keep a member’s rows, add a
+      member with its name before you restore.
+    </Notice>
+  );
+}
+
 function RestoreState({ current }: { readonly current: Restore }): JSX.Element {
   if (current.state === 'canceled') {
     return <Notice>You canceled the upload. An incomplete upload changes nothing.</Notice>;
   }
   if (current.state === 'done') {
     return (
-      <Notice tone="good">
-        Restored {count(current.rows, 'row')} in {count(current.tables, 'table')}.
-      </Notice>
+      <>
+        <Notice tone="good">
+          Restored {count(current.rows, 'row')} in {count(current.tables, 'table')}.
+        </Notice>
+        <OrphanedRows rows={current.orphaned_rows} />
+      </>
     );
   }
   if (current.state === 'failed') {

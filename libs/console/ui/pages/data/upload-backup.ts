@@ -3,7 +3,8 @@ import type { RestoredBackup, RestorePreviewReply } from '@microcluster/nest/cli
 import { ApiError, authorizationHeaders, errorOfResponse, send } from '../../api/client.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
-type Restored = Pick<RestoredBackup, 'tables' | 'rows'>;
+type Restored = Pick<RestoredBackup, 'tables' | 'rows'> &
+  Pick<RestorePreviewReply, 'orphaned_rows'>;
 
 export type Restore =
   | {
@@ -18,8 +19,11 @@ export type Restore =
 
 export const restore = sessionState<Restore | undefined>(undefined);
 
-/** Has the member check the backup. @returns the tables that a restore would drop, and that the backup lacks */
-export async function previewRestore(file: File, signal: AbortSignal): Promise<readonly string[]> {
+/** Has the member check the backup. @returns the tables and rows that a restore would drop */
+export async function previewRestore(
+  file: File,
+  signal: AbortSignal,
+): Promise<RestorePreviewReply> {
   const headers = { 'Content-Type': 'application/octet-stream' };
   const response = await send('core/control/restore-preview', {
     method: 'POST',
@@ -28,7 +32,7 @@ export async function previewRestore(file: File, signal: AbortSignal): Promise<r
     signal,
   });
   const { metadata } = (await response.json()) as { metadata: RestorePreviewReply };
-  return metadata.dropped_tables;
+  return metadata;
 }
 
 /** Sets {@link restore} as the request proceeds. The browser streams the file from the disk. */
@@ -68,7 +72,7 @@ function resultOf(request: XMLHttpRequest, isCanceled: boolean): Restore {
   if (status === 200) {
     try {
       const { metadata } = JSON.parse(responseText) as { metadata: Restored };
-      return { state: 'done', tables: metadata.tables, rows: metadata.rows };
+      return { ...metadata, state: 'done' };
     } catch {
       // A proxy has responded, for example with its login page.
     }

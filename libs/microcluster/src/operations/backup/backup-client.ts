@@ -24,13 +24,18 @@ export interface RestoredBackup {
   /** The header of the restored backup. */
   readonly header: BackupHeader;
   readonly tables: number;
+  /** The number of rows in the backup's tables, including those in `orphanedRows`. */
   readonly rows: number;
+  /** Describes the rows that were deleted or updated because their member is absent. Omitted if there are none. */
+  readonly orphanedRows?: readonly string[];
 }
 
 /** What a restore is about to do. */
 export interface RestorePreview {
   /** The tables that it drops, and that the backup lacks. `undefined` if the daemon's release cannot list them. */
   readonly droppedTables: readonly string[] | undefined;
+  /** Describes the rows that it deletes or updates because their member is absent. Omitted if there are none. */
+  readonly orphanedRows?: readonly string[];
 }
 
 /** Options for restoring a backup. */
@@ -132,7 +137,9 @@ async function requestPreview(
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
-    return { droppedTables: restorePreviewSchema.parse(response).dropped_tables };
+    const { dropped_tables: droppedTables, orphaned_rows: orphanedRows = [] } =
+      restorePreviewSchema.parse(response);
+    return { droppedTables, ...(orphanedRows.length > 0 && { orphanedRows }) };
   } catch (error) {
     if (isClientError(error) && error.status === 404) return { droppedTables: undefined };
     throw error;
@@ -155,8 +162,8 @@ async function sendBackup(
       body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
     }),
   );
-  const { tables, rows, ...header } = outcome;
-  return { header, tables, rows };
+  const { tables, rows, orphaned_rows: orphanedRows = [], ...header } = outcome;
+  return { header, tables, rows, ...(orphanedRows.length > 0 && { orphanedRows }) };
 }
 
 /** A raw request's timeout covers only the response headers. `signal` also covers the body and the offline backup. */

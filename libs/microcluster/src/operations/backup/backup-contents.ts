@@ -6,6 +6,12 @@ import {
   migrationHistory,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
+import {
+  MEMBERS,
+  parseMemberKeys,
+  readMemberKeys,
+  type MemberKeys,
+} from '../../database/copy/members/member-keys.js';
 import { readContents, schemaObjects } from '../../database/copy/read-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
 import { CompatibilityTable, type Expansion } from '../../database/tables/compatibility-table.js';
@@ -55,6 +61,7 @@ export interface BackupSchema {
   /** Empty in the backups of earlier releases. */
   readonly history: MigrationHistory;
   readonly expansions: readonly Expansion[];
+  readonly members: readonly MemberKeys[];
 }
 
 /** Like {@link backupContents}, without the application's rows. */
@@ -66,11 +73,14 @@ export async function backupSchema(
 ): Promise<BackupSchema> {
   if (!(await isSqliteBackup(file))) {
     const objects: SchemaObject[] = [];
+    const members: MemberKeys[] = [];
     for await (const record of backupContents(file, source, engine, signal)) {
       signal.throwIfAborted();
       if (record.kind === 'object') objects.push(record);
+      if (record.kind === 'rows' && record.table === MEMBERS)
+        members.push(...parseMemberKeys(record));
     }
-    return { objects, history: new Map(), expansions: [] };
+    return { objects, history: new Map(), expansions: [], members };
   }
   const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
   let database: FileDatabase | undefined;
@@ -81,6 +91,7 @@ export async function backupSchema(
       objects: await schemaObjects(database.connection, options),
       history: await migrationHistory(executor),
       expansions: await new CompatibilityTable(executor).list(),
+      members: await readMemberKeys(executor),
     };
   } catch (cause) {
     throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;

@@ -4,6 +4,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
 import { findDamage } from '../../database/copy/find-damage.js';
+import { matchMembers } from '../../database/copy/members/match-members.js';
 import { schemaObjects } from '../../database/copy/read-contents.js';
 import { withoutSchemaGuard } from '../../database/migrations/apply/schema-guard.js';
 import type { OwnerVersions } from '../../database/migrations/apply/schema-state.js';
@@ -31,6 +32,7 @@ import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
 import {
+  copiedRows,
   inspectBackup,
   isReserved,
   missingTables,
@@ -41,15 +43,13 @@ import {
 /** It is created on demand before a migration runs, so the application's own backups can lack it. */
 const TYPEORM_METADATA = 'typeorm_metadata';
 
-const REFERENCES = `SELECT DISTINCT t.name, k."table"
-  FROM sqlite_master t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table'`;
-const ORPHAN = 'SELECT 1 FROM pragma_foreign_key_check(?) WHERE parent = ? LIMIT 1';
-
 /** The result of a restore. */
 export interface RestoreOutcome extends WrittenContents {
   readonly header: BackupHeader;
   /** The tables that the backup lacked. */
   readonly droppedTables: readonly string[];
+  /** Describes the rows that were updated or deleted because their member is absent. */
+  readonly orphanedRows: string[];
 }
 
 /**
@@ -94,12 +94,18 @@ export async function restoreBackup(
     const records = backupContents(file, source, sql.name, signal);
     const checked = rejectClusterTableAccess(records, plan.current, source);
     const written = await writeContents(connection, checked, plan.isReplaced, options);
+    // Match the members first, because a migration may join the restored rows with the cluster's members.
+    const { orphanedRows } = await matchMembers(
+      copiedRows(connection, backup, plan),
+      executor,
+      options,
+    );
     await migrateFrom(header.schema.external);
     await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     for (const hook of afterward) await hook();
     await requireIntegrity(connection, options);
-    return { ...written, header, droppedTables: plan.droppedTables };
+    return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };
   });
 }
 
@@ -187,20 +193,5 @@ async function requireIntegrity(connection: AnyConnection, options: CallOptions)
   if (damage !== undefined) {
     const reason = `The restored database failed the integrity check (${damage}), so nothing was changed`;
     throw new MicroclusterError('FAILED', { reason });
-  }
-  // Orphans within the backup are kept. Only references to the framework's tables are checked, because those tables may
-  // have changed since the backup.
-  const texts = async (sql: string, ...values: string[]): Promise<string[][]> =>
-    (await connection.run(sql, values, options)).rows.map((row) => row.map(String));
-  const tables: string[] = [];
-  for (const [table = '', parent = ''] of await texts(REFERENCES)) {
-    if (!isReserved(parent)) continue;
-    if ((await texts(ORPHAN, table, parent)).length > 0) tables.push(`${table} -> ${parent}`);
-  }
-  if (tables.length > 0) {
-    const reason =
-      `The backup has rows that refer to members that are not in this cluster (${tables.join(', ')}), so nothing ` +
-      'was changed';
-    throw new MicroclusterError('CONFLICT', { reason });
   }
 }

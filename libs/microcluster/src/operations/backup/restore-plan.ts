@@ -6,6 +6,8 @@ import {
   migrationHistory,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
+import type { CopiedRows } from '../../database/copy/members/match-members.js';
+import { readReferences, type Reference } from '../../database/copy/members/references.js';
 import { schemaObjects } from '../../database/copy/read-contents.js';
 import {
   readSchemaState,
@@ -49,6 +51,8 @@ export interface RestorePlan {
   readonly targets: OwnerVersions;
   /** The cluster's objects before the restore. */
   readonly current: readonly SchemaObject[];
+  /** The foreign keys after the backup has been migrated. Empty if it needs no migration. */
+  readonly laterReferences: readonly Reference[];
   readonly isReplaced: (table: string) => boolean;
   /** The replaced tables that the backup lacks. */
   readonly droppedTables: readonly string[];
@@ -89,11 +93,15 @@ export async function planRestore(
   const isReplaced = (name: string): boolean => !isReserved(name) && !kept.has(foldName(name));
   const current = await schemaObjects(connection, options);
   const droppedTables = missingTables(current, backup.objects).filter(isReplaced);
+  const isOlder = [...inBackup].some(
+    ([owner, version]) => version < (state.applied.get(owner) ?? 0),
+  );
   return {
     features,
     owners: [...inBackup.keys()],
     targets: state.applied,
     current,
+    laterReferences: isOlder ? await readReferences(executor) : [],
     isReplaced,
     droppedTables,
   };
@@ -110,6 +118,15 @@ export async function previewRestore(
   return withConnection(sql, signal, (connection) =>
     planRestore(connection, backup, versions, options),
   );
+}
+
+/** @param connection has the backup's tables */
+export function copiedRows(
+  connection: AnyConnection,
+  { members }: InspectedBackup,
+  { isReplaced, laterReferences }: RestorePlan,
+): CopiedRows {
+  return { connection, isCopied: isReplaced, members, laterReferences };
 }
 
 /** Whether the table belongs to the framework or to SQLite. */

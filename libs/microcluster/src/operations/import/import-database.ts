@@ -7,6 +7,8 @@ import {
   type ContentsRecord,
   type SchemaObject,
 } from '../../database/copy/contents.js';
+import { matchMembers } from '../../database/copy/members/match-members.js';
+import { readMemberKeys } from '../../database/copy/members/member-keys.js';
 import {
   readCounters,
   readHeaderFields,
@@ -93,12 +95,13 @@ class DatabaseImport {
     await this.fillExistingTables(plan, clusterSchema);
     await withImportContext('the file', () => this.createMissingObjects(plan));
     await this.requireAllRows(expected);
-    await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
     for (const { source } of plan.tables) {
       if (isVirtualTable(source)) continue;
       this.notes.push(...(await describeRecomputedValues(this.connections, source.name)));
     }
-    await this.advanceEpoch(plan);
+    const hasReplacedKeys = await withImportContext('the file', () => this.matchMembers(plan));
+    await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
+    await this.advanceEpoch(plan, hasReplacedKeys);
     const names = plan.tables.map(({ source, target }) => (target ?? source).name);
     for (const { afterImport } of this.run.features ?? [])
       await afterImport?.(executorOn(cluster, limits), names);
@@ -217,11 +220,37 @@ class DatabaseImport {
     }
   }
 
+  /**
+   * Rejects the rows of absent members, because an import has no preview and never drops a row.
+   *
+   * @returns whether a member has another key in the file
+   */
+  private async matchMembers({ tables }: ImportPlan): Promise<boolean> {
+    const { file, cluster, limits } = this.connections;
+    const members = await readMemberKeys(executorOn(file, limits));
+    if (members.length === 0) return false;
+    const names = new Set(tables.map(({ source }) => foldName(source.name)));
+    const isCopied = (table: string): boolean => names.has(foldName(table));
+    const { orphanedRows, hasReplacedKeys } = await matchMembers(
+      { connection: cluster, isCopied, members },
+      executorOn(cluster, limits),
+      limits,
+    );
+    if (orphanedRows.length === 0) return hasReplacedKeys;
+    throw importConflict(
+      `The file has rows that refer to members or records that this cluster lacks. Add members with those names, leave the tables out with --exclude, or make these changes in a copy of the file. ${orphanedRows.join('. ')}.`,
+    );
+  }
+
   /** For a feature, it is like a restore if the import fills its tables, or skips a trigger that maintains them. */
-  private async advanceEpoch({ tables, suspended }: ImportPlan): Promise<void> {
+  private async advanceEpoch(
+    { tables, suspended }: ImportPlan,
+    hasReplacedKeys: boolean,
+  ): Promise<void> {
     const executor = executorOn(this.connections.cluster, this.connections.limits);
     const owned = (await new FeaturesTable(executor).schemas()).flatMap((it) => it.tables);
     const isAffected = (name: string): boolean =>
+      hasReplacedKeys ||
       tables.some(({ target }) => target?.name === name) ||
       suspended.some(({ sql }) => mentions(parseSql(sql), name));
     if (owned.some(isAffected))
