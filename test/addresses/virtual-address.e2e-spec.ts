@@ -67,21 +67,19 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     });
   }
 
-  /** The holder, once all members are ready. Before that, a member can still take the address from it. */
-  async function settledHolder(): Promise<Machine> {
-    await eventually('equal priorities', TIMEOUT_MS, async () => {
-      for (const { host } of machines) {
+  async function priority(expected: number, ...of: Machine[]): Promise<void> {
+    await eventually(`the priority ${expected}`, TIMEOUT_MS, async () => {
+      for (const { host } of of) {
         const log = await readFile(join(host.directory, 'vrrp.log'), 'utf8');
-        if (
-          !log
-            .match(/Changing effective priority .*/g)
-            ?.at(-1)
-            .endsWith(' to 150')
-        ) {
-          throw new Error(`${host.name}:\n${log}`);
-        }
+        const change = log.match(/Changing effective priority .*/g)?.at(-1);
+        if (!change?.endsWith(` to ${expected}`)) throw new Error(`${host.name}:\n${log}`);
       }
     });
+  }
+
+  /** The holder, once all members are ready. Before that, a member can still take the address from it. */
+  async function settledHolder(): Promise<Machine> {
+    await priority(150, ...machines);
     for (const { daemon } of machines) await readiness(daemon, 200);
     return holder();
   }
@@ -103,6 +101,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
       `table inet cut { chain in { type filter hook input priority 0; iif eth0 ${rule} drop; }; chain out { type filter hook output priority 0; oif eth0 ${rule} drop; }; }`,
     );
   const reconnect = ({ host }: Machine) => host.run('nft', 'delete table inet cut');
+  const fileOf = ({ daemon }: Machine, name: string) => join(daemon.stateDir, name);
   const other = (than: Machine) => machines.find((machine) => machine !== than);
 
   beforeAll(async () => {
@@ -295,6 +294,37 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     expect(await holder(failing)).not.toBe(failing);
     await rm(file);
     for (const machine of machines) await reconnect(machine);
+  });
+
+  it('moves from a holder whose service is dead while a bad row fails all members, even to a restarted one', async () => {
+    const { daemon } = await settledHolder();
+    await daemon.control('sql', "INSERT INTO backends VALUES ('typo')");
+    await priority(95, ...machines);
+    const first = await holder();
+    const [second, restarted] = machines.filter((machine) => machine !== first);
+    await restarted.daemon.stop();
+    await restarted.daemon.start();
+    await priority(90, restarted);
+
+    await writeFile(fileOf(first, 'unready'), '');
+    expect(await holder(first, restarted)).toBe(second);
+    await writeFile(fileOf(second, 'unready'), '');
+    expect(await holder(first, second)).toBe(restarted);
+
+    await readiness(restarted.daemon, 503);
+    for (const machine of [first, second]) await rm(fileOf(machine, 'unready'));
+    await daemon.control('sql', 'DELETE FROM backends');
+  });
+
+  it('moves from a holder whose service is dead while another check hangs on all members', async () => {
+    await settledHolder();
+    for (const machine of machines) await writeFile(fileOf(machine, 'hung'), '');
+    await priority(60, ...machines);
+    const before = await holder();
+    await writeFile(fileOf(before, 'unready'), '');
+    expect(await holder(before)).not.toBe(before);
+    await rm(fileOf(before, 'unready'));
+    for (const machine of machines) await rm(fileOf(machine, 'hung'));
   });
 
   it('is answered by the last member', async () => {

@@ -85,6 +85,7 @@ export {
   type ManagementRouteOptions,
   type MemberRequest,
 } from './extension-api/decorators.js';
+export { StaleStateError } from './extension-api/stale-state-error.js';
 export { NeedsProvider } from './extension-api/needs-provider.js';
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';

@@ -54,6 +54,14 @@ export class ExtensionChecks {
       ),
     );
   }
+
+  /** What the failed readiness checks have thrown. Never rejects. */
+  async readinessErrors(): Promise<unknown[]> {
+    const results = await Promise.allSettled(this.methods.of('readiness').map(run));
+    return results.flatMap((result): unknown[] =>
+      result.status === 'rejected' ? [result.reason] : [],
+    );
+  }
 }
 
 async function run({ call }: Pick<ExtensionMethod<'doctor'>, 'call'>): Promise<unknown> {

@@ -52,6 +52,11 @@ export class ChangeHandler {
     return this.staleSince === undefined ? 0 : performance.now() - this.staleSince;
   }
 
+  /** Whether a run has succeeded since the database opened. */
+  get hasApplied(): boolean {
+    return this.hasSucceeded;
+  }
+
   /** The last error, if the method keeps failing. */
   get persistentError(): string | undefined {
     if (this.failure === undefined) return undefined;

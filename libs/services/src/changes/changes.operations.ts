@@ -1,5 +1,10 @@
 /** The doctor's check, the readiness check and the gauge of watched tables and their handlers. */
-import { DoctorCheck, ReadinessCheck, type CheckFinding } from '@microcluster/nest';
+import {
+  DoctorCheck,
+  ReadinessCheck,
+  StaleStateError,
+  type CheckFinding,
+} from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
 import { ServiceDatabase } from '../common/service-database.js';
@@ -66,9 +71,12 @@ export class ChangesOperations {
 
   @ReadinessCheck('changes')
   requireCurrent(): void {
-    for (const { label, options, handler } of this.handlers.all) {
+    const required = this.handlers.all.filter(({ options }) => options.readiness);
+    const hasData = required.every(({ handler }) => handler.hasApplied);
+    for (const { label, handler } of required) {
       const { staleness } = handler;
-      if (options.readiness && staleness !== undefined) throw new Error(`${label}() ${staleness}`);
+      if (staleness !== undefined)
+        throw new StaleStateError(`${label}() ${staleness}`, { hasData });
     }
   }
 

@@ -24,7 +24,8 @@ import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.j
 import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
-import { APPLICATION_CHECK, HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
+import { HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
+import { RANK_CHECKS } from '../../operations/virtual-address/rank.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -122,7 +123,9 @@ export const MONITORING_PROVIDERS: Provider[] = [
     ({ args, metrics, health, virtualAddress, inherited }) => {
       const probes = new Map<string, Probe>([
         [HOLDER_CHECK, () => virtualAddress.check()],
-        [APPLICATION_CHECK, () => virtualAddress.checkApplication()],
+        ...RANK_CHECKS.map(
+          ({ path, rank }) => [path, () => virtualAddress.checkRank(rank)] as const,
+        ),
         ['/livez', async () => health.live()],
         ['/readyz', () => health.ready()],
         ['/rolloutz', () => health.rollout()],

@@ -2,8 +2,6 @@
 
 /** The probe that decides whether a member may hold the address. To an earlier release, it is `/livez`. */
 export const HOLDER_CHECK = '/livez?virtual-address';
-/** The probe that has only the readiness checks of the application. To an earlier release, it is `/readyz`. */
-export const APPLICATION_CHECK = '/readyz?application';
 export const CHECK_INTERVAL_MS = 1_000;
 /** keepalived acts on this many consecutive failures of a check. */
 export const FAILURES_TO_ACT = 2;

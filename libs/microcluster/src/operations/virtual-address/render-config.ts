@@ -1,12 +1,8 @@
 /** Writes keepalived's configuration. Pure. */
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
-import {
-  APPLICATION_CHECK,
-  CHECK_INTERVAL_MS,
-  FAILURES_TO_ACT,
-  HOLDER_CHECK,
-} from './holder-check.js';
+import { CHECK_INTERVAL_MS, FAILURES_TO_ACT, HOLDER_CHECK } from './holder-check.js';
+import { RANK_CHECKS } from './rank.js';
 
 /** keepalived has no escapes, and gives white space, quotes, braces, `#`, `!`, `$` and `~` a meaning. */
 const PLAIN_WORD = /^[\w/[][\w./:[\]+-]*$/;
@@ -31,14 +27,20 @@ export function renderConfig(settings: KeepalivedSettings): string {
       `keepalived's configuration cannot contain ${quoted(unsafe)}; use a name with only letters, digits, dots, hyphens and underscores`,
     );
   }
-  const interval = CHECK_INTERVAL_MS / 1_000;
+  const timeout = (0.9 * CHECK_INTERVAL_MS) / 1_000;
   // Drop privileges with setpriv. With a script_user other than root, `keepalived --config-test` 2.2.7 terminates itself.
   const asNobody = `${setpriv} --reuid 65534 --regid 65534 --clear-groups`;
-  const check = (path: string): string =>
-    `script "${asNobody} ${curl} --disable --silent --fail --globoff --noproxy * --max-time ${0.9 * interval} --output /dev/null http://${probes}${path}"
-  interval ${interval}
+  const check = (path: string, intervalMs = CHECK_INTERVAL_MS): string =>
+    `script "${asNobody} ${curl} --disable --silent --fail --globoff --noproxy * --max-time ${timeout} --output /dev/null http://${probes}${path}"
+  interval ${intervalMs / 1_000}
   fall ${FAILURES_TO_ACT}
   init_fail`;
+  const rankScripts = RANK_CHECKS.map(
+    ({ rank, path, weight, intervalMs }) => `vrrp_script rank_${rank} {
+  ${check(path, intervalMs)}
+  weight ${weight}
+}`,
+  );
   return `global_defs {
   vrrp_version 3
   enable_script_security
@@ -57,11 +59,8 @@ vrrp_script member_ready {
   weight 50
 }
 
-# Without a quorum, no member is ready. One that passes the application's own checks is then preferred.
-vrrp_script application_ready {
-  ${check(APPLICATION_CHECK)}
-  weight -25
-}
+# If no member is ready, the application's own checks decide. A member with a worse rank fails more of these scripts.
+${rankScripts.join('\n\n')}
 
 vrrp_instance cluster {
   state BACKUP
@@ -78,7 +77,7 @@ vrrp_instance cluster {
   track_script {
     member_live
     member_ready
-    application_ready
+    ${RANK_CHECKS.map(({ rank }) => `rank_${rank}`).join('\n    ')}
   }
 }
 `;

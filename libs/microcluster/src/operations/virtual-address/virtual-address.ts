@@ -1,5 +1,7 @@
 /** The daemon's part in the virtual address. It answers keepalived's check, and never changes an interface itself. */
 import { performance, sleep } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { SingleFlight } from '../../async/single-flight.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import { Address } from '../../protocol/address.js';
@@ -8,12 +10,15 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
 import type { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { cacheReport } from '../health/cache-report.js';
-import { healthReport, type HealthReport } from '../health/health-report.js';
+import type { HealthReport } from '../health/health-report.js';
 import type { Health } from '../health/health.js';
 import { CHECK_INTERVAL_MS, FAILURES_TO_ACT } from './holder-check.js';
+import { rankOf } from './rank.js';
 
 /** How long requests in flight may take before the address moves. The check waits meanwhile, and must not time out. */
 const DRAIN_MS = CHECK_INTERVAL_MS / 2;
+/** After this long, the previous results count. Otherwise, one slow readiness check would fail all of keepalived's. */
+const RANK_WAIT_MS = 0.7 * CHECK_INTERVAL_MS;
 const RELEASE_TIMEOUT_MS = (FAILURES_TO_ACT + 2) * CHECK_INTERVAL_MS;
 /** After this long without a check, keepalived counts as stopped. */
 const SILENCE_MS = 10 * CHECK_INTERVAL_MS;
@@ -22,7 +27,7 @@ const POLL_MS = 20;
 export interface VirtualAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'witness' | 'logger'>;
   readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus'>;
-  readonly checks: Pick<ExtensionChecks, 'readiness'>;
+  readonly checks: Pick<ExtensionChecks, 'readinessErrors'>;
   readonly health: Pick<Health, 'live'>;
   readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
 }
@@ -32,9 +37,7 @@ export class VirtualAddress {
   private checkedAt = performance.now();
   private releasing: Promise<void> | undefined;
   private checksSinceRelease = 0;
-  private readonly application = cacheReport(async () =>
-    healthReport(await this.deps.checks.readiness()),
-  );
+  private readonly errors = new SingleFlight(cacheReport(() => this.deps.checks.readinessErrors()));
 
   constructor(private readonly deps: VirtualAddressDeps) {}
 
@@ -64,9 +67,12 @@ export class VirtualAddress {
     return { status: 'failed' };
   }
 
-  /** Tells keepalived whether the application would be ready if the cluster had a quorum. Never rejects. */
-  async checkApplication(): Promise<Pick<HealthReport, 'status'>> {
-    return this.deps.daemon.databaseStatus().open ? this.application() : { status: 'failed' };
+  /** Tells keepalived whether this member has `rank` or a better one. Never rejects. */
+  async checkRank(rank: number): Promise<Pick<HealthReport, 'status'>> {
+    const errors = this.deps.daemon.databaseStatus().open
+      ? await this.errors.resultOrPrevious(timeLimit(RANK_WAIT_MS))
+      : undefined;
+    return { status: rankOf(errors) <= rank ? 'ok' : 'failed' };
   }
 
   /** Fails the check from now on, and waits until keepalived has removed the address. Idempotent, and never rejects. */
