@@ -78,6 +78,9 @@ describe('in a cluster of three', () => {
     ]);
     expect((await remove(via, offline.name)).text).toContain('"metadata":{}');
     await expectRecords([leader, via], [leader.name, via.name]);
+    // A member of another cluster has another cluster key, and gets no proof.
+    const evidence = await via.requestTls(offline, 'GET', '/core/internal/removal-evidence?key=00');
+    expect(evidence.metadata).toEqual({ removed: true });
     await offline.start();
     await isUninitialized(offline);
     const kept = (await readdir(offline.stateDir)).filter((name) => name.startsWith('removed.'));

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
@@ -94,5 +94,35 @@ describe('two machines and a witness', () => {
 
     await expect.poll(() => [...announced.keys()]).toEqual(['home.arpa']);
     await expect.poll(() => answerOf(2)).toEqual(['192.0.2.4']);
+  });
+
+  it('stop answering on a removed machine, until it joins again', async () => {
+    await dns.member.client.removeMember('n2');
+    await expect.poll(() => answerOf(2).catch(String)).toContain('ECONNREFUSED');
+
+    await dns.cluster.stop(2);
+    await dns.cluster.start(2);
+    await dns.cluster.join(2);
+    await expect.poll(() => answerOf(2)).toEqual(['192.0.2.4']);
+  });
+
+  it('stop answering on a machine that was removed while its daemon was down', async () => {
+    await dns.cluster.stop(2);
+    await dns.member.client.removeMember('n2', { force: true });
+    expect(await answerOf(2)).toEqual(['192.0.2.4']);
+
+    await dns.cluster.start(2);
+
+    await expect.poll(() => answerOf(2).catch(String)).toContain('ECONNREFUSED');
+  });
+
+  it('keep answering on a machine whose state is deleted for a rebuild', async () => {
+    await dns.cluster.stop(1);
+    await rm(dns.cluster.member(1).stateDir, { recursive: true });
+
+    await dns.cluster.start(1);
+
+    expect(await readdir(dns.servers[0].folder)).toContain('records.conf');
+    expect(await answerOf(1)).toEqual(['192.0.2.4']);
   });
 });

@@ -1,10 +1,18 @@
 import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
-import { rename, writeFile } from 'node:fs/promises';
+import { renameSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { DoctorCheck, ReadinessCheck, type CheckFinding } from '@microcluster/nest';
+import {
+  ClusterState,
+  DoctorCheck,
+  OnDatabaseClose,
+  OnStart,
+  ReadinessCheck,
+  type CheckFinding,
+} from '@microcluster/nest';
 import { OnChange, type ChangeContext } from '@microcluster/services/changes';
 import { Injectable } from '@nestjs/common';
 import { Settings } from '../settings.js';
@@ -25,6 +33,7 @@ export class Dnsmasq {
   constructor(
     private readonly zones: Zones,
     private readonly settings: Settings,
+    private readonly cluster: ClusterState,
   ) {}
 
   /** Returns only when dnsmasq serves the records, because requests wait for this method. */
@@ -35,12 +44,28 @@ export class Dnsmasq {
 
     await writeFile(`${file}.new`, text, { flush: true, signal });
     await promisify(execFile)('dnsmasq', ['--test', `--conf-file=${file}.new`], { signal });
-    await rename(`${file}.new`, file);
+    // Check and rename in one step, so that a run during the removal cannot undo the cleanup.
+    if (this.cluster.wasRemoved) return;
+    renameSync(`${file}.new`, file);
 
     if ((await this.loadedChecksum()) === checksum) return;
     await writeFile(join(this.settings.dnsmasqFolder, 'reload'), '');
     if (await this.waitUntil((loaded) => loaded === checksum, RELOAD_TIMEOUT_MS)) return;
     throw new Error(`dnsmasq has not loaded the records. ${SEE_LOG}`);
+  }
+
+  /** dnsmasq does not start without the file, so clients ask their next server. */
+  @OnDatabaseClose()
+  async stopIfRemoved(): Promise<void> {
+    if (!this.cluster.wasRemoved) return;
+    await rm(join(this.settings.dnsmasqFolder, 'records.conf'), { force: true });
+    await writeFile(join(this.settings.dnsmasqFolder, 'reload'), '');
+  }
+
+  /** The machine may have been off during its removal, or have crashed during the cleanup. */
+  @OnStart()
+  finishRemoval(): Promise<void> {
+    return this.stopIfRemoved();
   }
 
   /** A member that fails this check gives the virtual address to one that passes it. */

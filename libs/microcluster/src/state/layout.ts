@@ -67,6 +67,7 @@ export const STATE_LAYOUT = {
   daemonConfig: file('daemon.yaml', PUBLIC),
   formation: file('formation.json', PRIVATE, { scope: 'daemon' }),
   auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
+  removalMark: file('removal.mark', PRIVATE, { scope: 'daemon' }),
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),

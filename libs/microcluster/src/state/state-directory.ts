@@ -5,6 +5,7 @@ import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/inte
 import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
+import { RemovalMark } from './removal-mark.js';
 import { restoreOwnership } from './restore-ownership.js';
 import { STATE_DIRECTORY_MODE, STATE_LAYOUT } from './layout.js';
 import { rejectMisnamedFiles } from './misnamed-files.js';
@@ -19,12 +20,15 @@ const MAX_SOCKET_PATH_BYTES = 107;
 export class StateDirectory {
   /** Leftover scratch directories that could not be deleted when the directory was opened. */
   undeleted: readonly string[] = [];
+  readonly removalMark: RemovalMark;
 
   private constructor(
     /** Absolute path. */
     readonly path: string,
     private readonly lock: StateLock,
-  ) {}
+  ) {
+    this.removalMark = new RemovalMark(this.path);
+  }
 
   /**
    * Creates the directory and its subdirectories if needed, locks it, and completes an interrupted wipe.
@@ -47,6 +51,7 @@ export class StateDirectory {
     const state = new StateDirectory(root, lock);
     try {
       state.undeleted = await finishWipe(root);
+      await state.removalMark.load();
       await rejectMisnamedFiles(root);
       await state.createSubdirectories();
       for (const subdirectory of [root, ...state.subdirectories])

@@ -76,12 +76,8 @@ export class KeyProofs {
       if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
       return this.verifyByCallback(name, client, options);
     }
-    return (keyProofsSchema.safeParse(response).data ?? []).some((text) => {
-      const proof = FORMAT.read(text);
-      if (proof?.claims.binding !== binding) return false;
-      const signer = this.deps.trust.byFingerprint(proof.claims.fingerprint);
-      return signer?.name === name && proof.isSignedBy(signer.certificate);
-    });
+    const proofs = keyProofsSchema.safeParse(response).data ?? [];
+    return provesMember(this.deps.trust, name, binding, proofs);
   }
 
   /**
@@ -109,7 +105,22 @@ export class KeyProofs {
   }
 }
 
-function bindingOf(socket: Duplex): string {
+/** Whether the member `name` has signed one of `proofs` for the connection that has `binding`. */
+export function provesMember(
+  trust: KeyProofsDeps['trust'],
+  name: string,
+  binding: string,
+  proofs: readonly string[],
+): boolean {
+  return proofs.some((text) => {
+    const proof = FORMAT.read(text);
+    if (proof?.claims.binding !== binding) return false;
+    const signer = trust.byFingerprint(proof.claims.fingerprint);
+    return signer?.name === name && proof.isSignedBy(signer.certificate);
+  });
+}
+
+export function bindingOf(socket: Duplex): string {
   if (socket instanceof TLSSocket && !socket.destroyed)
     return channelBindingOf(socket).toString('hex');
   throw badRequest('A key proof needs an open TLS connection');

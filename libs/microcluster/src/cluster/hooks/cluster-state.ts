@@ -84,6 +84,15 @@ export class ClusterState {
     return this.deps.args.witness;
   }
 
+  /**
+   * Whether the cluster has removed this machine. It stays `true` across restarts, until a bootstrap or join has
+   * completed. It is `false` with an empty state directory, and on a member that only cannot reach the others. To clean
+   * up after a removal, check it in both `@OnDatabaseClose()` and `@OnStart()`.
+   */
+  get wasRemoved(): boolean {
+    return this.deps.state.removalMark.isSet;
+  }
+
   get paths(): StatePaths {
     const { state } = this.deps;
     return {

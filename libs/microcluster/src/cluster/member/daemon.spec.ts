@@ -25,7 +25,7 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
   return new Daemon({
     lifecycle: new DaemonState({ log: never }),
     args: { socketGroup: undefined, drainConnectionsTimeout: 0 },
-    state: { controlSocketPath: '/run/control.socket', close: done },
+    state: { controlSocketPath: '/run/control.socket', close: done, removalMark: { clear: done } },
     identity: { address: '10.0.0.1:8443', hasCluster: true },
     trust: { byFingerprint: never, close: done },
     listeners: { openUnix: done, waitForRequests: none, closeAll: none },

@@ -31,7 +31,7 @@ const SHUTDOWN_RESPONSE_MS = 5_000;
 export interface DaemonDeps {
   readonly lifecycle: DaemonState;
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
-  readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close'>;
+  readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close' | 'removalMark'>;
   readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
   readonly trust: Pick<TrustStore, 'byFingerprint' | 'close'>;
   readonly listeners: Pick<ListenerSet, 'openUnix' | 'waitForRequests' | 'closeAll'>;
@@ -171,8 +171,9 @@ export class Daemon implements DaemonView {
    * `databaseOpen`. If a hook fails, the process exits.
    */
   async startApplication(): Promise<void> {
-    const { lifecycle, clockWatch, hookGate, databaseHooks } = this.deps;
+    const { lifecycle, state, clockWatch, hookGate, databaseHooks } = this.deps;
     // Check the state before each step, during which the member can be stopped or removed.
+    if (lifecycle.name === 'ready') await state.removalMark.clear();
     if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
     if (lifecycle.name === 'ready') await hookGate.open();
     if (lifecycle.name !== 'ready') return;
@@ -288,12 +289,14 @@ export class Daemon implements DaemonView {
    * then uninitialized, and the application keeps running (protocol.md, "Reset").
    *
    * @param forget removes the member's state, and must close all its resources
+   * @param isRemoval whether the cluster has removed the member. The `databaseClose` hooks can then see that.
    * @throws MicroclusterError 503 if there is no member to reset
    */
-  async reset(forget: () => Promise<void>): Promise<void> {
+  async reset(forget: () => Promise<void>, { isRemoval = false } = {}): Promise<void> {
     this.transition({ type: 'reset' });
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
+      if (isRemoval) await this.deps.state.removalMark.set();
       await this.deps.databaseHooks.close();
       this.deps.hookGate.closeDatabase();
       await forget();

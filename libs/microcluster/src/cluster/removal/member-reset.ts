@@ -37,7 +37,7 @@ export class MemberReset {
    * inspection. A member that requested its own removal first waits for the response, and gets the reset request in
    * that time.
    */
-  private async abandon(): Promise<void> {
+  async abandon(): Promise<void> {
     const { daemon, logger } = this.deps;
     // Leave it to a starting member to detect the removal, and to a joining member to roll back.
     if (!daemon.databaseStatus().transactions) return;
@@ -61,7 +61,7 @@ export class MemberReset {
     await responses.wait();
     if (!daemon.accepts({ type: 'reset' })) return;
     const keepAs = this.isRequested ? undefined : asideName(currentDate());
-    await daemon.reset(() => forgetMember(this.deps, keepAs));
+    await daemon.reset(() => forgetMember(this.deps, keepAs), { isRemoval: true });
     const kept = keepAs === undefined ? {} : { stateKeptIn: path.join(state.path, keepAs) };
     logger.warn({ event: 'member-reset', ...kept });
   }

@@ -8,7 +8,12 @@ import { canonicalAddress } from '../../protocol/address.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
 import { isRejectedBy, type PeerVerdict } from './detect-removal.js';
-import { REMOVAL_EVIDENCE_PATH, removalEvidenceSchema } from './removal-evidence.js';
+import {
+  provesRemoval,
+  REMOVAL_EVIDENCE_PATH,
+  removalEvidenceSchema,
+  type RemovalProofDeps,
+} from './removal-evidence.js';
 
 /**
  * This many consecutive checks must agree, because trust may be changing. The pause between them is in milliseconds.
@@ -16,10 +21,8 @@ import { REMOVAL_EVIDENCE_PATH, removalEvidenceSchema } from './removal-evidence
 const REQUIRED_CHECKS = 3;
 const PAUSE = 2_000;
 
-export interface RejectionWatchDeps {
+export interface RejectionWatchDeps extends RemovalProofDeps {
   readonly peers: Pick<Peers, 'others' | 'callEach'>;
-  /** The timeout of each probe, in milliseconds. */
-  readonly probeMs: number;
 }
 
 /**
@@ -45,16 +48,22 @@ export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSigna
  * causes it too. A peer must therefore confirm the removal from the member table, and none may contradict it.
  */
 async function isRemoved(deps: RejectionWatchDeps, signal: AbortSignal): Promise<boolean> {
-  const { peers, probeMs } = deps;
+  const { peers, args } = deps;
   const others = peers.others();
   const verdicts = await verdictsOf(deps, others, signal);
   if (!isRejectedBy(verdicts)) return false;
   const responders = others.filter((_, at) => verdicts[at] === 'rejects');
-  const replies = await peers.callEach(responders, async (client) =>
-    removalEvidenceSchema.parse(
-      await client.request('GET', REMOVAL_EVIDENCE_PATH, { signal, timeoutMs: probeMs }),
-    ),
-  );
+  const options = { signal, timeoutMs: args.timeouts.probe };
+  const replies = await peers.callEach(responders, async (client, member) => {
+    try {
+      return removalEvidenceSchema.parse(
+        await client.request('GET', REMOVAL_EVIDENCE_PATH, options),
+      );
+    } catch (error) {
+      if (!isClientError(error, 'UNTRUSTED')) throw error;
+      return { removed: await provesRemoval(deps, member, signal) };
+    }
+  });
   const evidence = replies.flatMap((reply) => ('answer' in reply ? [reply.answer] : []));
   return evidence.length > 0 && evidence.every(({ removed }) => removed);
 }
@@ -65,25 +74,30 @@ export async function isAccepted(deps: RejectionWatchDeps, signal: AbortSignal):
 }
 
 async function verdictsOf(
-  { peers, probeMs }: RejectionWatchDeps,
+  deps: RejectionWatchDeps,
   members: readonly TrustedMember[],
   signal: AbortSignal,
 ): Promise<PeerVerdict[]> {
-  const replies = await peers.callEach(members, (client, member) =>
-    verdictOf(client, member, { signal, timeoutMs: probeMs }),
+  const replies = await deps.peers.callEach(members, (client, member) =>
+    verdictOf(deps, client, member, signal),
   );
   return replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear'));
 }
 
 async function verdictOf(
+  deps: RejectionWatchDeps,
   client: MicroclusterClient,
   member: TrustedMember,
-  options: { readonly signal: AbortSignal; readonly timeoutMs: number },
+  signal: AbortSignal,
 ): Promise<PeerVerdict> {
+  const options = { signal, timeoutMs: deps.args.timeouts.probe };
   try {
     await client.ready(options);
     return 'accepts';
   } catch (error) {
+    if (isClientError(error, 'UNTRUSTED')) {
+      return (await provesRemoval(deps, member, signal)) ? 'rejects' : 'unclear';
+    }
     if (!isClientError(error, 'REPLIED') || error.status !== 403) return 'unclear';
   }
   // A member that has moved rejects every client that uses its old address.

@@ -64,6 +64,7 @@ export async function restartMember(
     requireSameIdentity(state.path, identity, deps.trust);
     const aside = asideName(currentDate());
     const { name } = identity;
+    await state.removalMark.set();
     await forgetMember(deps, aside);
     logger.warn({ event: 'removed-while-away', name, stateKeptIn: path.join(state.path, aside) });
     return 'removed';
@@ -131,7 +132,7 @@ async function retryWithoutQuorum(
 
 /** Reads this member's identity from the state directory. */
 async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
-  const { args, state, identity } = deps;
+  const { state, identity } = deps;
   const config = await state.readDaemonConfig();
   const cluster = await loadKeyPair(state.path, 'cluster');
   if (cluster === undefined) await requireKeyPair(state.path, 'cluster');
@@ -145,7 +146,7 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   identity.name = config.name;
   identity.address = config.address;
   identity.cluster = cluster;
-  await guessIdentity(deps, () => isAccepted({ ...deps, probeMs: args.timeouts.probe }, signal));
+  await guessIdentity(deps, () => isAccepted(deps, signal));
 }
 
 /**
@@ -220,15 +221,14 @@ async function unlessRemoved(
  * this member could not find out which one they trust while they were offline.
  */
 async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
-  const { args, identity, peers, runtime, state } = deps;
-  const watch = { peers, probeMs: args.timeouts.probe };
-  await untilRejected(watch, signal);
+  const { identity, runtime, state } = deps;
+  await untilRejected(deps, signal);
   const present = identity.server;
   const pending = await pendingIdentityFile.read(state.path);
   if (pending === undefined || isSameCertificate(pending.certificate, present.certificate)) return;
   identity.server = pending;
   await runtime.refreshTrust();
-  await untilRejected(watch, signal);
+  await untilRejected(deps, signal);
   identity.server = present;
 }
 

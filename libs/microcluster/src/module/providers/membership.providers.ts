@@ -13,6 +13,7 @@ import { TrustPropagation } from '../../cluster/peers/trust-propagation.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
+import { RemovalWatch } from '../../cluster/start/removal-watch.js';
 import { MemberReset } from '../../cluster/removal/member-reset.js';
 import { PendingResponses } from '../../cluster/removal/pending-responses.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
@@ -109,6 +110,16 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     daemon: Daemon,
     runtime: MemberRuntime,
     responses: PendingResponses,
+  }),
+  provide(RemovalWatch, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    peers: Peers,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    reset: MemberReset,
   }),
   provide(Reaper, {
     args: DAEMON_ARGS,
