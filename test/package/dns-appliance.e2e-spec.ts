@@ -19,6 +19,7 @@ const tools = await Promise.all(
 const [systemctl, keepalived, dnsmasq, dig, lintian] = tools;
 const unpacked = (program: string) => join(program, '../../root');
 const ADDRESS = ipIn(0, 100);
+const WEBHOOK = `http://${ipIn(0, 4)}:8080`;
 const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
 const DEB = 'SOURCE_DATE_EPOCH=1700000000 npm run --silent deb -- --compression none';
@@ -137,6 +138,21 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
       await machine.powerOn();
     }
 
+    async function installMachines(): Promise<void> {
+      for (const host of hosts.all.slice(0, 3)) {
+        const machine = await ThrowawayRoot.boot(project.directory, host, unpacked(systemctl));
+        machines.push(machine);
+        await machine.run(`${OFFLINE_APT}; ${DNSMASQ_PACKAGE}
+          for tool in keepalived dnsmasq; do tar -xf /mnt/$tool.tar -C / --keep-directory-symlink; done
+          mkdir /tmp/files; cd /tmp/files; cp /mnt/secret /mnt/dns.env .; ln -s /mnt/*.deb .
+          [ ${host.name} != n3 ] || echo MICROCLUSTER_WITNESS=1 >> dns.env
+          ${install}`);
+      }
+    }
+
+    const webhook = async (path: string) =>
+      JSON.parse(await client.run('curl', '-sSf', '--max-time', '10', `${WEBHOOK}/${path}`));
+
     const upgrade = (machine: ThrowawayRoot, version: string) =>
       machine.run(`
         apt-get install --option Dpkg::Options::=--force-confold /mnt/dns_${version}_*.deb
@@ -154,9 +170,13 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
         rm -r system; mv original-system system; npm pkg set version=1.0.0
         tar -cf keepalived.tar -C '${unpacked(keepalived)}' .
         tar -cf dnsmasq.tar -C '${unpacked(dnsmasq)}' .`);
-      await writeFile(join(project.directory, 'dns.env'), environment);
+      await writeFile(
+        join(project.directory, 'dns.env'),
+        `${environment}DNS_WEBHOOK_URL=${WEBHOOK}/zones\n`,
+      );
       hosts = await Hosts.create(4);
       client = hosts.host(4);
+      client.spawn(process.execPath, [join(import.meta.dirname, 'zone-webhook.mjs'), client.ip]);
     }, TIMEOUT_MS);
 
     afterEach(async ({ task }) => {
@@ -193,15 +213,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
     });
 
     it('serves a record after the commands of its README', async () => {
-      for (const host of hosts.all.slice(0, 3)) {
-        const machine = await ThrowawayRoot.boot(project.directory, host, unpacked(systemctl));
-        machines.push(machine);
-        await machine.run(`${OFFLINE_APT}; ${DNSMASQ_PACKAGE}
-          for tool in keepalived dnsmasq; do tar -xf /mnt/$tool.tar -C / --keep-directory-symlink; done
-          mkdir /tmp/files; cd /tmp/files; cp /mnt/secret /mnt/dns.env .; ln -s /mnt/*.deb .
-          [ ${host.name} != n3 ] || echo MICROCLUSTER_WITNESS=1 >> dns.env
-          ${install}`);
-      }
+      await installMachines();
       await holder();
       const output = await machines[0].run(`${addUser}${addRecord}echo; echo $token`);
       expect(output).toContain('{"served":true,"applied":["n1","n2"]');
@@ -320,6 +332,60 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
       await Promise.all(machines.slice(1).map(powerOn));
       await setRecord('fault', '192.0.2.205');
       await expectAnswers();
+    });
+
+    it('is rebuilt from a backup after the loss of all machines, and deletes no zone of that backup', async () => {
+      const poll = { timeout: WAIT_MS, interval: 500 };
+      await holder();
+      const records = await api('GET', 'records');
+      const backup = await machines[0].run(
+        'dnsctl backup /tmp/dns.mcb > /dev/null; base64 /tmp/dns.mcb',
+      );
+      await writeFile(join(project.directory, 'dns.mcb'), backup, 'base64');
+      await api('PUT', '../later.internal');
+      await expect.poll(() => webhook('zones'), poll).toHaveLength(2);
+
+      await Promise.all(machines.map(powerOff));
+      for (const machine of machines.splice(0)) await machine[Symbol.asyncDispose]();
+      const { length: earlier } = await webhook('requests');
+      for (const host of hosts.all) await host.run('ip', 'link', 'set', 'eth0', 'up');
+      await installMachines();
+      // Restore only after the empty cluster has found the zones, as an operator would.
+      await expect
+        .poll(async () => (await webhook('requests')).slice(earlier), poll)
+        .toContain('GET /zones');
+      await machines[0].run('dnsctl waitready; dnsctl restore --yes /mnt/dns.mcb');
+
+      await holder();
+      for (const machine of serving()) await expectAnswers(hostOf(machine).ip);
+      await expectAnswers();
+      expect(await api('GET', 'records')).toEqual(records);
+      await expect.poll(() => webhook('zones'), poll).toEqual([{ name: 'home.arpa' }]);
+      expect(await webhook('requests')).not.toContain('DELETE /zones/home.arpa');
+    });
+
+    it('stops answering on a machine that was removed while it had no power, until it joins again', async () => {
+      const [remaining, removed] = machines;
+      const { ip } = hostOf(removed);
+      await holder();
+      await powerOff(removed);
+      await setRecord('fault', '192.0.2.206');
+      await remaining.run('dnsctl cluster remove n2 --force; dnsctl certificates renew --cluster');
+
+      await powerOn(removed);
+      await eventually('the cleanup', WAIT_MS, () =>
+        removed.run('test ! -e /var/lib/dns-dnsmasq/records.conf'),
+      );
+      await expect
+        .poll(() => client.run('sh', '-c', '"$@" || true', 'sh', dig, `@${ip}`, 'nas.home.arpa'), {
+          timeout: WAIT_MS,
+        })
+        .toContain('connection refused');
+      expect(await removed.run('systemctl --failed --quiet')).toBe('');
+      await expectAnswers();
+
+      await remaining.run('dnsctl formation admit n2');
+      await expectAnswers(ip);
     });
 
     it("restarts its units if a release changes the system files, keeps the operator's settings, and follows renamed units", async () => {
