@@ -22,6 +22,7 @@ const ADDRESS = ipIn(0, 100);
 const WEBHOOK = `http://${ipIn(0, 4)}:8080`;
 const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
+const POLL = { timeout: WAIT_MS, interval: 500 };
 const DEB = 'SOURCE_DATE_EPOCH=1700000000 npm run --silent deb -- --compression none';
 
 /** The README's blocks, with the test's addresses. */
@@ -35,6 +36,14 @@ const section = async (heading: string) =>
 const [build] = await section('## Build');
 const [environment, install] = await section('## Install');
 const [addUser, addRecord] = await section('## Use');
+
+/** The first block of a step in the manual's rebuild procedure, for this package. */
+const rebuildStep = async (heading: string) =>
+  (await blocksBelow('docs/how-to/rebuild.md', heading))[0].text
+    .replaceAll('notes', 'dns')
+    .replaceAll('sudo ', '')
+    .replace('n1:8443', `${ipIn(0, 1)}:8443`)
+    .replace('last.mcb', '/mnt/last.mcb');
 
 /** Makes dpkg see the unpacked dnsmasq as installed. */
 const DNSMASQ_PACKAGE = `
@@ -138,14 +147,16 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
       await machine.powerOn();
     }
 
-    async function installMachines(): Promise<void> {
+    /** @param variables replace the line that makes n3 a witness, on all machines */
+    async function installMachines(variables?: string): Promise<void> {
       for (const host of hosts.all.slice(0, 3)) {
         const machine = await ThrowawayRoot.boot(project.directory, host, unpacked(systemctl));
         machines.push(machine);
+        const added = variables ?? (host.name === 'n3' ? 'MICROCLUSTER_WITNESS=1' : '');
         await machine.run(`${OFFLINE_APT}; ${DNSMASQ_PACKAGE}
           for tool in keepalived dnsmasq; do tar -xf /mnt/$tool.tar -C / --keep-directory-symlink; done
           mkdir /tmp/files; cd /tmp/files; cp /mnt/secret /mnt/dns.env .; ln -s /mnt/*.deb .
-          [ ${host.name} != n3 ] || echo MICROCLUSTER_WITNESS=1 >> dns.env
+          echo '${added}' >> dns.env
           ${install}`);
       }
     }
@@ -334,35 +345,56 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean))
       await expectAnswers();
     });
 
-    it('is rebuilt from a backup after the loss of all machines, and deletes no zone of that backup', async () => {
-      const poll = { timeout: WAIT_MS, interval: 500 };
-      await holder();
-      const records = await api('GET', 'records');
-      const backup = await machines[0].run(
-        'dnsctl backup /tmp/dns.mcb > /dev/null; base64 /tmp/dns.mcb',
-      );
-      await writeFile(join(project.directory, 'dns.mcb'), backup, 'base64');
-      await api('PUT', '../later.internal');
-      await expect.poll(() => webhook('zones'), poll).toHaveLength(2);
-
-      await Promise.all(machines.map(powerOff));
-      for (const machine of machines.splice(0)) await machine[Symbol.asyncDispose]();
-      const { length: earlier } = await webhook('requests');
-      for (const host of hosts.all) await host.run('ip', 'link', 'set', 'eth0', 'up');
-      await installMachines();
-      // Restore only after the empty cluster has found the zones, as an operator would.
+    async function rebuildAsInManual(): Promise<void> {
+      await installMachines(await rebuildStep('## 2. Start every machine as a witness'));
+      await machines[0].run(await rebuildStep('## 3. Form the cluster'));
       await expect
-        .poll(async () => (await webhook('requests')).slice(earlier), poll)
-        .toContain('GET /zones');
-      await machines[0].run('dnsctl waitready; dnsctl restore --yes /mnt/dns.mcb');
+        .poll(async () => (await machines[0].run('dnsctl cluster list')).match(/ONLINE/g), POLL)
+        .toHaveLength(3);
+      await machines[0].run(await rebuildStep('## 4. Restore the backup'));
+      const start = await rebuildStep('## 5. Start the application');
+      for (const machine of serving()) await machine.run(start);
+      await machines[2].run(start.slice(start.indexOf('\n')));
+    }
 
-      await holder();
-      for (const machine of serving()) await expectAnswers(hostOf(machine).ip);
-      await expectAnswers();
-      expect(await api('GET', 'records')).toEqual(records);
-      await expect.poll(() => webhook('zones'), poll).toEqual([{ name: 'home.arpa' }]);
-      expect(await webhook('requests')).not.toContain('DELETE /zones/home.arpa');
-    });
+    /** Restores only after the empty cluster has found the webhook's zones. */
+    async function rebuildWithRunningApplication(): Promise<void> {
+      const { length: earlier } = await webhook('requests');
+      await installMachines();
+      await expect
+        .poll(async () => (await webhook('requests')).slice(earlier), POLL)
+        .toContain('GET /zones');
+      await machines[0].run('dnsctl waitready; dnsctl restore --yes /mnt/last.mcb');
+    }
+
+    it.each([
+      ['after the application has started', rebuildWithRunningApplication],
+      ['as the manual says', rebuildAsInManual],
+    ])(
+      'is restored on three new machines %s, and deletes no zone of the backup',
+      async (_, rebuild) => {
+        await holder();
+        const records = await api('GET', 'records');
+        const backup = await machines[0].run(
+          'dnsctl backup /tmp/dns.mcb > /dev/null; base64 /tmp/dns.mcb',
+        );
+        await writeFile(join(project.directory, 'last.mcb'), backup, 'base64');
+        await api('PUT', '../later.internal');
+        await expect.poll(() => webhook('zones'), POLL).toHaveLength(2);
+
+        await Promise.all(machines.map(powerOff));
+        for (const machine of machines.splice(0)) await machine[Symbol.asyncDispose]();
+        for (const host of hosts.all) await host.run('ip', 'link', 'set', 'eth0', 'up');
+        await rebuild();
+
+        await holder();
+        for (const machine of serving()) await expectAnswers(hostOf(machine).ip);
+        await expectAnswers();
+        expect(await api('GET', 'records')).toEqual(records);
+        await expect.poll(() => webhook('zones'), POLL).toEqual([{ name: 'home.arpa' }]);
+        expect(await webhook('requests')).not.toContain('DELETE /zones/home.arpa');
+      },
+    );
 
     it('stops answering on a machine that was removed while it had no power, until it joins again', async () => {
       const [remaining, removed] = machines;
