@@ -25,9 +25,9 @@ export class RemovalWatch {
   constructor(private readonly deps: RemovalWatchDeps) {
     const { args, daemon, runtime } = deps;
     runtime.onRound(async () => this.current?.abort());
-    daemon.onTransition(() => this.current?.abort());
     const loop = new BackgroundLoop({
       round: async (signal) => {
+        if (!daemon.databaseStatus().transactions) return undefined;
         this.current = new AbortController();
         await this.watch(anySignal(signal, this.current.signal));
         return args.heartbeatIntervalMs;
@@ -36,12 +36,16 @@ export class RemovalWatch {
       onError: () => undefined,
       ref: false,
     });
+    daemon.onTransition(() => {
+      this.current?.abort();
+      loop.wake();
+    });
     void loop.run(daemon.signal, args.heartbeatIntervalMs);
   }
 
   private async watch(signal: AbortSignal): Promise<void> {
-    const { args, daemon, peers, reset, state } = this.deps;
-    if (!daemon.databaseStatus().transactions || peers.others().length === 0) return;
+    const { args, peers, reset, state } = this.deps;
+    if (peers.others().length === 0) return;
     await sleep(args.heartbeatIntervalMs, { signal, ref: false });
     await untilRejected(this.deps, signal);
     // After an interrupted rotation, the member table may have the pending certificate. The next start tries both.
