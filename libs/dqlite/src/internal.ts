@@ -30,6 +30,7 @@ export { NodeDirectory } from './app/files/index.js';
 export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js';
 export { nodeReplacement } from './app/node-replacement.js';
 export { nodeStorage, type NodeStorage } from './process/node-storage.js';
+export { deletePartialSnapshot, listRaftFiles } from './native/raft-files.js';
 export { damageOf } from './native/damage.js';
 export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';
 export {

@@ -17,3 +17,15 @@ uint64_t microcluster_space_to_append(struct raft_io *io, uint64_t bytes, uint64
 	uint64_t segment = has_file && reserved < uv->segment_size ? reserved : uv->segment_size;
 	return reserved + (bytes > segment ? bytes : segment);
 }
+
+/* The size of the entries that wait for their write. */
+uint64_t microcluster_unwritten_bytes(struct uv *uv)
+{
+	uint64_t bytes = 0;
+	queue *item;
+	QUEUE_FOREACH(item, &uv->append_segments) {
+		struct uvAliveSegment *segment = QUEUE_DATA(item, struct uvAliveSegment, queue);
+		bytes += segment->size > segment->written ? segment->size - segment->written : 0;
+	}
+	return bytes;
+}

@@ -1,5 +1,5 @@
 /*
- * Decides when a node takes a snapshot, and how much of its history it keeps (docs/internals/engine.md). All decisions
+ * Decides when a node takes a snapshot, and how much of its history it keeps (docs/internals/disk-space.md). All decisions
  * derive from the log and the databases, so they resume after a crash. Runs on the loop thread, unless it is exported.
  */
 #include <malloc.h>
@@ -15,6 +15,10 @@
 #define MAX_LOG_BYTES (512 << 20)
 #define MIN_ENTRIES 64
 #define MAX_ENTRIES (64 << 10)
+
+/* A database at its limit takes 2/7 of the capacity, so this is the same ratio for a disk that is too small for those. */
+#define CAPACITY_TO_LOG_RATIO 14
+#define MIN_FREED_BYTES (4 << 20)
 
 /* The pause after a snapshot that has failed. libdqlite would try again after every entry. */
 #define RETRY_MS 30000
@@ -90,6 +94,20 @@ static void scan_log(struct raft *r)
 	}
 }
 
+/* How much disk space the entries between two snapshots may take, or 0 if the capacity is unknown. Runs on any thread. */
+uint64_t microcluster_log_share(const struct microcluster_storage *s)
+{
+	return s->capacity / CAPACITY_TO_LOG_RATIO;
+}
+
+/* Whether a snapshot would release much disk space: that of a few large entries, or that of deleted rows. */
+static bool would_release_space(const struct microcluster_storage *s)
+{
+	uint64_t freed = s->data.peak_bytes - s->data.bytes;
+	bool has_shrunk = freed >= MIN_FREED_BYTES && freed >= s->data.peak_bytes / DATABASE_TO_LOG_RATIO;
+	return s->capacity > 0 && (has_shrunk || s->log.bytes >= microcluster_log_share(s));
+}
+
 static bool has_interval_passed(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
@@ -112,12 +130,16 @@ bool microcluster_start_snapshot(struct raft *r)
 	raft_time now = r->io->time(r->io);
 	bool is_compacted = s->log.compaction_end != 0 && r->last_applied >= s->log.compaction_end;
 	bool is_possible = r->last_applied > s->log.snapshot_index && r->last_applied <= logLastIndex(r->log);
-	if (!is_possible || now < s->log.retry_at || !(is_compacted || has_interval_passed(r))) {
+	bool has_failed = s->log.retry_at != 0;
+	bool is_due = has_failed ? now >= s->log.retry_at || microcluster_has_shortage_ended(s)
+				 : is_compacted || has_interval_passed(r) || would_release_space(s);
+	if (!is_possible || !is_due) {
 		return false;
 	}
 	/* A snapshot that succeeds resets this. */
 	s->log.retry_at = now + RETRY_MS;
 	s->snapshot.discards_history = is_compacted;
+	s->snapshot.data_bytes = s->data.bytes = s->data.peak_bytes = microcluster_data_bytes(s->vfs);
 	return true;
 }
 

@@ -1,7 +1,8 @@
-/* The state behind a node's decisions about its files (engine.md and storage.md in docs/internals). */
+/* The state behind a node's decisions about its files (disk-space.md and storage.md in docs/internals). */
 
 struct raft;
 struct raft_buffer;
+struct raft_entry;
 struct raft_io;
 struct raft_snapshot;
 struct sqlite3_stmt;
@@ -30,8 +31,23 @@ struct microcluster_storage {
 	/* Constant while a worker thread writes a snapshot. */
 	struct {
 		bool discards_history;
-		uint64_t reserved_bytes;
+		uint64_t reserved_bytes, data_bytes;
 	} snapshot;
+
+	/* The size of the used pages after the entry `index`, and its maximum since the last snapshot began. */
+	struct {
+		uint64_t index, bytes, peak_bytes;
+	} data;
+
+	/* In bytes. Any thread may use these. The capacity is 0 if the supervisor has not set it. */
+	_Atomic uint64_t capacity, saved_by_compression;
+	struct {
+		_Atomic uint64_t needed, available;
+	} usage;
+	/* The last attempt at a snapshot. Nothing is missing if it has fitted. */
+	struct {
+		_Atomic uint64_t free_bytes, missing_bytes;
+	} postponed;
 
 	/* The last entry that did not fit on the disk. Any thread may read it. */
 	struct {
@@ -62,10 +78,13 @@ bool microcluster_start_snapshot(struct raft *r);
 unsigned microcluster_trailing_entries(struct raft *r);
 void microcluster_release_memory(struct raft *r);
 bool microcluster_can_compact(void);
+uint64_t microcluster_log_share(const struct microcluster_storage *s);
 
 /* stored-databases.inc.h */
 uint64_t microcluster_database_bytes(struct sqlite3_vfs *vfs);
 bool microcluster_truncate_databases(struct sqlite3_vfs *vfs);
+uint64_t microcluster_data_bytes(struct sqlite3_vfs *vfs);
+uint64_t microcluster_bulk_growth(struct sqlite3 *conn, const struct vfsTransaction *transaction);
 
 /* In uv_append.c and replication.c. */
 void microcluster_end_segment(struct raft_io *io);
@@ -74,11 +93,30 @@ void microcluster_snapshot_if_due(struct raft *r);
 /* disk-space.c and log-space.inc.h. The client recognizes the message. */
 #define MICROCLUSTER_LOG_FULL 0xff02
 #define MICROCLUSTER_LOG_FULL_MESSAGE "the Raft log does not fit on the disk"
-uint64_t microcluster_reserved_bytes(struct raft *r);
+uint64_t microcluster_snapshot_reserve(struct raft *r);
 bool microcluster_admit_entry(struct raft *r, uint64_t bytes);
 uint64_t microcluster_rejected_bytes(const struct microcluster_storage *s);
-bool microcluster_snapshot_fits(const struct microcluster_storage *s, const struct raft_snapshot *snapshot);
+void microcluster_prepare_append(struct uv *uv, const struct raft_entry *entries, unsigned count);
+bool microcluster_admit_snapshot(struct uv *uv, const struct raft_snapshot *snapshot, bool is_from_leader);
+bool microcluster_has_shortage_ended(const struct microcluster_storage *s);
+void microcluster_finish_snapshot(struct uv *uv);
 uint64_t microcluster_space_to_append(struct raft_io *io, uint64_t bytes, uint64_t reserved);
+uint64_t microcluster_unwritten_bytes(struct uv *uv);
+
+/* fallback-files.c */
+uint64_t microcluster_fallback_bytes(struct uv *uv);
+uint64_t microcluster_delete_fallback(struct uv *uv);
+uint64_t microcluster_measure_snapshot(struct uv *uv, uint64_t data_bytes);
+
+/* blank-free-pages.c */
+void microcluster_blank_free_pages(struct raft_buffer *pages, size_t count);
+
+/* capacity.c */
+uint64_t microcluster_capacity_flags(struct raft *r);
+bool microcluster_admit_growth(struct raft *r, uint64_t bytes);
+void microcluster_measure_usage(struct raft *r);
+void microcluster_measure_restored(struct raft *r);
+char *microcluster_describe_usage(const struct microcluster_storage *s);
 
 /* exit-on-error.c */
 void microcluster_exit_on_error(const char *action, int status);

@@ -4,9 +4,9 @@ export default {
   reason:
     'The node filled the disk and then failed. After an entry, the leader stepped down, the outcome was ' +
     'unknown, and the error did not name the disk.',
-  test: 'libs/dqlite/test/engine/storage.integration.spec.ts',
+  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
   suitsUpstream: false,
-  files: ['disk-space.c', 'log-space.inc.h'],
+  files: ['disk-space.c', 'fallback-files.c', 'log-space.inc.h'],
   edits: [
     {
       file: 'src/raft/uv_append.c',
@@ -45,19 +45,30 @@ export default {
       file: 'src/raft/replication.c',
       before: '\trv = r->io->snapshot_put(r->io, microcluster_trailing_entries(r), ',
       insert: `\tif (r->storage != NULL) {
-\t\tr->storage->snapshot.reserved_bytes = microcluster_reserved_bytes(r);
+\t\tr->storage->snapshot.reserved_bytes = microcluster_snapshot_reserve(r);
 \t}
 `,
     },
     {
       file: 'src/raft/uv_snapshot.c',
       before: '\tsprintf(metadata, UV__SNAPSHOT_META_TEMPLATE, put->snapshot->term,',
-      insert: `\tif (uv->storage != NULL && put->trailing > 0 && !microcluster_snapshot_fits(uv->storage, put->snapshot)) {
+      insert: `\tif (uv->storage != NULL && !microcluster_admit_snapshot(uv, put->snapshot, put->trailing == 0)) {
 \t\tput->status = RAFT_NOSPACE;
 \t\treturn;
 \t}
 
 `,
+    },
+    {
+      file: 'src/raft/uv_snapshot.c',
+      before: '\tput->status = 0;\n',
+      insert:
+        '\tif (uv->storage != NULL && put->trailing > 0) {\n\t\tmicrocluster_finish_snapshot(uv);\n\t}\n',
+    },
+    {
+      file: 'src/raft/uv_append.c',
+      before: '\trv = uvAppendEnqueueRequest(uv, append);',
+      insert: '\tmicrocluster_prepare_append(uv, entries, n);\n',
     },
   ],
 };

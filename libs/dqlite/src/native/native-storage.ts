@@ -38,6 +38,10 @@ export const nativeStorage = new InternalPart<object, NativeStorage>();
 /** `NodeStorage` describes the requests. */
 export class NativeStorage {
   readonly #functions = findFunctions();
+  readonly #setCapacity = bindIfPresent<(node: NodePointer, bytes: number) => void>(
+    'microcluster_set_capacity',
+    (handle) => handle.func('void microcluster_set_capacity(void *, uint64_t)'),
+  );
 
   /**
    * @param running returns the node while it is running
@@ -52,6 +56,10 @@ export class NativeStorage {
   get unreadableSnapshot(): bigint {
     const node = this.running();
     return node === undefined ? 0n : BigInt(this.#functions?.unreadableSnapshot(node) ?? 0);
+  }
+
+  setCapacity(bytes: number): void {
+    this.#setCapacity?.(this.#node(), bytes);
   }
 
   rewriteFiles(): void {

@@ -1,5 +1,6 @@
 /** Recognizes Raft's files in a node's directory by their names (dqlite-protocol.md, "Files of a node"). */
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 
 const METADATA = /^metadata[12]$/;
 const CLOSED_SEGMENT = /^(\d{16})-(\d{16})$/;
@@ -7,6 +8,7 @@ const OPEN_SEGMENT = /^open-(\d+)$/;
 const SNAPSHOT = /^snapshot-(\d+)-(\d+)-(\d+)$/;
 const SNAPSHOT_META = /^snapshot-\d+-\d+-\d+\.meta$/;
 const TEMPORARY = /^tmp-/;
+const PARTIAL_SNAPSHOT = /^tmp-[A-Za-z0-9]{6}$/;
 
 export const METADATA_FILES = ['metadata1', 'metadata2'] as const;
 
@@ -54,6 +56,13 @@ export function isRaftFile(name: string): boolean {
 /** The names of all Raft files in `directory`, sorted. */
 export async function listRaftFiles(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter(isRaftFile).sort();
+}
+
+/** Deletes the snapshot that a killed node was writing. Otherwise only the node's next start would delete it. */
+export async function deletePartialSnapshot(directory: string): Promise<void> {
+  for (const name of await readdir(directory)) {
+    if (PARTIAL_SNAPSHOT.test(name)) await rm(join(directory, name), { force: true });
+  }
 }
 
 /** The snapshots among `names` that are complete (their `.meta` exists). */

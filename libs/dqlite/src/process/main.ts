@@ -116,6 +116,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'check-files':
       await respond(message.request, () => checkFiles(message.directory));
       break;
+    case 'set-capacity':
+      await respond(message.request, () => runner.storage.setCapacity(message.bytes));
+      break;
     case 'rewrite-files':
       await respond(message.request, () => runner.storage.rewriteFiles());
       break;

@@ -56,6 +56,7 @@ export type ToChild =
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
   | { readonly type: 'catch-up'; readonly request: number }
   | { readonly type: 'check-files'; readonly request: number; readonly directory: string }
+  | { readonly type: 'set-capacity'; readonly request: number; readonly bytes: number }
   | { readonly type: 'rewrite-files'; readonly request: number }
   | { readonly type: 'expect-marker' | 'hash'; readonly request: number; readonly marker: bigint }
   /** The response is `dialed`, with a socket. */
@@ -108,6 +109,8 @@ export function parseToChild(value: unknown): ToChild {
         request: numberIn(fields, 'request'),
         directory: stringIn(fields, 'directory'),
       };
+    case 'set-capacity':
+      return { type, request: numberIn(fields, 'request'), bytes: numberIn(fields, 'bytes') };
     case 'expect-marker':
     case 'hash':
       return { type, request: numberIn(fields, 'request'), marker: bigintIn(fields, 'marker') };

@@ -9,6 +9,8 @@ import { DatabaseChild } from './database-child.js';
 import type { StorageEvent } from './messages.js';
 
 const HASH_POLL_MS = 50;
+/** libdqlite's text for `RAFT_NOSPACE`. */
+const NO_SPACE = 'Not enough disk space';
 
 interface Events {
   /** {@link NodeStorage.failure} has appeared or disappeared. */
@@ -25,6 +27,7 @@ export const nodeStorage = new InternalPart<object, NodeStorage>();
 export class NodeStorage extends EventEmitter<Events> {
   readonly #child: () => DatabaseChild | undefined;
   #failure: StorageEvent | undefined;
+  #capacity: { readonly child: DatabaseChild; readonly bytes: number } | undefined;
 
   constructor(child: () => DatabaseChild | undefined) {
     super();
@@ -39,6 +42,22 @@ export class NodeStorage extends EventEmitter<Events> {
   /** Whether the failure is a write that does not complete, which the node survives. */
   get isHung(): boolean {
     return this.#failure?.kind === 'hung';
+  }
+
+  /** Whether the failure is an entry or a snapshot from the leader that does not fit on the disk. */
+  get lacksSpace(): boolean {
+    return this.failure?.includes(NO_SPACE) === true;
+  }
+
+  /**
+   * Tells the node how much disk space its files may take. Call it periodically, because a restarted process has no
+   * limit. Other builds ignore it.
+   */
+  async setCapacity(bytes: number, signal: AbortSignal): Promise<void> {
+    const child = this.#running();
+    if (this.#capacity?.child === child && this.#capacity.bytes === bytes) return;
+    await child.request({ type: 'set-capacity', bytes }, signal);
+    this.#capacity = { child, bytes };
   }
 
   /** Called by the supervisor with each report of the process. */

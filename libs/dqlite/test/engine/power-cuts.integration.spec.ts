@@ -32,10 +32,10 @@ const FAST = { networkLatencyMs: 30 };
 const CREATE = 'CREATE TABLE t (body)';
 const INSERT = 'INSERT INTO t VALUES (randomblob(6000))';
 
-async function nodeOnDisk() {
+async function nodeOnDisk(options: Parameters<typeof startNode>[0] = {}) {
   const disk = await FaultyDisk.create();
   onTestFinished(() => disk[Symbol.asyncDispose]());
-  const node = await startNode({ ...FAST, directory: disk.path });
+  const node = await startNode({ ...FAST, ...options, directory: disk.path });
   const replaced: string[] = [];
   nodeStorage.of(node.host).on('replaced', (damage) => replaced.push(damage));
   onTestFinished(() => expect(replaced).toEqual([]));
@@ -203,38 +203,48 @@ describe.runIf(isPinned && canInjectDiskFaults)(
       expect(flushes).toBeGreaterThan(8);
     });
 
-    it('of a compaction loses nothing on the only node', async ({ annotate }) => {
-      const { disk, node } = await nodeOnDisk();
-      let rows = 0;
-      const addRows = () => insert(node, 5).then(() => void (rows += 5));
+    it.for([
+      { disk: 'has room', options: {} },
+      {
+        disk: 'needs the room of the older snapshot',
+        options: { reservedBytes: 2 ** 40, snapshot: { threshold: 4, trailing: 8 } },
+      },
+    ])(
+      'of a compaction loses nothing on the only node, whose disk $disk',
+      async ({ options }, { annotate }) => {
+        const { disk, node } = await nodeOnDisk(options);
+        let rows = 0;
+        const addRows = () => insert(node, 5).then(() => void (rows += 5));
 
-      const flushes = await cutAtEveryFlush(
-        { disk, node },
-        {
-          before: addRows,
-          async operation(cut) {
-            const index = await compact(node, cut);
-            await expect
-              .poll(
-                async () => cut.aborted || Number(await oldestStoredIndex(node.directory)) > index,
-              )
-              .toBe(true);
-            await disk.sync();
+        const flushes = await cutAtEveryFlush(
+          { disk, node },
+          {
+            before: addRows,
+            async operation(cut) {
+              const index = await compact(node, cut);
+              await expect
+                .poll(
+                  async () =>
+                    cut.aborted || Number(await oldestStoredIndex(node.directory)) > index,
+                )
+                .toBe(true);
+              await disk.sync();
+            },
+            async after(cutAgain) {
+              await addRows();
+              await cutAgain();
+              await node.start();
+              const { rows: found } = await (
+                await open(node)
+              ).query('SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t');
+              expect(found).toEqual([[rows, 'ok']]);
+            },
           },
-          async after(cutAgain) {
-            await addRows();
-            await cutAgain();
-            await node.start();
-            const { rows: found } = await (
-              await open(node)
-            ).query('SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t');
-            expect(found).toEqual([[rows, 'ok']]);
-          },
-        },
-      );
+        );
 
-      await annotate(`${flushes} flushes`);
-      expect(flushes).toBeGreaterThan(8);
-    });
+        await annotate(`${flushes} flushes`);
+        expect(flushes).toBeGreaterThan(8);
+      },
+    );
   },
 );

@@ -1,13 +1,12 @@
-/** Tests how much memory and disk space the engine uses: snapshot intervals, deletes, compactions and full disks. */
-import { linkSync, readdirSync, readFileSync, statSync } from 'node:fs';
+/** Tests how much memory and disk space the engine uses: snapshot intervals and compactions. */
+import { linkSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { compactDatabase } from '../../src/client/compact-database.js';
 import { LeaderConnector, type DqliteClient } from '../../src/client/index.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
 import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
-import { segmentsOf, snapshotsOf } from '../../src/native/raft-files.js';
-import { canMount, SmallDisk } from '../../src/native/small-disk.fixture.js';
+import { segmentsOf } from '../../src/native/raft-files.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import {
   addVoter,
@@ -18,20 +17,15 @@ import {
   startNode,
   type TestNode,
 } from './nodes.fixture.js';
-
-const MIB = 2 ** 20;
-const WAIT = { timeout: 60_000 };
-const CREATE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, body)';
-
-const valueOf = async (client: DqliteClient, sql: string) => (await client.query(sql)).rows[0]?.[0];
-
-/** Inserts about one MiB of incompressible rows per transaction. */
-async function fill(client: DqliteClient, mebibytes: number, rowBytes = 1_000): Promise<void> {
-  const rows = numbers(Math.floor(MIB / rowBytes));
-  for (let i = 0; i < mebibytes; i += 1) {
-    await client.exec(`${rows} INSERT INTO t (body) SELECT randomblob(${rowBytes}) FROM n`);
-  }
-}
+import {
+  CREATE,
+  fill,
+  MIB,
+  snapshotIndexes,
+  storedBytes,
+  valueOf,
+  WAIT,
+} from './stored-files.fixture.js';
 
 function compact(nodes: readonly TestNode[]): Promise<number> {
   const servers = () => nodes.map(({ address }) => ({ address, role: 'voter' as const }));
@@ -42,29 +36,6 @@ function compact(nodes: readonly TestNode[]): Promise<number> {
 
 const untilReleased = ({ directory }: TestNode, index: number) =>
   expect.poll(() => oldestStoredIndex(directory), WAIT).toBeGreaterThan(index);
-
-const snapshotIndexes = ({ directory }: TestNode): number[] =>
-  snapshotsOf(readdirSync(directory)).map(({ index }) => Number(index));
-
-/** The size of the snapshots and the closed segments. Open segments have a fixed size. */
-function storedBytes({ directory }: TestNode): number {
-  const names = readdirSync(directory);
-  const files = [
-    ...snapshotsOf(names),
-    ...segmentsOf(names).filter(({ kind }) => kind === 'closed'),
-  ];
-  return files.reduce((sum, { name }) => sum + statSync(join(directory, name)).size, 0);
-}
-
-function smallDisk(mebibytes: number): SmallDisk {
-  const directory = temporaryDirectory();
-  const disk = new SmallDisk(directory.path, mebibytes);
-  onTestFinished(() => {
-    disk[Symbol.dispose]();
-    directory.remove();
-  });
-  return disk;
-}
 
 describe.runIf(isPinned)('the snapshot interval', () => {
   /** Overwrites 128 KiB per entry, and returns how many entries lie between two snapshots. */
@@ -202,85 +173,5 @@ describe.runIf(isPinned)('a compaction', () => {
 
     await untilReleased(node, index);
     expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(2);
-  });
-});
-
-describe.runIf(isPinned && canMount)('on a tight disk', () => {
-  it.each([
-    ['DELETE FROM t', 10_000],
-    ['DELETE FROM t WHERE id > 10', 10_000],
-    ['DELETE FROM t WHERE id > 10', 100],
-    ['DROP TABLE t', 100],
-  ])('%s succeeds with rows of %i bytes, and survives a restart', async (sql, rowBytes) => {
-    const disk = smallDisk(128);
-    const node = await startNode({ directory: disk.path });
-    const client = clientOf([node]);
-    await client.exec(CREATE);
-    await fill(client, 30, rowBytes);
-    disk.leave(2);
-
-    await client.exec(sql);
-
-    const free = await valueOf(client, 'PRAGMA freelist_count');
-    expect(Number(free) * 4096).toBeGreaterThan(29 * MIB);
-    disk.clear();
-    await node.host.stop();
-    await node.start();
-    expect(await valueOf(client, 'PRAGMA freelist_count')).toBe(free);
-    await client.exec('CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, body)');
-    await fill(client, 30, rowBytes);
-    expect(await valueOf(client, 'PRAGMA integrity_check')).toBe('ok');
-  });
-
-  it.each([
-    ['a statement', (client: DqliteClient, sql: string) => client.exec(sql)],
-    [
-      'a shared commit',
-      (client: DqliteClient, sql: string) =>
-        client.transaction((lease) => lease.exec(sql), { sharedCommit: true }),
-    ],
-  ])('%s that would use the reserve is rejected, and the leader stays', async (_, run) => {
-    const disk = smallDisk(128);
-    const leader = await startNode({ directory: disk.path, reservedBytes: 16 * MIB });
-    await addVoter(leader, { id: 2n });
-    const client = clientOf([leader]);
-    await client.exec(CREATE);
-    disk.leave(24);
-    const insert = `INSERT INTO t (body) VALUES (randomblob(${12 * MIB}))`;
-    const rejectedBytes = async () =>
-      Number(await valueOf(client, 'PRAGMA microcluster_rejected_bytes'));
-
-    await expect(run(client, insert)).rejects.toMatchObject({
-      code: 'DISK_FULL',
-      outcome: 'not-executed',
-      message: expect.stringContaining(
-        `does not fit on the disk of the leader at ${leader.address}`,
-      ),
-    });
-
-    expect(await rejectedBytes()).toBeGreaterThan(12 * MIB);
-    await client.exec("INSERT INTO t (body) VALUES ('small')");
-    expect((await client.query('SELECT body FROM t')).rows).toEqual([['small']]);
-    disk.clear();
-    expect(await rejectedBytes()).toBe(0);
-    await run(client, insert);
-  });
-
-  it('a snapshot that would use the reserve waits until there is room', async () => {
-    const disk = smallDisk(128);
-    const leader = await startNode();
-    const snapshot = { threshold: 40, trailing: 40 };
-    const options = { id: 2n, directory: disk.path, reservedBytes: 16 * MIB, snapshot };
-    const follower = await addVoter(leader, options);
-    const client = clientOf([leader]);
-    await client.exec(CREATE);
-    await fill(client, 20);
-    disk.leave(30);
-
-    for (let i = 0; i < 200; i += 1) await client.exec('INSERT INTO t (body) VALUES (1)');
-    expect(snapshotIndexes(follower)).toEqual([]);
-    disk.clear();
-
-    await expect.poll(() => snapshotIndexes(follower), WAIT).toHaveLength(1);
   });
 });

@@ -20,8 +20,13 @@ export function markDamaged(directory: string, reason: string): Promise<void> {
  * removed the node. Idempotent until `successor` starts.
  *
  * @param successor the ID of the node that will use the directory
+ * @param keepsCopy `false` to delete the subdirectory, if the files are intact and the new node needs their space
  */
-export async function setDamagedFilesAside(directory: string, successor: bigint): Promise<void> {
+export async function setDamagedFilesAside(
+  directory: string,
+  successor: bigint,
+  keepsCopy = true,
+): Promise<void> {
   const lock = DirectoryLock.acquire(directory);
   try {
     const copy = `damaged.${successor}`;
@@ -34,6 +39,7 @@ export async function setDamagedFilesAside(directory: string, successor: bigint)
     }
     await makeRoom(join(directory, copy));
     await syncDirectory(join(directory, copy));
+    if (!keepsCopy) await rm(join(directory, copy), { recursive: true });
     await syncDirectory(directory);
   } finally {
     lock.release();

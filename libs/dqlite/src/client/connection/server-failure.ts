@@ -83,7 +83,7 @@ export function failureError(
     return { error: new DqliteError('LOCAL_READ_ABORTED', {}, details), broken: true };
   }
   if (code === FULL && message === LOG_FULL) {
-    // The leader closes the database of every connection whose commit was shared.
+    // The leader closes the database of every connection whose commit it has rejected.
     return { error: new DqliteError('DISK_FULL', { address }, details), broken: true };
   }
   if (code === BUSY_SNAPSHOT) {
