@@ -1,6 +1,6 @@
 /** Backs up a stopped member. A temporary node without network access reads a copy of the member's data. */
 import { randomUUID } from 'node:crypto';
-import { cp, realpath } from 'node:fs/promises';
+import { cp, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import {
   DqliteProcess,
@@ -22,10 +22,13 @@ import { requireData, spareHasNoDataError } from '../recovery/require-data.js';
 import { withOfflineLock } from '../recovery/offline-lock.js';
 import type { BackupHeader } from './backup-format.js';
 import { takeBackup } from './take-backup.js';
+import { findTemporarySpace } from './temporary-space.js';
 import { writeBackupFile } from './write-backup-file.js';
 
 /** Files that would tie the copy to the original node, or prevent it from starting. */
 const EXCLUDED_FILES = new Set(['node.lock', 'join', 'removed', 'recovering']);
+/** The temporary node preallocates log segments next to the copy. */
+const NODE_BYTES = 32 * 2 ** 20;
 
 /**
  * Backs up the database of a stopped member. Entries at the end of its Raft log are included even if a quorum had not
@@ -50,27 +53,28 @@ export async function takeOfflineBackup(
   return withOfflineLock(stateDir, async () => {
     await completeInterrupted(stateDir);
     await requireLocalData(path.join(stateDir, 'database'));
-    return await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {
+    // Resolve a link first. Copying the link itself would make the membership rewrite change the original.
+    const original = await realpath(path.join(stateDir, 'database'));
+    // No running database needs a reserve of disk space.
+    const space = { stateDir, backupDir: path.dirname(file), minimumFreeBytes: 0 };
+    const root = await findTemporarySpace(space, (await copiedBytes(original)) + NODE_BYTES);
+    return await withScratchDirectory(root, randomUUID(), async (scratch) => {
       const copy = path.join(scratch, 'database');
-      // Resolve a link first. Copying the link itself would make the membership rewrite change the original.
-      const original = await realpath(path.join(stateDir, 'database'));
       await cp(original, copy, {
         recursive: true,
         filter: (from) => {
           signal.throwIfAborted();
-          const name = path.basename(from);
-          return from === original || (!EXCLUDED_FILES.has(name) && isDatabaseFile(name));
+          return from === original || isCopied(path.basename(from));
         },
       });
       const opened = await openCopy(copy, config.address, signal);
       try {
         const source = {
+          ...space,
+          stateDir: scratch,
           sql: opened.sql,
           application,
           member: config.name,
-          stateDir,
-          // No running database needs a reserve of disk space.
-          minimumFreeBytes: 0,
         };
         return await writeBackupFile(file, await takeBackup(source, signal), signal);
       } finally {
@@ -78,6 +82,16 @@ export async function takeOfflineBackup(
       }
     });
   });
+}
+
+function isCopied(name: string): boolean {
+  return !EXCLUDED_FILES.has(name) && isDatabaseFile(name);
+}
+
+async function copiedBytes(directory: string): Promise<number> {
+  const names = (await readdir(directory)).filter(isCopied);
+  const files = await Promise.all(names.map((name) => stat(path.join(directory, name))));
+  return files.reduce((sum, { size }) => sum + size, 0);
 }
 
 interface OpenCopy {

@@ -1,13 +1,14 @@
 /** Takes a consistent backup of a database without blocking writers. */
 import { randomUUID } from 'node:crypto';
-import { open, stat, statfs } from 'node:fs/promises';
+import { open, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { addAbortSignal, type Readable } from 'node:stream';
+import { addAbortSignal, PassThrough, type Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import type { SqlEngine } from '@microcluster/dqlite';
+import { toError } from '@microcluster/dqlite/internal/thrown';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
-import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/copy/contents.js';
 import { readContents } from '../../database/copy/read-contents.js';
 import { TABLE_REGISTRY, type TableRegistry } from '../../database/tables/table-registry.js';
@@ -22,7 +23,6 @@ import {
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import { readSchemaVersions } from '../../database/tables/schema-versions.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -30,6 +30,7 @@ import { withScratchDirectory } from '../../state/wipe.js';
 import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup } from './sqlite-backup.js';
+import { findTemporarySpace, type TemporarySpace } from './temporary-space.js';
 
 /** The timeout for reading one large table. */
 const STATEMENT_TIMEOUT_MS = 60 * 60_000;
@@ -37,16 +38,12 @@ const MIB = 1024 * 1024;
 /** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = MIB;
 
-export interface BackupSource {
+export interface BackupSource extends TemporarySpace {
   readonly sql: SqlEngine;
   /** The application's version. */
   readonly application: string;
   /** Name of this member. */
   readonly member: string;
-  /** The state directory, where the file is assembled. */
-  readonly stateDir: string;
-  /** The disk space that must stay free on the state directory's file system. */
-  readonly minimumFreeBytes: number;
 }
 
 /** The backup source for a running member. */
@@ -56,7 +53,7 @@ export function sourceOf({
   identity,
   runtime,
 }: {
-  readonly args: Pick<ParsedDaemonArgs, 'minimumFreeBytes' | 'version'>;
+  readonly args: Pick<ParsedDaemonArgs, 'minimumFreeBytes' | 'version' | 'backups'>;
   readonly state: Pick<StateDirectory, 'path'>;
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
@@ -66,6 +63,7 @@ export function sourceOf({
     application: args.version,
     member: identity.name,
     stateDir: state.path,
+    backupDir: args.backups?.directory,
     minimumFreeBytes: args.minimumFreeBytes,
   };
 }
@@ -74,7 +72,7 @@ export function sourceOf({
  * Copies all tables in one read transaction, which does not block writers.
  *
  * @param onCopied receives the size of the backup, without its trailer
- * @returns a stream of the backup; the underlying file is already unlinked
+ * @returns a stream of the backup, whose temporary file is deleted before it ends
  * @throws MicroclusterError `FAILED` if there is not enough disk space; the abort reason of `signal`
  */
 export async function takeBackup(
@@ -82,19 +80,37 @@ export async function takeBackup(
   signal: AbortSignal,
   onCopied?: (bytes: number) => void,
 ): Promise<Readable> {
-  await requireDiskSpace(source);
-  return withScratchDirectory(source.stateDir, randomUUID(), async (directory) => {
-    const file = path.join(directory, 'backup');
-    const header = await copyInto(file, source, signal);
-    onCopied?.((await stat(file)).size);
-    const handle = await open(file);
-    const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
-    return addAbortSignal(signal, sealBackup(database, header));
+  const { total, free } = await readDatabaseSize(source.sql, { signal });
+  const root = await findTemporarySpace(source, total - free);
+  return new Promise((resolve, reject) => {
+    // An error rejects the promise during the copy, and fails the returned stream afterwards.
+    const database = new PassThrough().on('error', reject);
+    // The directory stays until the file has been read, so that the member counts the file's space as reusable.
+    withScratchDirectory(root, randomUUID(), async (directory) => {
+      const file = path.join(directory, 'backup');
+      const handle = await open(file, 'w+', 0o600);
+      try {
+        // Only the state directory is cleaned up after a crash. The embedded engine needs the file's name.
+        const isUnlinked = root !== source.stateDir && source.sql.name === 'dqlite';
+        const header = await copyInto(file, isUnlinked, source, signal);
+        onCopied?.((await handle.stat()).size);
+        resolve(addAbortSignal(signal, sealBackup(database, header)));
+        await pipeline(handle.createReadStream({ highWaterMark: CHUNK_BYTES }), database, {
+          end: false,
+        });
+      } finally {
+        await handle.close();
+      }
+    }).then(
+      () => database.end(),
+      (error: unknown) => database.destroy(toError(error)),
+    );
   });
 }
 
 async function copyInto(
   file: string,
+  isUnlinked: boolean,
   source: BackupSource,
   signal: AbortSignal,
 ): Promise<BackupHeader> {
@@ -102,6 +118,7 @@ async function copyInto(
   return withConnection(source.sql, signal, async (from) => {
     const to = await openFileDatabase(source.sql.name, file, 'write');
     try {
+      if (isUnlinked) await unlink(file);
       await from.begin('deferred', options);
       const executor = executorOn(from, options);
       const schema = await readSchemaVersions(executor);
@@ -152,18 +169,4 @@ async function* withoutExcludedRows(
     const isData = record.kind !== 'object' && record.kind !== 'header';
     if (!isData || registry.policyOf(record.table).backup === 'rows') yield record;
   }
-}
-
-async function requireDiskSpace({ sql, stateDir, minimumFreeBytes }: BackupSource): Promise<void> {
-  const size = await readDatabaseSize(sql);
-  const database = size.total - size.free;
-  const { bavail, blocks, bsize } = await statfs(stateDir);
-  const disk = { free: bavail * bsize, size: blocks * bsize };
-  const usable = disk.free - reserveOf(disk, minimumFreeBytes);
-  if (usable >= database) return;
-  const [needed, free] = [database, Math.max(0, usable)].map((bytes) => Math.ceil(bytes / MIB));
-  const reason =
-    `The backup needs ${needed} MiB of temporary space in ${stateDir}, but only ${free} MiB is available; free ` +
-    'some disk space';
-  throw new MicroclusterError('FAILED', { reason });
 }

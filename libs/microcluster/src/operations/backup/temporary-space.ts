@@ -1,0 +1,51 @@
+/** Finds room for the temporary copy that a backup needs, also when the member's own disk is full. */
+import { access, constants, statfs } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { reserveOf } from '../../database/engine/decide-space.js';
+import { processMemory } from '../../database/engine/process-memory.js';
+import { readSpace } from '../../database/engine/space-guard.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+
+const MIB = 2 ** 20;
+const TMPFS_TYPE = 0x01_02_19_94;
+/** A copy in memory must not get the database process killed. */
+const MEMORY_SHARE = 0.75;
+
+export interface TemporarySpace {
+  /** The preferred location. */
+  readonly stateDir: string;
+  /** Where backups are stored, if that is known. */
+  readonly backupDir?: string | undefined;
+  /** The space that must stay free on each file system. */
+  readonly minimumFreeBytes: number;
+}
+
+/**
+ * Returns the first directory that has room for `bytes`.
+ *
+ * @throws MicroclusterError `FAILED` if none has
+ */
+export async function findTemporarySpace(
+  { stateDir, backupDir, minimumFreeBytes }: TemporarySpace,
+  bytes: number,
+): Promise<string> {
+  const directories = new Set([stateDir, backupDir ?? stateDir, tmpdir(), '/dev/shm']);
+  let largest = 0;
+  for (const directory of directories) {
+    const usable = await usableBytes(directory, minimumFreeBytes).catch(() => 0);
+    if (usable >= bytes) return directory;
+    largest = Math.max(largest, usable);
+  }
+  const reason =
+    `The backup needs ${Math.ceil(bytes / MIB)} MiB of temporary space in ${[...directories].join(' or ')}, but only ` +
+    `${Math.floor(largest / MIB)} MiB is available; free some disk space, or set TMPDIR to a directory on another disk`;
+  throw new MicroclusterError('FAILED', { reason });
+}
+
+async function usableBytes(directory: string, minimumFreeBytes: number): Promise<number> {
+  await access(directory, constants.W_OK);
+  const disk = await readSpace(directory);
+  const usable = disk.free - reserveOf(disk, minimumFreeBytes);
+  if ((await statfs(directory)).type !== TMPFS_TYPE) return usable;
+  return Math.min(usable, (await processMemory(process.pid)).available * MEMORY_SHARE);
+}
