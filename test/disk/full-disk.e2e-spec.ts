@@ -1,31 +1,17 @@
-/** Real daemons on small file systems. */
+/** Real daemons on small file systems that another file fills. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { canMount, SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
-import { DaemonCluster } from '../support/cluster.js';
+import { describe, expect, it } from 'vitest';
+import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import type { Daemon } from '../support/daemon.js';
 import { addBallast, MIB, sql, WAIT } from './ballast.js';
+import { formOnSmallDisks, readiness, untilReady } from './small-disks.js';
 
 /** A member keeps 30 MiB of it free, and stops following below 15 MiB. */
 const DISK_MIB = 300;
 
-async function formOnSmallDisks(count: number): Promise<[DaemonCluster, SmallDisk[]]> {
-  const cluster = await DaemonCluster.prepare(count);
-  const disks = cluster.members.map(({ stateDir }) => new SmallDisk(stateDir, DISK_MIB));
-  onTestFinished(async () => {
-    for (const disk of disks) disk[Symbol.dispose]();
-    await cluster.close();
-  });
-  await Promise.all(cluster.members.map((member) => member.start()));
-  await cluster.member(1).bootstrap();
-  for (const joiner of cluster.members.slice(1)) await cluster.join(joiner);
-  return [cluster, disks];
-}
+const form = (count: number) => formOnSmallDisks(Array.from({ length: count }, () => DISK_MIB));
 
-const readiness = (member: Daemon) => member.request('GET', '/core/1.0/readyz');
-const untilReady = (member: Daemon) =>
-  expect.poll(() => readiness(member), WAIT).toMatchObject({ status: 200 });
 const untilDiskFails = (member: Daemon) =>
   expect
     .poll(() => readiness(member), WAIT)
@@ -52,7 +38,7 @@ describe.runIf(canMount)('a full disk', () => {
   ])(
     'on all of $members members is resolved by a delete and a compaction',
     async ({ members, freeMib }) => {
-      const [cluster, disks] = await formOnSmallDisks(members);
+      const [cluster, disks] = await form(members);
       const c1 = cluster.member(1);
       await addBallast(c1, 40);
       await cluster.settled();
@@ -74,8 +60,22 @@ describe.runIf(canMount)('a full disk', () => {
     },
   );
 
+  it('is resolved by a large delete alone', async () => {
+    const [cluster, [disk]] = await form(1);
+    const c1 = cluster.member(1);
+    await addBallast(c1, 40);
+    await untilSnapshot(c1);
+    disk.leave(3);
+    await untilDiskFails(c1);
+
+    await c1.control('sql', 'DELETE FROM ballast WHERE id > 10000');
+
+    await untilReady(c1);
+    await expect.poll(() => insert(c1), WAIT).toMatchObject({ status: 200 });
+  });
+
   it('does not keep a member from starting, so that the operator can delete', async () => {
-    const [cluster, [disk]] = await formOnSmallDisks(1);
+    const [cluster, [disk]] = await form(1);
     const c1 = cluster.member(1);
     await addBallast(c1, 40);
     await untilSnapshot(c1);
@@ -91,7 +91,7 @@ describe.runIf(canMount)('a full disk', () => {
   });
 
   it('on a follower fails its readiness until there is space, and is not logged as a crash', async () => {
-    const [cluster, [, disk]] = await formOnSmallDisks(2);
+    const [cluster, [, disk]] = await form(2);
     const c2 = cluster.member(2);
     const log = () => readFile(c2.logFile, 'utf8');
 
@@ -106,7 +106,7 @@ describe.runIf(canMount)('a full disk', () => {
   });
 
   it('on the only voter is named by the error, the doctor and the readiness of the others', async () => {
-    const [cluster, [disk]] = await formOnSmallDisks(2);
+    const [cluster, [disk]] = await form(2);
     const c2 = cluster.member(2);
     await addBallast(c2, 1);
     const rejection = {
@@ -123,7 +123,10 @@ describe.runIf(canMount)('a full disk', () => {
 
     disk.leave(0);
     for (const bytes of [MIB, 20_000]) while ((await insert(c2, bytes)).status === 200);
-    expect(await insert(c2, 20_000)).toMatchObject(rejection);
+    expect(await insert(c2, 20_000)).toMatchObject({
+      status: 507,
+      error: expect.stringMatching(/disk of the leader|disk space on each voter/),
+    });
     await untilDiskFails(c2);
     disk.clear();
     await untilReady(c2);

@@ -3,10 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { CLOSED, fileIn, flipBit } from '../../libs/dqlite/test/disk/damage.fixture.js';
 import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
+import { addBallast, sql } from '../disk/ballast.js';
 import { databaseOf, expectEqualCopies, nodeOf, untilHealthy } from '../disk/members.js';
+import { formOnSmallDisks, untilReady } from '../disk/small-disks.js';
 import { DaemonCluster } from '../support/cluster.js';
 import { MICROD, type Daemon } from '../support/daemon.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
@@ -125,5 +128,25 @@ describe.runIf(hasHistory)('a cluster of the previous release', { timeout: TIMEO
 
     await untilHealthy(cluster.members);
     expect(await nodeOf(c3)).not.toBe(node);
+  });
+
+  it.runIf(canMount)('keeps accepting writes on disks of four times the database', async () => {
+    const [cluster] = await formOnSmallDisks([400, 400, 400], { program: previous });
+    await cluster.settled();
+    await addBallast(cluster.member(1), 100);
+    const writes = `INSERT INTO ballast (body) VALUES (randomblob(20000));
+      UPDATE ballast SET body = randomblob(1000) WHERE id <= 512`;
+
+    for (const member of cluster.members) {
+      await member.stop();
+      member.nextProgram = MICROD;
+      await member.start();
+      await untilReady(member);
+      expect(await sql(member, writes)).toMatchObject({ status: 200 });
+    }
+
+    for (let i = 0; i < 300; i += 1)
+      expect(await sql(cluster.member(1), writes)).toMatchObject({ status: 200 });
+    for (const member of cluster.members) await untilReady(member);
   });
 });

@@ -65,6 +65,8 @@ export const WARNING_EVENTS = {
     'A listener for a bus message threw. The message is not delivered again.',
   'cluster-messages-dropped':
     'Bus messages for a member were dropped (logged once a minute). For `unreachable`, check that member. For `queue-full`, send less. For `not-ready`, emit after startup.',
+  'compaction-not-announced':
+    'The database was compacted, but the spares were not told, so they keep their old copies. Compact it again.',
   'connections-cut':
     'Clients were still connected when a listener closed. If they need more time, raise `drainConnectionsTimeout`.',
   'credentials-not-saved':
@@ -87,6 +89,8 @@ export const WARNING_EVENTS = {
     'A background diagnosis failed, so the start times of problems may be late. Run `microctl doctor`.',
   'disk-failed':
     'This member [cannot store entries](../how-to/disk-faults.md#a-disk-fails-or-hangs). It returns when its disk does.',
+  'disk-limit-reached':
+    "The database has reached the limit of the voters' disks, so inserts are rejected. Delete rows, or enlarge the disks.",
   'disk-space-exhausted':
     'The disk is almost full, so the member stops replicating. Free some space.',
   'disk-space-low':

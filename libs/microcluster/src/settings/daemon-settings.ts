@@ -342,7 +342,8 @@ export interface DynamicSettings {
   readonly management?: ManagementArgs;
   /**
    * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes other than
-   * deletes are rejected. 0 disables the check. With a low value, a full disk can prevent the member from starting.
+   * deletes are rejected. 0 disables the check, and the limit on the database's size. With a low value, a full disk
+   * can prevent the member from starting.
    * Default 67,108,864 (64 MiB). At most a tenth of the file system is reserved.
    */
   readonly minimumFreeBytes?: number;

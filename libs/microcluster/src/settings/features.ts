@@ -22,7 +22,7 @@ export interface FeatureOptions {
   readonly restore?: 'replace' | 'keep';
   /** Tables whose rows are left out of backups, such as sessions. Default: none. */
   readonly excludeFromBackup?: readonly string[];
-  /** Small tables that accept new rows even while other inserts fail with `MEMORY_FULL`. Default: none. */
+  /** Small tables that accept new rows even while other inserts fail with `MEMORY_FULL`, or at the disks' limit. Default: none. */
   readonly exemptFromMemoryLimit?: readonly string[];
   /**
    * Runs before the first pending migration of the application or of any feature, in their transaction. The function

@@ -9,6 +9,9 @@ import { jsonFormat, StateFile } from './state-file.js';
 
 const KEPT_REPAIRS = 20;
 
+/** The `damage` of a repair that replaces intact files, because they leave no room to catch up with the leader. */
+export const OUTDATED_FILES = 'its outdated files have filled the disk';
+
 const repairSchema = z.object({
   /** In milliseconds since 1970, by this machine's clock. */
   time: z.number(),

@@ -19,7 +19,7 @@ import { encodeValue, parseValue } from '../../protocol/parse-body.js';
 import { wantedAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { RepairHistory } from '../../state/repair-history.js';
+import { OUTDATED_FILES, type RepairHistory } from '../../state/repair-history.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
@@ -238,7 +238,7 @@ export class MemberMove {
   }: AcceptedMove): Promise<void> {
     const { state, identity, trust, repairs, failpoints } = this.deps;
     if (method === 'repair') {
-      await setDamagedFilesAside(state.databasePath, node);
+      await setDamagedFilesAside(state.databasePath, node, damage !== OUTDATED_FILES);
       await repairs.add(damage, node);
     }
     if (method === 'rewrite') await this.node.rewrite(nodes);

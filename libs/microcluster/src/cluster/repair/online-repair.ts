@@ -3,12 +3,15 @@ import { markDamaged } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { toError } from '@microcluster/dqlite/internal/thrown';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { sameAddress } from '../../protocol/address.js';
+import { OUTDATED_FILES } from '../../state/repair-history.js';
 import type { MoveDeps } from '../address-change/move-member.js';
 import { announceAddress } from '../address-change/settle-move.js';
 import type { Daemon } from '../member/daemon.js';
+import { limitObjection } from './decide-repair.js';
 import type { SelfRepair } from './self-repair.js';
 
 export interface OnlineRepairDeps extends MoveDeps {
@@ -46,8 +49,11 @@ export class OnlineRepair {
 
   /** Never rejects. After a failure, the daemon exits, and its next start continues the repair. */
   private async run(database: DatabaseRuntime, damage: string): Promise<void> {
-    const { daemon, repair, logger } = this.deps;
+    const { daemon, repair, repairs, logger } = this.deps;
     try {
+      // An intact node must not wait for the limit, because it can resume as soon as its disk has room.
+      const isIntact = damage === OUTDATED_FILES;
+      if (isIntact && limitObjection((await repairs.read()).repairs, currentDate())) return;
       // If that fails, the others elect a leader when the node stops.
       await this.stepDown(database).catch(() => undefined);
       await database.node?.replace((signal) => repair.run(damage, signal), daemon.signal);

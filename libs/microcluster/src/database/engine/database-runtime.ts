@@ -11,6 +11,7 @@ import type {
 } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
+import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
 
@@ -34,7 +35,7 @@ export interface OpenOptions {
   readonly trust: TunnelTrust;
   /** The members' current addresses. The engine also looks for the leader there. */
   readonly memberAddresses?: () => readonly string[];
-  /** Tables that accept new rows while memory is low. */
+  /** Tables that accept new rows while memory is low, or the database is at the limit of the disks. */
   readonly exemptFromMemoryLimit?: readonly string[];
   /** Called with each connection of the SQL client to another member, and the fingerprint that its server presented. */
   readonly onDialed?: (stream: Duplex, address: string, fingerprint: string) => void;
@@ -95,6 +96,8 @@ export interface DatabaseRuntime {
   readonly sql: SqlEngine;
   /** Whether this member's disk has room for writes. */
   readonly space: WriteGuard;
+  /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
+  readonly capacity?: Pick<CapacityGuard, 'bytes' | 'requireRoom'> | undefined;
   /**
    * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
    *

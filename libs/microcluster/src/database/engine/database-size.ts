@@ -1,5 +1,6 @@
 /** Asks the leader how much space the database takes, and whether a write has lacked space. */
 import type { SqlCallOptions, SqlExecutor } from '@microcluster/dqlite';
+import type { DiskUsage } from './decide-capacity.js';
 
 /** In bytes. */
 export interface DatabaseSize {
@@ -30,4 +31,16 @@ export async function readRejectedBytes(
 ): Promise<number> {
   const { rows } = await sql.run('PRAGMA microcluster_rejected_bytes', [], options);
   return Number(rows[0]?.[0] ?? 0);
+}
+
+/** `undefined` unless the leader runs the pinned engine of version 0.4 or later. */
+export async function readDiskUsage(
+  sql: Pick<SqlExecutor, 'run'>,
+  options?: SqlCallOptions,
+): Promise<DiskUsage | undefined> {
+  const { rows } = await sql.run('PRAGMA microcluster_disk_usage', [], options);
+  const value = rows[0]?.[0];
+  if (typeof value !== 'string') return undefined;
+  const [needed = 0, available = 0] = value.split(' ').map(Number);
+  return { needed, available: available === 0 ? Infinity : available };
 }

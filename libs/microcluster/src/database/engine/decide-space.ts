@@ -32,6 +32,11 @@ export function exhaustedBelow(space: DiskSpace, minimumFreeBytes: number): numb
   return Math.ceil(reserveOf(space, minimumFreeBytes) * (1 - REPLICATION_SHARE));
 }
 
+/** The free space with which every state becomes `enough`. */
+export function enoughFrom(space: DiskSpace, minimumFreeBytes: number): number {
+  return reserveOf(space, minimumFreeBytes) * HYSTERESIS;
+}
+
 /** The state that follows `before` when the file system has `space`. */
 export function decideSpace(
   before: SpaceState,
@@ -42,5 +47,5 @@ export function decideSpace(
   if (space.free < exhaustedBelow(space, minimumFreeBytes)) return 'exhausted';
   if (before === 'enough') return space.free < reserve ? 'low' : 'enough';
   // Keep the previous state until the free space has passed the hysteresis.
-  return space.free < reserve * HYSTERESIS ? before : 'enough';
+  return space.free < enoughFrom(space, minimumFreeBytes) ? before : 'enough';
 }

@@ -19,8 +19,9 @@ import {
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { OUTDATED_FILES } from '../../state/repair-history.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../sql/bulk-transaction.js';
-import { CompactionTable } from '../tables/compaction-table.js';
+import { CapacityGuard } from './capacity-guard.js';
 import { exhaustedBelow } from './decide-space.js';
 import type { RuntimeRound, DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
@@ -29,7 +30,7 @@ import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
 import { SharedLayout } from './shared-layout.js';
 import { readSpace, type SpaceGuard } from './space-guard.js';
-import { SpareRefresh } from './spare-refresh.js';
+import { announceCompaction, SpareRefresh } from './spare-refresh.js';
 import { handleFullDisk } from './full-disk.js';
 
 /** The name of the only database in dqlite (protocol.md, "Tables"). */
@@ -115,7 +116,27 @@ export async function openDqlite(
   });
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   layout = new SharedLayout({ args, app, sql });
-  handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
+  const { directory } = options;
+  const fullDisk = handleFullDisk({
+    directory,
+    app,
+    host,
+    guard,
+    logger,
+    handoverMs: timeouts.handover,
+  });
+  const capacity =
+    args.minimumFreeBytes === 0
+      ? undefined
+      : new CapacityGuard({
+          directory,
+          sql,
+          storage,
+          space: guard,
+          isNodeStopped: () => fullDisk.isSuspended() || storage.lacksSpace,
+          onNewCopyFits: () => options.onDamage?.({ damage: OUTDATED_FILES, isReplaced: false }),
+          logger,
+        });
   const pushTrust = (): Promise<void> => host.updateTrust(trustWhileHung(trust, app, storage));
   storage.on('change', () => {
     if (storage.failure === undefined) logger.log({ event: 'disk-recovered' });
@@ -155,14 +176,16 @@ export async function openDqlite(
     sql: guardedEngine(sql, {
       space: guard,
       growth: memory,
+      capacity,
       survivesFullDisk: () => host.library?.managesSpace === true,
     }),
     space: guard,
+    capacity,
     async compact(signal) {
       const connector = new LeaderConnector({ dial, servers: () => app.knownMembers });
       const wait = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
       const index = await compactDatabase(connector, DATABASE_NAME, wait);
-      await new CompactionTable(sql, { signal }).write(index);
+      await announceCompaction({ sql, logger }, index, signal);
       return index;
     },
     async ready(signal) {
@@ -213,6 +236,7 @@ export async function openDqlite(
       await Promise.allSettled([replacing]);
       await guard.close();
       await memory.close();
+      await capacity?.close();
       await spare.close();
       await sql.close();
       await app.close();

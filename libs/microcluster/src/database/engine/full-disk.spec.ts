@@ -2,6 +2,9 @@
  * Tests leadership transfer and suspension on a full disk. `test/faults/short.e2e-spec.ts` does the same with real
  * nodes.
  */
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { NodeInfo } from '@microcluster/dqlite';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
@@ -13,12 +16,14 @@ const node = (id: bigint, role: NodeInfo['role'] = 'voter'): NodeInfo => ({
   role,
 });
 
+let directory: string;
 let happened: string[];
 let members: NodeInfo[];
 let leader: NodeInfo | undefined;
 let emit: Record<'low' | 'exhausted' | 'regained', () => void>;
 
 beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'full-disk-'));
   happened = [];
   members = [node(1n), node(2n), node(3n)];
   leader = members[0];
@@ -26,6 +31,7 @@ beforeEach(() => {
   emit = { low: nothing, exhausted: nothing, regained: nothing };
   const note = (what: string) => (): void => void happened.push(what);
   handleFullDisk({
+    directory,
     app: {
       id: 1n,
       leader: () => Promise.resolve(leader),
@@ -45,6 +51,7 @@ beforeEach(() => {
     logger: silentLogger,
     handoverMs: 10_000,
   });
+  return () => rmSync(directory, { recursive: true });
 });
 
 describe('a node whose disk fills up', () => {
@@ -65,6 +72,13 @@ describe('a node whose disk fills up', () => {
     await expect.poll(() => happened).toEqual(['suspend', 'resume']);
     emit.exhausted();
     await expect.poll(() => happened).toEqual(['suspend', 'resume', 'suspend']);
+  });
+
+  it('gets back the space of the snapshot that it was writing', async () => {
+    const kept = ['snapshot-1-2-3', 'tmp-damaged', 'tmp-disk-probe', 'tmp-log-record'];
+    for (const name of [...kept, 'tmp-a8Xk2Q']) writeFileSync(join(directory, name), '');
+    emit.exhausted();
+    await expect.poll(() => readdirSync(directory).toSorted()).toEqual(kept);
   });
 
   it('is not suspended if space is freed first', async () => {

@@ -6,10 +6,13 @@
  */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteApp, DqliteProcess } from '@microcluster/dqlite';
+import { deletePartialSnapshot } from '@microcluster/dqlite/internal';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { SpaceGuard } from './space-guard.js';
 
 export interface FullDiskDeps {
+  /** The database directory. */
+  readonly directory: string;
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
   readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
@@ -22,7 +25,7 @@ export interface FullDiskDeps {
  * Reacts to the guard's events until the guard is closed. A leader that is the only voter keeps running: it rolls back
  * a write that fails, and no other member could serve reads.
  */
-export function handleFullDisk(deps: FullDiskDeps): void {
+export function handleFullDisk(deps: FullDiskDeps): { isSuspended(): boolean } {
   const { guard, host, logger } = deps;
   let isExhausted = false;
   let isSuspended = false;
@@ -34,6 +37,8 @@ export function handleFullDisk(deps: FullDiskDeps): void {
     isSuspended = true;
     host.suspend();
     logger.error({ event: 'database-suspended-on-full-disk' });
+    // If that fails, the node's next start deletes the file.
+    deletePartialSnapshot(deps.directory).catch(() => undefined);
   };
   guard.onLow(() => void handOverLeadership(deps));
   guard.onExhausted(() => {
@@ -50,6 +55,7 @@ export function handleFullDisk(deps: FullDiskDeps): void {
     host.resume();
     logger.log({ event: 'database-resumed-on-free-disk' });
   });
+  return { isSuspended: () => isSuspended };
 }
 
 /** @returns whether this node is still the leader. Never rejects. */

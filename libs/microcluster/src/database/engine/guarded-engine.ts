@@ -1,6 +1,7 @@
 /**
- * An SQL engine that rejects new writes while the disk is nearly full, and new rows while memory is low. A transaction
- * that began before the disk filled up may finish. Deletes pass, because they are the way out of both conditions.
+ * An SQL engine that rejects new writes while the disk is nearly full, and new rows while the database is at the limit of
+ * the memory or of the disks. A transaction that began before the disk filled up may finish. Deletes pass, because they
+ * end all of these conditions.
  */
 import type {
   SqlAcquireOptions,
@@ -15,6 +16,8 @@ import type {
 import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { foldName } from '../sql/sql-literals.js';
+import type { CapacityGuard } from './capacity-guard.js';
+import type { RowChange } from './decide-capacity.js';
 
 /** Checked before each write. */
 export interface WriteGuard {
@@ -36,6 +39,8 @@ export interface Guards {
   readonly space: WriteGuard;
   /** Default: no limit. */
   readonly growth?: GrowthGuard;
+  /** Default: no limit. The tables that `growth` exempts are exempt here too. */
+  readonly capacity?: Pick<CapacityGuard, 'isFull' | 'requireRoom'> | undefined;
   /** Whether the engine itself rejects a write that does not fit on the disk. If not, deletes need `space` too. */
   readonly survivesFullDisk: () => boolean;
 }
@@ -58,7 +63,7 @@ class GuardedEngine extends ForwardingEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, options, false, this.guards);
+    requireRoomFor(sql, options, { hasBegunWithSpace: false, changesSchema: false }, this.guards);
     return super.run(sql, parameters, options);
   }
 
@@ -67,9 +72,15 @@ class GuardedEngine extends ForwardingEngine {
   }
 }
 
+interface Transaction {
+  readonly hasBegunWithSpace: boolean;
+  /** A migration or a restore inserts rows in place of others, so the leader judges it by its result. */
+  changesSchema: boolean;
+}
+
 /** A transaction can always begin, because it may only delete. Its statements are checked instead. */
 class GuardedConnection extends ForwardingConnection {
-  private hasBegunWithSpace = false;
+  private transaction: Transaction = { hasBegunWithSpace: false, changesSchema: false };
 
   constructor(
     inner: SqlConnection,
@@ -84,14 +95,18 @@ class GuardedConnection extends ForwardingConnection {
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
     // The statement may be a BEGIN.
-    if (!this.inTransaction) this.hasBegunWithSpace = this.guards.space.hasSpace;
-    requireRoomFor(sql, options, this.hasBegunWithSpace, this.guards);
+    if (!this.inTransaction) this.resetTransaction();
+    requireRoomFor(sql, options, this.transaction, this.guards);
     return super.run(sql, parameters, options);
   }
 
   override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    this.hasBegunWithSpace = this.guards.space.hasSpace;
+    this.resetTransaction();
     return super.begin(mode, options);
+  }
+
+  private resetTransaction(): void {
+    this.transaction = { hasBegunWithSpace: this.guards.space.hasSpace, changesSchema: false };
   }
 }
 
@@ -99,17 +114,21 @@ class GuardedConnection extends ForwardingConnection {
 function requireRoomFor(
   sql: string,
   options: SqlRunOptions | undefined,
-  mayUseReserve: boolean,
-  { space, growth, survivesFullDisk }: Guards,
+  transaction: Transaction,
+  { space, growth, capacity, survivesFullDisk }: Guards,
 ): void {
-  const lacksSpace = !mayUseReserve && !space.hasSpace;
-  if (!lacksSpace && growth?.isMemoryLow !== true) return;
+  const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace;
+  if (!lacksSpace && growth?.isMemoryLow !== true && capacity?.isFull !== true) return;
   const statements = options?.batch ?? [{ sql }, ...(options?.followedBy ?? [])];
   const needsSpace = (next: string): boolean =>
     isWrite(next) && !(isDelete(next) && survivesFullDisk());
   if (lacksSpace && statements.some((next) => needsSpace(next.sql))) space.requireSpace();
-  if (growth?.isMemoryLow !== true) return;
-  if (statements.some((next) => addsRows(next.sql, growth.exemptTables))) growth.requireMemory();
+  for (const next of statements) {
+    transaction.changesSchema ||= classify(next.sql).kind === 'ddl';
+    const change = rowChangeOf(next.sql, growth?.exemptTables);
+    if (change === 'insert') growth?.requireMemory();
+    if (change !== undefined && !transaction.changesSchema) capacity?.requireRoom(change);
+  }
 }
 
 /** Whether the statement appends to the Raft log. A PRAGMA, for example, does not. */
@@ -124,12 +143,13 @@ function isDelete(sql: string): boolean {
 }
 
 /**
- * Whether the statement inserts into an application table. The cluster's tables are exempt: they are small, and a
- * member with more memory must be able to join.
+ * How the statement can add data to an application table. The cluster's tables are exempt: they are small, and a member
+ * with more memory or disk space must be able to join.
  */
-function addsRows(sql: string, exemptTables: readonly string[] = []): boolean {
+function rowChangeOf(sql: string, exemptTables: readonly string[] = []): RowChange | undefined {
   const { verb, target } = classify(sql);
-  const table = verb === 'INSERT' || verb === 'REPLACE' ? target?.name : undefined;
-  if (table === undefined || TABLE_REGISTRY.isFrameworkTable(table)) return false;
-  return !exemptTables.some((exempt) => foldName(exempt) === foldName(table));
+  if (target === undefined || TABLE_REGISTRY.isFrameworkTable(target.name)) return undefined;
+  if (exemptTables.some((exempt) => foldName(exempt) === foldName(target.name))) return undefined;
+  if (verb === 'INSERT' || verb === 'REPLACE') return 'insert';
+  return verb === 'UPDATE' ? 'update' : undefined;
 }

@@ -3,7 +3,13 @@ import { statfs } from 'node:fs/promises';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';
+import {
+  decideSpace,
+  enoughFrom,
+  reserveOf,
+  type DiskSpace,
+  type SpaceState,
+} from './decide-space.js';
 
 /** Each poll is one system call of a few microseconds. */
 const POLL_INTERVAL_MS = 250;
@@ -23,7 +29,8 @@ export interface SpaceGuardDeps {
 export class SpaceGuard {
   private state: SpaceState = 'enough';
   private space: DiskSpace = { free: Infinity, size: Infinity };
-  private readonly loop = new BackgroundLoop({ round: () => this.poll(), ref: false });
+  private readReusable: ((signal: AbortSignal) => Promise<number>) | undefined;
+  private readonly loop = new BackgroundLoop({ round: (signal) => this.poll(signal), ref: false });
   private readonly lowListeners = new Set<() => void>();
   private readonly exhaustedListeners = new Set<() => void>();
   private readonly regainedListeners = new Set<() => void>();
@@ -35,6 +42,21 @@ export class SpaceGuard {
   /** Whether the member accepts writes. */
   get hasSpace(): boolean {
     return this.state === 'enough';
+  }
+
+  /** The free bytes at the last poll. */
+  get free(): number {
+    return this.space.free;
+  }
+
+  /** The free bytes with which a member that has rejected writes accepts them again. */
+  get enoughFree(): number {
+    return enoughFrom(this.space, this.deps.minimumFreeBytes);
+  }
+
+  /** Counts what `read` returns as free space, for an engine that reuses the space inside its file. */
+  countReusable(read: (signal: AbortSignal) => Promise<number>): void {
+    this.readReusable = read;
   }
 
   /** Calls `listener` each time the space becomes low. */
@@ -69,11 +91,18 @@ export class SpaceGuard {
     return this.loop.stop();
   }
 
-  private async poll(): Promise<number> {
+  private async poll(signal: AbortSignal): Promise<number> {
     const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
       this.space = await read(directory);
-      const next = decideSpace(this.state, this.space, minimumFreeBytes);
+      const { free, size } = this.space;
+      const reusable =
+        free < this.enoughFree ? await this.readReusable?.(signal).catch(() => 0) : 0;
+      const next = decideSpace(
+        this.state,
+        { free: free + (reusable ?? 0), size },
+        minimumFreeBytes,
+      );
       if (next !== this.state) this.enter(next);
       if (next === 'exhausted') call(this.exhaustedListeners);
     } catch (error) {

@@ -5,11 +5,13 @@
 import type { DqliteApp, DqliteProcess, NodeInfo, SqlExecutor } from '@microcluster/dqlite';
 import { oldestStoredIndex, SMALLEST_REPLICATED_CLUSTER } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { CompactionTable } from '../tables/compaction-table.js';
 
 const STEP_TIMEOUT_MS = 30_000;
+const RETRY_MS = 250;
 
 export interface SpareRefreshDeps {
   readonly app: Pick<DqliteApp, 'id' | 'assign'>;
@@ -17,6 +19,25 @@ export interface SpareRefreshDeps {
   readonly sql: Pick<SqlExecutor, 'run'>;
   readonly directory: string;
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
+}
+
+/**
+ * Tells the spares about the compaction at `index`. The leader may have no room for that write until it has released its
+ * old files. A failure only leaves the spares pending, because the compaction itself is committed.
+ */
+export async function announceCompaction(
+  { sql, logger }: Pick<SpareRefreshDeps, 'sql' | 'logger'>,
+  index: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const timeout = timeLimit(STEP_TIMEOUT_MS);
+  for (; ; await sleep(RETRY_MS, { signal })) {
+    try {
+      return await new CompactionTable(sql, { signal }).write(index);
+    } catch (error) {
+      if (timeout.aborted) return logger.warn({ event: 'compaction-not-announced', error });
+    }
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { OnRound } from './dqlite-runtime.js';
 import type { DatabaseRuntime, OpenOptions } from './database-runtime.js';
+import { readDatabaseSize } from './database-size.js';
 import { guardedEngine } from './guarded-engine.js';
 import type { SpaceGuard } from './space-guard.js';
 
@@ -50,6 +51,9 @@ export function openSqlite(
     deadlineMs: args.timeouts.statement,
     ...(args.poolSize !== undefined && { poolSize: args.poolSize }),
   });
+  guard.countReusable(
+    async (signal) => (await readDatabaseSize(sql, { signal, internal: true })).free,
+  );
   const self: NodeInfo = { id: BOOTSTRAP_ID, address: options.address, role: 'voter' };
   let running = Promise.resolve();
   const round = () => {

@@ -10,9 +10,39 @@ const FREE_WARNING = { fraction: 0.1, bytes: 1024 * MIB };
 const FREE_CRITICAL = { fraction: 0.02, bytes: 128 * MIB };
 /** A smaller gain is not worth a command, because a member's log alone can be as large. */
 const MIN_FREE_BYTES = 16 * MIB;
+/** The share of a member's capacity from which the doctor warns. */
+const CAPACITY_WARNING = 0.8;
 
 export function checkMachines(facts: Facts): Finding[] {
-  return reportersOf(facts).flatMap(disk);
+  const reporters = reportersOf(facts);
+  return [...limitReached(reporters), ...reporters.flatMap(capacity), ...reporters.flatMap(disk)];
+}
+
+function limitReached(reporters: readonly Reporter[]): Finding[] {
+  if (!reporters.some(({ report }) => report.disk_limit_reached)) return [];
+  return [
+    {
+      severity: 'critical',
+      check: 'disk',
+      member: '',
+      problem: "The database has reached the limit of the voters' disks, so inserts are rejected",
+      repair: 'Delete rows, or give the voters more disk space. Inserts then resume automatically',
+    },
+  ];
+}
+
+function capacity({ name, report }: Reporter): Finding[] {
+  const { disk_needed: needed = 0, disk_capacity: available = Infinity } = report;
+  if (needed < available * CAPACITY_WARNING) return [];
+  return [
+    {
+      severity: 'warning',
+      check: 'disk',
+      member: name,
+      problem: `The database needs ${Math.ceil(needed / MIB)} MiB of disk space for its snapshots and its log, and ${name} has ${Math.floor(available / MIB)} MiB for them`,
+      repair: `Delete rows, or give ${name} more disk space. Inserts are rejected while most voters have too little`,
+    },
+  ];
 }
 
 function disk({ name, address, report }: Reporter): Finding[] {
@@ -27,6 +57,7 @@ function disk({ name, address, report }: Reporter): Finding[] {
     (rejected > 0 && `a write of ${Math.ceil(rejected / MIB)} MiB did not fit`) ||
     (below(FREE_WARNING) && 'its database stops if the disk fills up') ||
     (free < database &&
+      report.disk_needed === undefined &&
       `a snapshot or a large write can need the database's size of ${Math.ceil(database / MIB)} MiB`);
   if (consequence === false) return [];
   return [

@@ -1,5 +1,6 @@
 /** Checks that each member can store entries, and reports damage to its copy of the database. */
 import { STATE_LAYOUT } from '../../state/layout.js';
+import { OUTDATED_FILES } from '../../state/repair-history.js';
 import { microctl, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
@@ -14,7 +15,12 @@ export function checkStorage(facts: Facts): Finding[] {
 
 function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
   const { failure, pending_repair: pending, unrepaired, last_repair: last } = report.storage ?? {};
-  const checkDisk = `On ${name}, check the disk and the kernel's log`;
+  const checkDisk =
+    failure === undefined &&
+    unrepaired === undefined &&
+    (pending ?? last)?.damage === OUTDATED_FILES
+      ? `Give ${name} as much disk space as the other members have`
+      : `On ${name}, check the disk and the kernel's log`;
   const findings: Finding[] = [];
   const add = (severity: Severity, problem: string, repair: string): void =>
     void findings.push({ severity, check: 'disk', member: name, problem, repair });

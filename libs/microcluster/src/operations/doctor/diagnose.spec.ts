@@ -694,6 +694,42 @@ const cases: readonly Case[] = [
       { severity: 'warning', member: 'c3', problem: expect.stringContaining('size of 4096 MiB') },
     ],
   },
+  {
+    when: 'the database has reached the limit of two disks',
+    facts: healthy(
+      members(
+        ...[400, 420, 600].map((mib, at) =>
+          machine(
+            at + 1,
+            reported(
+              report(at + 1, {
+                disk_needed: 418 * 2 ** 20,
+                disk_capacity: mib * 2 ** 20,
+                disk_limit_reached: true,
+              }),
+            ),
+          ),
+        ),
+      ),
+    ),
+    found: [
+      {
+        severity: 'critical',
+        member: '',
+        problem: expect.stringContaining('inserts are rejected'),
+      },
+      {
+        severity: 'warning',
+        member: 'c1',
+        problem: expect.stringMatching(/needs 418 MiB .* c1 has 400 MiB/),
+      },
+      {
+        severity: 'warning',
+        member: 'c2',
+        repair: expect.stringContaining('give c2 more disk space'),
+      },
+    ],
+  },
   ...[
     { size: 244, free: 243, isSuggested: true },
     { size: 244, free: 100, isSuggested: false },

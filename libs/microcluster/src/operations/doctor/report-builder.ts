@@ -10,7 +10,12 @@ import type { SplitEvidence } from '../../cluster/peers/split-evidence.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
 import type { SelfRepair } from '../../cluster/repair/self-repair.js';
 import type { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
-import { readDatabaseSize, readRejectedBytes } from '../../database/engine/database-size.js';
+import {
+  readDatabaseSize,
+  readDiskUsage,
+  readRejectedBytes,
+} from '../../database/engine/database-size.js';
+import { isRejected } from '../../database/engine/decide-capacity.js';
 import type { RaftView } from '../../database/engine/database-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
@@ -39,7 +44,15 @@ export const DATABASE_TIMEOUT_MS = 3_000;
 /** How long the report waits for local files: normally, and while the disk is known to fail. */
 const FILES_TIMEOUT_MS = { working: 10_000, failing: 500 };
 
-type Sizes = Pick<MemberReport, 'database_size' | 'database_free' | 'rejected_write_size'>;
+type Sizes = Pick<
+  MemberReport,
+  | 'database_size'
+  | 'database_free'
+  | 'rejected_write_size'
+  | 'disk_capacity'
+  | 'disk_needed'
+  | 'disk_limit_reached'
+>;
 
 /** The parts of a report that depend on the leader. */
 interface ClusterPart
@@ -221,14 +234,18 @@ export class ReportBuilder {
   }
 
   private async readSize(): Promise<Sizes> {
-    const { sql, library } = this.deps.runtime.opened;
+    const { sql, library, capacity } = this.deps.runtime.opened;
     const options = { signal: this.queryLimit(), internal: true };
     const { total, free } = await readDatabaseSize(sql, options);
     const rejected = await readRejectedBytes(sql, options);
+    const usage = await readDiskUsage(sql, options);
     return {
       database_size: total,
       ...(library?.managesSpace === true && { database_free: free }),
       ...(rejected > 0 && { rejected_write_size: rejected }),
+      ...(usage && { disk_needed: usage.needed }),
+      ...(capacity && capacity.bytes > 0 && { disk_capacity: capacity.bytes }),
+      ...(capacity && usage && isRejected('insert', usage) && { disk_limit_reached: true }),
     };
   }
 

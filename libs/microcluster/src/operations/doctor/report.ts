@@ -142,6 +142,8 @@ export const memberReportSchema = goObject({
   disk_total: countSchema,
   /** Present while the member rejects writes because its disk is full. Earlier releases omit it. */
   disk_full: z.boolean().optional(),
+  /** The free space plus the database's files. Absent if the member does not limit the database. */
+  disk_capacity: countSchema.optional(),
   /** Faults of the disk and of the database's files. Absent if there are none, and in the reports of earlier releases. */
   storage: z
     .object({
@@ -172,6 +174,10 @@ export const memberReportSchema = goObject({
   database_free: countSchema.optional(),
   /** The size of a recent write that still does not fit on the leader's disk. Absent if there is none. */
   rejected_write_size: countSchema.optional(),
+  /** The `disk_capacity` that the data needs. Absent if the leader's engine does not report it. */
+  disk_needed: countSchema.optional(),
+  /** Present while the member rejects inserts, because a majority of the voters has no more capacity than that. */
+  disk_limit_reached: z.boolean().optional(),
   /** The names of the release's features. This field and the next two are absent if they would be empty. */
   features: z.array(textSchema).optional(),
   /** The members whose upgrade this member is waiting for. */

@@ -20,7 +20,7 @@ export interface HealthDeps {
     readonly isOpen: boolean;
     readonly opened: Pick<
       MemberRuntime['opened'],
-      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql' | 'space'
+      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql' | 'space' | 'capacity'
     >;
   };
   readonly formation?: Pick<FormationStatus, 'waiting'>;
@@ -141,6 +141,8 @@ export class Health {
     const { runtime } = this.deps;
     try {
       if (runtime.isOpen) runtime.opened.space.requireSpace();
+      // A member that rejects only inserts stays ready, so that users can reach the application to delete rows.
+      if (runtime.isOpen) runtime.opened.capacity?.requireRoom('update');
     } catch (error) {
       return errorMessage(error);
     }

@@ -1,0 +1,112 @@
+/**
+ * Rejects new rows before the database outgrows the voters' disks (docs/internals/disk-space.md). The leader rejects
+ * only large transactions itself, because it cannot tell the application's tables from the framework's.
+ */
+import type { SqlExecutor } from '@microcluster/dqlite';
+import type { NodeStorage } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { performance } from '@microcluster/dqlite/internal/timers';
+import type { EventLogger } from '../../errors/log-events.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { CapacityMeter } from './capacity-meter.js';
+import { readDiskUsage } from './database-size.js';
+import { isRejected, newCopyFits, type DiskUsage, type RowChange } from './decide-capacity.js';
+import type { SpaceGuard } from './space-guard.js';
+
+const MIB = 2 ** 20;
+/** The interval grows with the room that is left, so that an idle member rarely queries the leader. */
+const INTERVAL_MS = { min: 250, unknown: 2_000, max: 30_000 };
+/** More than small transactions can use up. */
+const ROOM_PER_MS = (200 * MIB) / 1_000;
+const STATEMENT_TIMEOUT_MS = 5_000;
+/** A leader that responds for this long has a quorum without the stopped node. It also lets a short shortage pass. */
+const NEW_COPY_DELAY_MS = 10_000;
+/** A repair writes its journal before it deletes anything. */
+const REPAIR_BYTES = 64 * 1024;
+
+export interface CapacityGuardDeps {
+  /** The database directory. */
+  readonly directory: string;
+  readonly sql: Pick<SqlExecutor, 'run'>;
+  readonly storage: Pick<NodeStorage, 'setCapacity'>;
+  readonly space: Pick<SpaceGuard, 'free' | 'enoughFree'>;
+  /** Whether the node cannot run because its disk is full. */
+  readonly isNodeStopped: () => boolean;
+  /** Called at each poll while only the stopped node's outdated files keep the disk full. */
+  readonly onNewCopyFits: () => void;
+  readonly logger: Pick<EventLogger, 'log' | 'error'>;
+}
+
+/** Polls from its construction until {@link close}. */
+export class CapacityGuard {
+  private usage: DiskUsage | undefined;
+  private newCopyFitsSince: number | undefined;
+  private readonly meter: CapacityMeter;
+  private readonly loop = new BackgroundLoop({ round: (signal) => this.poll(signal), ref: false });
+
+  constructor(private readonly deps: CapacityGuardDeps) {
+    this.meter = new CapacityMeter(deps.directory, (bytes, signal) =>
+      deps.storage.setCapacity(bytes, signal),
+    );
+    this.loop.wake();
+  }
+
+  /** This member's capacity, or 0 if it is not known yet. */
+  get bytes(): number {
+    return this.meter.bytes;
+  }
+
+  /** Whether new rows are currently rejected. */
+  get isFull(): boolean {
+    return this.usage !== undefined && isRejected('insert', this.usage);
+  }
+
+  /** @throws MicroclusterError `DISK_FULL` while the voters have no room for such a change */
+  requireRoom(change: RowChange): void {
+    if (this.usage === undefined || !isRejected(change, this.usage)) return;
+    const free = Math.floor(this.usage.available / MIB);
+    const minimum = Math.ceil(this.usage.needed / MIB);
+    const message =
+      `The database needs ${minimum} MiB of disk space on each voter for its snapshots and its log, and they have ` +
+      `${free} MiB, so ${change}s are rejected; delete rows, or give the voters more disk space`;
+    const { directory } = this.deps;
+    throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { message });
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    await Promise.all([this.loop.stop(), this.meter.close()]);
+  }
+
+  private async poll(signal: AbortSignal): Promise<number> {
+    const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS, internal: true };
+    try {
+      this.update(await readDiskUsage(this.deps.sql, options));
+    } catch {
+      // There is no leader. Keep the limit until the next poll.
+      this.newCopyFitsSince = undefined;
+      return INTERVAL_MS.unknown;
+    }
+    if (this.usage === undefined) return INTERVAL_MS.max;
+    if (this.usage.available === Infinity) return INTERVAL_MS.unknown;
+    const room = Math.min(this.usage.available, this.bytes) - this.usage.needed;
+    return Math.min(Math.max(room / ROOM_PER_MS, INTERVAL_MS.min), INTERVAL_MS.max);
+  }
+
+  private update(usage: DiskUsage | undefined): void {
+    const { space, isNodeStopped, onNewCopyFits, logger } = this.deps;
+    const wasFull = this.isFull;
+    this.usage = usage;
+    if (this.isFull && !wasFull) logger.error({ event: 'disk-limit-reached', ...usage });
+    if (wasFull && !this.isFull) logger.log({ event: 'disk-limit-cleared', ...usage });
+
+    const fits =
+      usage !== undefined &&
+      isNodeStopped() &&
+      space.free >= REPAIR_BYTES &&
+      newCopyFits(usage, this.bytes, space.enoughFree);
+    const now = performance.now();
+    this.newCopyFitsSince = fits ? (this.newCopyFitsSince ?? now) : undefined;
+    if (now - (this.newCopyFitsSince ?? now) >= NEW_COPY_DELAY_MS) onNewCopyFits();
+  }
+}

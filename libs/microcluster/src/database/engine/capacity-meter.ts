@@ -1,0 +1,73 @@
+/** Measures a member's capacity: the disk space that its database's files have or could get. */
+import { lstat, readdir, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { listRaftFiles } from '@microcluster/dqlite/internal';
+import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { readSpace } from './space-guard.js';
+
+const INTERVAL_MS = 1_000;
+/** A deleted file counts as free space only after a delay, so the capacity is the largest of several samples. */
+const SAMPLES = 3;
+const BLOCK_BYTES = 512;
+
+/** Measures from its construction until {@link close}. */
+export class CapacityMeter {
+  private samples: { readonly free: number; readonly capacity: number }[] = [];
+  private readonly loop = new BackgroundLoop({
+    round: (signal) => this.sample(signal),
+    retryDelayMs: INTERVAL_MS,
+    // The space guard reports a directory that cannot be read.
+    onError: () => undefined,
+    ref: false,
+  });
+
+  /** @param directory the database directory */
+  constructor(
+    private readonly directory: string,
+    private readonly onMeasured: (bytes: number, signal: AbortSignal) => Promise<void>,
+  ) {
+    this.loop.wake();
+  }
+
+  /** 0 until the first sample. */
+  get bytes(): number {
+    return Math.max(0, ...this.samples.map(({ capacity }) => capacity));
+  }
+
+  close(): Promise<void> {
+    return this.loop.stop();
+  }
+
+  private async sample(signal: AbortSignal): Promise<number> {
+    const { free } = await readSpace(this.directory);
+    // An idle member needs only that one system call.
+    if (this.samples.length < SAMPLES || this.samples.some((sample) => sample.free !== free)) {
+      const files = await reusableBytes(this.directory);
+      // Otherwise a file that has grown meanwhile would count twice.
+      const capacity = files + Math.min(free, (await readSpace(this.directory)).free);
+      this.samples = [...this.samples, { free, capacity }].slice(-SAMPLES);
+    }
+    await this.onMeasured(this.bytes, signal);
+    return INTERVAL_MS;
+  }
+}
+
+/** Includes the scratch directories, so that a backup or a restore does not lower the limit while it runs. */
+async function reusableBytes(directory: string): Promise<number> {
+  const root = path.dirname(directory);
+  const files = (await listRaftFiles(directory)).map((name) => path.join(directory, name));
+  for (const scratch of await readdir(root)) {
+    if (!STATE_LAYOUT.scratch.pattern.test(scratch)) continue;
+    const names = await readdir(path.join(root, scratch), { recursive: true }).catch(() => []);
+    files.push(...names.map((name) => path.join(root, scratch, name)));
+  }
+  const { dev } = await stat(directory);
+  let bytes = 0;
+  // One at a time, so that a hung disk blocks only one thread of the pool.
+  for (const file of files) {
+    const found = await lstat(file).catch(() => undefined);
+    if (found?.dev === dev) bytes += found.blocks * BLOCK_BYTES;
+  }
+  return bytes;
+}
