@@ -2,6 +2,7 @@
  * Rejects new rows before the database outgrows the voters' disks (docs/internals/disk-space.md). The leader rejects
  * only large transactions itself, because it cannot tell the application's tables from the framework's.
  */
+import type { FileHandle } from 'node:fs/promises';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
@@ -71,6 +72,11 @@ export class CapacityGuard {
       `${free} MiB, so ${change}s are rejected; delete rows, or give the voters more disk space`;
     const { directory } = this.deps;
     throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { message });
+  }
+
+  /** Keeps an unlinked temporary file from lowering the capacity while it is open. */
+  countAsReusable(file: FileHandle): void {
+    this.meter.unlinkedFiles.add(file);
   }
 
   /** Idempotent. */

@@ -1,5 +1,5 @@
 /** Measures a member's capacity: the disk space that its database's files have or could get. */
-import { lstat, readdir, stat } from 'node:fs/promises';
+import { lstat, readdir, stat, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { listRaftFiles } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
@@ -13,6 +13,8 @@ const BLOCK_BYTES = 512;
 
 /** Measures from its construction until {@link close}. */
 export class CapacityMeter {
+  /** The meter forgets each of them once it is closed. */
+  readonly unlinkedFiles = new Set<FileHandle>();
   private samples: { readonly free: number; readonly capacity: number }[] = [];
   private readonly loop = new BackgroundLoop({
     round: (signal) => this.sample(signal),
@@ -40,10 +42,11 @@ export class CapacityMeter {
   }
 
   private async sample(signal: AbortSignal): Promise<number> {
+    for (const file of this.unlinkedFiles) if (file.fd === -1) this.unlinkedFiles.delete(file);
     const { free } = await readSpace(this.directory);
     // An idle member needs only that one system call.
     if (this.samples.length < SAMPLES || this.samples.some((sample) => sample.free !== free)) {
-      const files = await reusableBytes(this.directory);
+      const files = await reusableBytes(this.directory, this.unlinkedFiles);
       // Otherwise a file that has grown meanwhile would count twice.
       const capacity = files + Math.min(free, (await readSpace(this.directory)).free);
       this.samples = [...this.samples, { free, capacity }].slice(-SAMPLES);
@@ -53,8 +56,8 @@ export class CapacityMeter {
   }
 }
 
-/** Includes the scratch directories, so that a backup or a restore does not lower the limit while it runs. */
-async function reusableBytes(directory: string): Promise<number> {
+/** Includes temporary files, so that a backup or a restore does not lower the limit while it runs. */
+async function reusableBytes(directory: string, unlinked: Iterable<FileHandle>): Promise<number> {
   const root = path.dirname(directory);
   const files = (await listRaftFiles(directory)).map((name) => path.join(directory, name));
   for (const scratch of await readdir(root)) {
@@ -65,8 +68,10 @@ async function reusableBytes(directory: string): Promise<number> {
   const { dev } = await stat(directory);
   let bytes = 0;
   // One at a time, so that a hung disk blocks only one thread of the pool.
-  for (const file of files) {
-    const found = await lstat(file).catch(() => undefined);
+  for (const file of [...files, ...unlinked]) {
+    const found = await (typeof file === 'string' ? lstat(file) : file.stat()).catch(
+      () => undefined,
+    );
     if (found?.dev === dev) bytes += found.blocks * BLOCK_BYTES;
   }
   return bytes;

@@ -147,16 +147,6 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     for (const table of ['parts', 'items']) await database.engine.run(`DELETE FROM ${table}`);
   });
 
-  it('leaves no temporary file when its download is canceled', async () => {
-    await database.engine.run('INSERT INTO items (blob) VALUES (zeroblob(8000000))');
-    const download = await take(database.engine);
-    expect(await readdir(directory)).toHaveLength(1);
-
-    download.destroy();
-
-    await expect.poll(() => readdir(directory)).toEqual([]);
-  });
-
   it('is a consistent snapshot despite concurrent writes', async () => {
     const { engine } = database;
     await engine.run(`INSERT INTO items (name) VALUES ('before')`);

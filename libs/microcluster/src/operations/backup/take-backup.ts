@@ -2,12 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { open, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { addAbortSignal, PassThrough, type Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
+import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
-import { toError } from '@microcluster/dqlite/internal/thrown';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { CapacityGuard } from '../../database/engine/capacity-guard.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
 import type { ContentsRecord } from '../../database/copy/contents.js';
 import { readContents } from '../../database/copy/read-contents.js';
@@ -44,6 +43,7 @@ export interface BackupSource extends TemporarySpace {
   readonly application: string;
   /** Name of this member. */
   readonly member: string;
+  readonly capacity?: Pick<CapacityGuard, 'countAsReusable'> | undefined;
 }
 
 /** The backup source for a running member. */
@@ -60,6 +60,7 @@ export function sourceOf({
 }): BackupSource {
   return {
     sql: runtime.opened.sql,
+    capacity: runtime.opened.capacity,
     application: args.version,
     member: identity.name,
     stateDir: state.path,
@@ -72,7 +73,7 @@ export function sourceOf({
  * Copies all tables in one read transaction, which does not block writers.
  *
  * @param onCopied receives the size of the backup, without its trailer
- * @returns a stream of the backup, whose temporary file is deleted before it ends
+ * @returns a stream of the backup; the underlying file is already unlinked
  * @throws MicroclusterError `FAILED` if there is not enough disk space; the abort reason of `signal`
  */
 export async function takeBackup(
@@ -82,35 +83,24 @@ export async function takeBackup(
 ): Promise<Readable> {
   const { total, free } = await readDatabaseSize(source.sql, { signal });
   const root = await findTemporarySpace(source, total - free);
-  return new Promise((resolve, reject) => {
-    // An error rejects the promise during the copy, and fails the returned stream afterwards.
-    const database = new PassThrough().on('error', reject);
-    // The directory stays until the file has been read, so that the member counts the file's space as reusable.
-    withScratchDirectory(root, randomUUID(), async (directory) => {
-      const file = path.join(directory, 'backup');
-      const handle = await open(file, 'w+', 0o600);
-      try {
-        // Only the state directory is cleaned up after a crash. The embedded engine needs the file's name.
-        const isUnlinked = root !== source.stateDir && source.sql.name === 'dqlite';
-        const header = await copyInto(file, isUnlinked, source, signal);
-        onCopied?.((await handle.stat()).size);
-        resolve(addAbortSignal(signal, sealBackup(database, header)));
-        await pipeline(handle.createReadStream({ highWaterMark: CHUNK_BYTES }), database, {
-          end: false,
-        });
-      } finally {
-        await handle.close();
-      }
-    }).then(
-      () => database.end(),
-      (error: unknown) => database.destroy(toError(error)),
-    );
+  return withScratchDirectory(root, randomUUID(), async (directory) => {
+    const file = path.join(directory, 'backup');
+    const handle = await open(file, 'w+', 0o600);
+    try {
+      source.capacity?.countAsReusable(handle);
+      const header = await copyInto(file, source, signal);
+      onCopied?.((await handle.stat()).size);
+      const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
+      return addAbortSignal(signal, sealBackup(database, header));
+    } catch (error) {
+      await handle.close();
+      throw error;
+    }
   });
 }
 
 async function copyInto(
   file: string,
-  isUnlinked: boolean,
   source: BackupSource,
   signal: AbortSignal,
 ): Promise<BackupHeader> {
@@ -118,7 +108,8 @@ async function copyInto(
   return withConnection(source.sql, signal, async (from) => {
     const to = await openFileDatabase(source.sql.name, file, 'write');
     try {
-      if (isUnlinked) await unlink(file);
+      // Unlink it now, so that a crash leaves no copy outside the state directory. The embedded engine needs the name.
+      if (source.sql.name === 'dqlite') await unlink(file);
       await from.begin('deferred', options);
       const executor = executorOn(from, options);
       const schema = await readSchemaVersions(executor);
