@@ -32,8 +32,8 @@ function limitReached(reporters: readonly Reporter[]): Finding[] {
 }
 
 function capacity({ name, report }: Reporter): Finding[] {
-  const { disk_needed: needed = 0, disk_capacity: available = Infinity } = report;
-  if (needed < available * CAPACITY_WARNING) return [];
+  const { disk_needed: needed = 0, disk_capacity: available = 0 } = report;
+  if (available === 0 || needed < available * CAPACITY_WARNING) return [];
   return [
     {
       severity: 'warning',
@@ -57,7 +57,7 @@ function disk({ name, address, report }: Reporter): Finding[] {
     (rejected > 0 && `a write of ${Math.ceil(rejected / MIB)} MiB did not fit`) ||
     (below(FREE_WARNING) && 'its database stops if the disk fills up') ||
     (free < database &&
-      report.disk_needed === undefined &&
+      !report.disk_needed &&
       `a snapshot or a large write can need the database's size of ${Math.ceil(database / MIB)} MiB`);
   if (consequence === false) return [];
   return [

@@ -695,6 +695,17 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    when: 'members report no capacity',
+    facts: healthy(
+      members(
+        ...[1, 2, 3].map((at) =>
+          machine(at, reported(report(at, { disk_needed: 2 ** 20, disk_capacity: 0 }))),
+        ),
+      ),
+    ),
+    found: [],
+  },
+  {
     when: 'the database has reached the limit of two disks',
     facts: healthy(
       members(
