@@ -75,6 +75,7 @@ describe.runIf(canMount)('a database that fills its disks', () => {
     await untilAccepted(c1, deleteHalf);
     await expectRecovery(cluster);
     await c1.control('database', 'verify');
+    if (deleteHalf === DELETE_OLDER_HALF) await c1.control('database', 'compact');
     for (const member of cluster.members) expect(await logOf(member)).not.toContain('suspended');
   });
 

@@ -31,6 +31,7 @@ export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js'
 export { nodeReplacement } from './app/node-replacement.js';
 export { nodeStorage, type NodeStorage } from './process/node-storage.js';
 export { deletePartialSnapshot, listRaftFiles } from './native/raft-files.js';
+export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
 export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';
 export {

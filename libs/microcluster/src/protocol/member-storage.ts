@@ -8,7 +8,7 @@ export const memberStorageSchema = z.object({
   /** For example `libdqlite 1.18.7 (pinned)`. */
   engine: z.string(),
   can_compact: z.boolean(),
-  /** On the file system of the database. */
+  /** On the file system of the database, including the fallback files that the engine would delete for room. */
   disk_free: z.number(),
   /** With less free space, a member that is not the only voter stops its database process. */
   disk_minimum: z.number(),

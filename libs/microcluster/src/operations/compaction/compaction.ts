@@ -1,5 +1,5 @@
 /** Compacts the database, and waits until the members have released their memory and disk space. */
-import { oldestStoredIndex } from '@microcluster/dqlite/internal';
+import { fallbackBytes, oldestStoredIndex } from '@microcluster/dqlite/internal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
@@ -77,7 +77,7 @@ export async function localStorage({
   return {
     engine: library === undefined ? name : libraryLabel(library),
     can_compact: library?.managesSpace === true,
-    disk_free: space.free,
+    disk_free: space.free + (await fallbackBytes(state.databasePath)),
     disk_minimum: exhaustedBelow(space, args.minimumFreeBytes),
     memory_available: (await processMemory(process.pid)).available,
     ...(oldest !== undefined && { oldest_index: oldest }),
