@@ -1,4 +1,5 @@
 /** Scheduled jobs, delayed jobs and tokens on real daemons, while clocks are stepped. */
+import { readdir } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import type { FaultCluster } from '../faults/cluster/fault-cluster.js';
 import type { Member } from '../faults/cluster/member.js';
@@ -70,6 +71,28 @@ it('ignores the clock of one leader after another, which transfers leadership', 
     await runsAt(cluster);
     expect(attemptsOf(cluster, job + 1)).toBe(0);
   }
+  expect(await damageIn(cluster)).toEqual(NO_DAMAGE);
+});
+
+it('keeps the time when the leader leaves one right clock and one wrong, also after a restart', async () => {
+  const { cluster, leader } = await start(3);
+  const [right, wrong] = cluster.members.filter((member) => member !== leader);
+  await setClocks(cluster, [wrong], -DAY);
+  await expect.poll(() => wrong.daemon.log(1_000)).toContain('clock-wrong');
+  // A member compares the clocks at its start, and otherwise only once a minute.
+  await right.daemon.kill();
+  await right.daemon.start();
+  await expect.poll(() => readdir(right.daemon.stateDir)).toContain('clocks.json');
+
+  await leader.daemon.kill();
+  await runsAt(cluster);
+  await right.daemon.kill();
+  await right.daemon.start();
+  await addJob(right, 2, 100);
+  await expect.poll(() => attemptsOf(cluster, 2)).toBeGreaterThan(0);
+  await runsAt(cluster);
+  expect(wrong.daemon.log(1_000)).not.toContain('clock-corrected');
+  await leader.daemon.start();
   expect(await damageIn(cluster)).toEqual(NO_DAMAGE);
 });
 

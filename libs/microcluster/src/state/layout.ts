@@ -72,6 +72,7 @@ export const STATE_LAYOUT = {
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),
   repairs: file('repairs.json', PRIVATE),
+  clockSkews: file('clocks.json', PRIVATE),
   localFiles: folder('features'),
 
   // Certificates and keys

@@ -12,7 +12,8 @@ import { sameAddress } from '../../protocol/address.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterClock } from './cluster-clock.js';
-import { agreesWith, decideTime, shifted, type ClusterTime } from './decide-time.js';
+import { agreesWith, type ClusterTime } from './decide-time.js';
+import type { LastMajority } from './last-majority.js';
 
 /** How often the local clock is checked for a step. A comparison that was not conclusive is first repeated this soon. */
 const TICK_MS = 1_000;
@@ -27,6 +28,7 @@ const MIN_PEERS = 2;
 
 export interface ClockWatchDeps {
   readonly clock: ClusterClock;
+  readonly majority: LastMajority;
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly peers: Pick<Peers, 'others' | 'readClock'>;
   readonly lifecycle: { onTransition(listener: (state: { readonly name: string }) => void): void };
@@ -73,6 +75,7 @@ export class ClockWatch {
   async start(signal: AbortSignal): Promise<void> {
     const { clock, runtime, probeMs } = this.deps;
     clock.update(undefined);
+    await untilAbort(this.deps.majority.load(), signal);
     if (this.nodes.length === 0)
       this.nodes = await runtime.opened
         .members(anySignal(signal, timeLimit(probeMs)))
@@ -107,10 +110,11 @@ export class ClockWatch {
   }
 
   private async compare(peers: readonly string[], signal: AbortSignal): Promise<void> {
-    const { clock, probeMs } = this.deps;
+    const { clock, majority, identity, probeMs } = this.deps;
     const own = { earliest: ownOffset(), latest: ownOffset() };
     this.compared = { peers: peers.join(), own: own.earliest, at: performance.now() };
     const readings = new Map<string, ClusterTime>();
+    const all = (): Map<string, ClusterTime> => new Map(readings).set(identity.address, own);
     const read = async (address: string): Promise<void> => {
       const timeout = anySignal(signal, timeLimit(probeMs));
       const reading = await this.deps.peers.readClock(address, timeout);
@@ -118,12 +122,15 @@ export class ClockWatch {
       readings.set(address, reading);
       this.respondedAt = performance.now();
       // Use the first result at once, without waiting for a peer that is down.
-      if (clock.time === undefined) clock.update(decideOffset(own, [reading]));
+      if (clock.time === undefined) clock.update(majority.decide(all()));
       this.onResponse();
     };
     await Promise.all(peers.map(read));
-    if (readings.size > 0) this.conclude(own, readings);
-    else if (peers.length === 0 || performance.now() - this.respondedAt > MAX_AGE_MS) {
+    if (readings.size > 0) {
+      this.conclude(majority.decide(all()), own, readings);
+      // Do not wait for the disk, which may hang. A member that was removed meanwhile must not write to it.
+      if (this.isActive) void majority.record(all(), peers);
+    } else if (peers.length === 0 || performance.now() - this.respondedAt > MAX_AGE_MS) {
       clock.update(undefined);
       this.correctPeers = undefined;
     }
@@ -136,9 +143,12 @@ export class ClockWatch {
       : Math.min(Math.max(2 * this.intervalMs, TICK_MS), longestMs);
   }
 
-  private conclude(own: ClusterTime, readings: ReadonlyMap<string, ClusterTime>): void {
+  private conclude(
+    offset: ClusterTime,
+    own: ClusterTime,
+    readings: ReadonlyMap<string, ClusterTime>,
+  ): void {
     const { clock, logger } = this.deps;
-    const offset = decideOffset(own, [...readings.values()]);
     clock.update(offset);
     const wasWrong = this.correctPeers !== undefined;
     const isWrong = !agreesWith(own, offset);
@@ -182,10 +192,4 @@ export class ClockWatch {
 
 function ownOffset(): number {
   return currentDate().getTime() - performance.now();
-}
-
-/** Like `decideTime`, for offsets from the monotonic clock. */
-function decideOffset(own: ClusterTime, peers: readonly ClusterTime[]): ClusterTime {
-  const now = performance.now();
-  return shifted(decideTime([shifted(own, now), ...peers.map((peer) => shifted(peer, now))]), -now);
 }

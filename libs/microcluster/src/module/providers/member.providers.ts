@@ -2,6 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { ClockWatch } from '../../cluster/clock/clock-watch.js';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
+import { LastMajority } from '../../cluster/clock/last-majority.js';
 import { ActiveProviders } from '../../cluster/hooks/active-providers.js';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
@@ -58,14 +59,20 @@ export const MEMBER_PROVIDERS: Provider[] = [
     ClockWatch,
     {
       args: DAEMON_ARGS,
+      state: StateDirectory,
       clock: ClusterClock,
       identity: MemberIdentity,
       peers: Peers,
       lifecycle: DaemonState,
       runtime: MemberRuntime,
     },
-    ({ args, ...deps }) =>
-      new ClockWatch({ ...deps, probeMs: args.timeouts.probe, logger: args.logger }),
+    ({ args, state, ...deps }) =>
+      new ClockWatch({
+        ...deps,
+        majority: new LastMajority(state),
+        probeMs: args.timeouts.probe,
+        logger: args.logger,
+      }),
   ),
   provide(
     Daemon,
