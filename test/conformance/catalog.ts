@@ -336,6 +336,7 @@ export const catalog: readonly Row[] = [
   // Our additions: key proofs, the bus, and the commands of libraries.
   row('GET',    '/core/internal/key-proof',               ['N'],    true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
+  row('GET',    '/core/control/survey',                   local,    true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),
   row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/control/commands/{group}/{command}', local,  false, false, {
     sent: '/core/control/commands/audit/list',

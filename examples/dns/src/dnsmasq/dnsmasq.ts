@@ -5,14 +5,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import {
-  ClusterState,
-  DoctorCheck,
-  OnDatabaseClose,
-  OnStart,
-  ReadinessCheck,
-  type CheckFinding,
-} from '@microcluster/nest';
+import { ClusterState, OnDatabaseClose, OnStart, ReadinessCheck } from '@microcluster/nest';
 import { OnChange, type ChangeContext } from '@microcluster/services/changes';
 import { Injectable } from '@nestjs/common';
 import { Settings } from '../settings.js';
@@ -24,7 +17,6 @@ const RELOAD_TIMEOUT_MS = 5_000;
 /** Longer than a reload, and shorter than the timeout of keepalived's check. */
 const PROBE_TIMEOUT_MS = 500;
 const POLL_MS = 20;
-const NO_ANSWER = 'dnsmasq does not answer';
 const SEE_LOG = 'On that member, run: systemctl status dns-dnsmasq';
 
 /** Controls this machine's dnsmasq through a shared folder. systemd runs it. */
@@ -71,17 +63,8 @@ export class Dnsmasq {
   /** A member that fails this check gives the virtual address to one that passes it. */
   @ReadinessCheck('dnsmasq')
   async requireAnswer(): Promise<void> {
-    if (!(await this.answers())) throw new Error(NO_ANSWER);
-  }
-
-  @DoctorCheck('dnsmasq')
-  async diagnose(): Promise<CheckFinding[]> {
-    if (await this.answers()) return [];
-    return [{ severity: 'warning', problem: NO_ANSWER, summary: NO_ANSWER, repair: SEE_LOG }];
-  }
-
-  private answers(): Promise<boolean> {
-    return this.waitUntil((loaded) => loaded !== undefined, PROBE_TIMEOUT_MS);
+    if (await this.waitUntil((loaded) => loaded !== undefined, PROBE_TIMEOUT_MS)) return;
+    throw new Error(`dnsmasq does not answer. ${SEE_LOG}`);
   }
 
   /** @returns `false` after the timeout */

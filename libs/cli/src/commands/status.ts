@@ -19,7 +19,7 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
     rows: members.map((m) => [
       m.name,
       roleLabel(m),
-      m.status,
+      m.condition ?? m.status,
       m.version ?? '',
       String(m.schema_version ?? ''),
     ]),
@@ -28,7 +28,7 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
   if (format !== 'table' && format !== 'compact') return terminal.out(listing);
   terminal.out(
     initialized
-      ? listing + detailLines(rolesOf(overview))
+      ? listing + detailLines([...conditionsOf(overview), ...rolesOf(overview)])
       : 'The daemon is not a member of a cluster.\n',
   );
   if (releases) terminal.out(detailLines(releases.details));
@@ -37,6 +37,12 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
   if (problems.some(({ severity }) => severity !== 'info')) {
     terminal.err('There are problems. To list them, run: microctl doctor\n');
   }
+}
+
+function conditionsOf({ members }: Overview): Detail[] {
+  return members
+    .filter(({ condition, lag }) => condition !== undefined || lag !== undefined)
+    .map(({ name, detail }) => ({ label: name, text: detail }));
 }
 
 function rolesOf({ leader, virtual_addresses: addresses = [] }: Overview): Detail[] {

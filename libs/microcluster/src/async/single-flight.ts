@@ -1,9 +1,11 @@
 /** Runs a query once for all callers that ask while it is in progress. */
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 
 export class SingleFlight<T> {
   private running: Promise<T | undefined> | undefined;
   private previous: T | undefined;
+  private previousAt = -Infinity;
 
   /** @param query must have its own timeout, because a caller's signal does not abort it */
   constructor(private readonly query: () => Promise<T>) {}
@@ -19,10 +21,18 @@ export class SingleFlight<T> {
     return (await this.result(signal)) ?? this.previous;
   }
 
+  /** The time since the last successful result, in milliseconds. */
+  get ageMs(): number {
+    return performance.now() - this.previousAt;
+  }
+
   private run(): Promise<T | undefined> {
     return this.query()
       .then(
-        (result) => (this.previous = result),
+        (result) => {
+          this.previousAt = performance.now();
+          return (this.previous = result);
+        },
         () => undefined,
       )
       .finally(() => {

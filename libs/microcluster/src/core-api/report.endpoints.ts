@@ -16,7 +16,9 @@ import {
 } from '../operations/doctor/member-summary.js';
 import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
+import { REQUEST_TIMEOUT_MS, SURVEY_PATH, surveySchema } from '../operations/doctor/survey.js';
 import { CollectorElection } from '../operations/status/collector-election.js';
+import { LinkProbe } from '../operations/status/link-probe.js';
 import { MemberSurvey } from '../operations/status/member-survey.js';
 import { ProblemHistory } from '../operations/status/problem-history.js';
 import { encodeValue } from '../protocol/parse-body.js';
@@ -29,6 +31,7 @@ export class ReportEndpoints {
   constructor(
     private readonly reports: ReportBuilder,
     private readonly survey: MemberSurvey,
+    private readonly links: LinkProbe,
     private readonly memory: ProblemHistory,
     private readonly election: CollectorElection,
   ) {}
@@ -42,6 +45,8 @@ export class ReportEndpoints {
       query: {
         timeout_ms: `How long to wait for the database. Default ${DATABASE_TIMEOUT_MS}.`,
         reach: 'Comma-separated names of members. The report lists those that this member reaches.',
+        links:
+          'Comma-separated names of voters. The report lists those to which this member could not send an entry.',
       },
       reply: memberReportSchema,
     },
@@ -50,16 +55,32 @@ export class ReportEndpoints {
     const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS) ?? DATABASE_TIMEOUT_MS;
     const limit = anySignal(signal, timeLimit(timeoutMs));
     const names = query.get('reach')?.split(',');
-    const [report, reached] = await Promise.all([
+    const voters = query.get('links')?.split(',');
+    const [report, reached, broken] = await Promise.all([
       this.reports.build(limit),
       names && this.survey.reach(names, { signal, timeoutMs }),
+      voters && this.links.findBroken(voters, limit),
     ]);
     const ages = this.memory.problemAgesAt(report.time);
     return encodeValue(memberReportSchema, {
       ...report,
       ...(ages && { problem_ages_ms: ages }),
       ...(reached && { reached }),
+      ...(broken && { broken_links: broken }),
     });
+  }
+
+  @CoreRoute('GET', SURVEY_PATH, {
+    allowedBeforeInit: true,
+    doc: {
+      summary: 'Collect the reports of all members for microctl doctor',
+      query: { timeout_ms: `How long to wait for each report. Default ${REQUEST_TIMEOUT_MS}.` },
+    },
+  })
+  async facts({ query }: CoreRequest): Promise<unknown> {
+    const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS) ?? REQUEST_TIMEOUT_MS;
+    const presence = await this.survey.checkPresence();
+    return encodeValue(surveySchema, await this.survey.collect(presence, timeoutMs));
   }
 
   @CoreRoute('GET', SUMMARY_PATH, {

@@ -55,6 +55,10 @@ export class ExtensionChecks {
     );
   }
 
+  hasReadinessCheck(name: string): boolean {
+    return this.methods.of('readiness').some((method) => method.name === name);
+  }
+
   /** What the failed readiness checks have thrown. Never rejects. */
   async readinessErrors(): Promise<unknown[]> {
     const results = await Promise.allSettled(this.methods.of('readiness').map(run));

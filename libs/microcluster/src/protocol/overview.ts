@@ -41,7 +41,7 @@ export interface OverviewQuorum {
   readonly needed: number;
   /** Whether the serving member reaches enough voters, and they have a leader. If not, it may itself be cut off. */
   readonly has_quorum: boolean;
-  /** The number of voters that can fail at once without a loss of quorum. */
+  /** The number of voters that can fail at once without a loss of quorum. Only voters that store new entries in time, and reach each other, count. */
   readonly tolerated: number;
 }
 
@@ -63,7 +63,18 @@ export interface OverviewMember {
   /** `true` for a member that votes, but does not run the application. Absent for other members. */
   readonly witness?: boolean;
   readonly status: MemberStatus;
-  /** The reason for the status, without a final period. Empty if there is nothing to add. */
+  /**
+   * What is wrong with an `online` member: `not-ready` if it fails a readiness check, `behind` if it does not store new
+   * entries in time, or `slow` if its report timed out. Absent for a healthy member.
+   */
+  readonly condition?: string;
+  /** Present while a running member does not store new entries in time. `missing_bytes` falls as it catches up. */
+  readonly lag?: {
+    readonly ms: number;
+    readonly missing_bytes: number;
+    readonly loading_snapshot: boolean;
+  };
+  /** The reason for the status and the condition, without a final period. Empty if there is nothing to add. */
   readonly detail: string;
   readonly version: string | null;
   /** The number of the application's migrations. */

@@ -92,7 +92,7 @@ export function StatusBadge({ member, overview }: MemberProps): JSX.Element {
 }
 
 function Tile(props: MemberProps): JSX.Element {
-  const { name, address, role, witness } = props.member;
+  const { name, address, role, witness, lag, detail } = props.member;
   return (
     <li>
       <div>
@@ -103,6 +103,7 @@ function Tile(props: MemberProps): JSX.Element {
         {witness === true && 'Witness · '}
         {address}
       </p>
+      {lag && <p class="muted">{detail}</p>}
     </li>
   );
 }

@@ -70,7 +70,10 @@ export function failuresTolerated({ quorum, members }: Overview): number {
 }
 
 /** A member's badge. */
-export function describeMember(overview: Overview, { name, status }: OverviewMember): Statement {
+export function describeMember(
+  overview: Overview,
+  { name, status, condition }: OverviewMember,
+): Statement {
   const isCutOff = mayBeCutOff(overview);
   if (failedMembers(overview).some((failed) => failed.name === name)) {
     return { tone: 'critical', text: 'Upgrade failed' };
@@ -78,6 +81,8 @@ export function describeMember(overview: Overview, { name, status }: OverviewMem
   if (status === 'offline' && isCutOff) return { tone: 'warning', text: 'Unreachable' };
   const lacksLeader = !overview.quorum.has_quorum || (isCutOff && name === overview.member);
   if (status === 'online' && lacksLeader) return { tone: 'critical', text: 'Not serving' };
+  if (condition !== undefined)
+    return { tone: 'warning', text: capitalize(condition.replace('-', ' ')) };
   return { tone: STATUS_TONES[status], text: capitalize(status) };
 }
 
@@ -128,8 +133,12 @@ function outageOf(overview: Overview): Statement | undefined {
   if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
   if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
   // Count an unreachable member as possibly serving, because other members may reach it.
-  if (!members.some((it) => isServing(it) || it.status === 'unreachable'))
-    return critical('The application is unavailable.');
+  if (!members.some((it) => isServing(it) || it.status === 'unreachable')) {
+    const isRunning = members.some(
+      ({ status, witness }) => status === 'online' && witness !== true,
+    );
+    return critical(`The application is ${isRunning ? 'not ready on any member' : 'unavailable'}.`);
+  }
   if (urgent.length > 0) return critical(`Fix ${count(urgent.length, 'critical problem')}.`);
   return undefined;
 }
@@ -147,7 +156,9 @@ function redundancyOf(overview: Overview): Statement {
       ? 'A voter failure'
       : 'The next failure';
     const tone = isComplete && quorum.members < 3 ? 'info' : 'warning';
-    return { tone, text: `${failure} stops the cluster.` };
+    // With a voter that is online but impaired, it depends on which one fails.
+    const verb = quorum.voters_online > quorum.needed ? 'can stop' : 'stops';
+    return { tone, text: `${failure} ${verb} the cluster.` };
   }
   const tolerated = failuresTolerated(overview);
   const text =
@@ -166,8 +177,8 @@ function failedMembers({ upgrade }: Overview): readonly { readonly name: string 
   return upgrade?.members.filter(({ activity }) => activity === 'failed') ?? [];
 }
 
-function isServing({ status, witness }: OverviewMember): boolean {
-  return status === 'online' && witness !== true;
+function isServing({ status, witness, condition }: OverviewMember): boolean {
+  return status === 'online' && witness !== true && condition !== 'not-ready';
 }
 
 function isOutOfReach({ status }: OverviewMember): boolean {

@@ -7,13 +7,14 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
 import type { EventLogger } from '../../errors/log-events.js';
+import { sameAddress } from '../../protocol/address.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile } from '../../state/state-file.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import type { Peers } from '../peers/peers.js';
 
-/** How long one turn, or one member that is not ready, delays this member. */
+/** How long one turn, or one member that is not ready or lags, delays this member. */
 export const OBSTACLE_TIMEOUT_MS = 10 * 60_000;
 
 /** The highest version of the application's schema with which this member has served. */
@@ -35,6 +36,10 @@ export interface AutoUpdateLockDeps {
     signal: AbortSignal,
   ) => Promise<T>;
   readonly stateOf: (member: MemberRow, signal: AbortSignal) => Promise<PeerState>;
+  /** Asks the leader which nodes do not store new entries in time. Returns `undefined` without a leader. */
+  readonly lagging?: (
+    signal: AbortSignal,
+  ) => Promise<readonly { readonly address: string }[] | undefined>;
   readonly logger: Pick<EventLogger, 'warn'>;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly monotonicMs?: () => number;
@@ -78,9 +83,14 @@ export class AutoUpdateLock {
       // Take no lock in a waiting upgrade. No member becomes ready before the last has restarted, so none would release it.
       if (states.includes('waiting')) return true;
 
-      const obstacles = others
-        .filter((_, at) => states[at] !== 'ready')
-        .map(({ name }) => ({ id: name, reason: `${name} is not ready` }));
+      const behind = await this.laggingAmong(others, signal);
+      const obstacles = others.flatMap((row, at) => {
+        const { name: id } = row;
+        if (states[at] !== 'ready') return { id, reason: `${id} is not ready` };
+        return behind.includes(row)
+          ? { id, reason: `${id} has not stored the latest entries` }
+          : [];
+      });
       if (turn) obstacles.unshift({ id: turn.id, reason: `${turn.member} is being upgraded` });
       const [now, earlier] = [monotonicMs(), firstSeen];
       firstSeen = new Map(obstacles.map(({ id }) => [id, earlier.get(id) ?? now]));
@@ -101,6 +111,19 @@ export class AutoUpdateLock {
   release(signal: AbortSignal): Promise<void> {
     const { identity, transaction } = this.deps;
     return transaction((executor) => new UpdateLockTable(executor).release(identity.name), signal);
+  }
+
+  /** Unless the leader responds, any member may lag. */
+  private async laggingAmong(
+    rows: readonly MemberRow[],
+    signal: AbortSignal,
+  ): Promise<readonly MemberRow[]> {
+    if (this.deps.lagging === undefined) return [];
+    const nodes = await this.deps.lagging(signal).catch(() => undefined);
+    signal.throwIfAborted();
+    return rows.filter(
+      ({ address }) => nodes?.some((it) => sameAddress(it.address, address)) ?? true,
+    );
   }
 
   private async needsUpgrade(own: MemberRow, rows: readonly MemberRow[]): Promise<boolean> {

@@ -17,6 +17,7 @@ import { peerState, AutoUpdateLock } from '../../cluster/upgrade/auto-update-loc
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
+import { fetchLagging } from '../../operations/doctor/member-summary.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -33,9 +34,10 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       state: StateDirectory,
       lifecycle: DaemonState,
       peers: Peers,
+      runtime: MemberRuntime,
       dataSource: INTERNAL_DATA_SOURCE,
     },
-    ({ args, identity, state, lifecycle, peers, dataSource }) => {
+    ({ args, identity, state, lifecycle, peers, runtime, dataSource }) => {
       const updates = new SchemaAutoUpdate({
         program: process.env['SCHEMA_UPDATE'] || undefined,
         logger: args.logger,
@@ -45,6 +47,10 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
           databasePath: state.databasePath,
           logger: args.logger,
           stateOf: (member, signal) => peerState(peers, member, signal),
+          async lagging(signal) {
+            const leader = await runtime.opened.leader(signal);
+            return leader === undefined ? undefined : fetchLagging(peers, leader, signal);
+          },
           transaction: (work, signal) =>
             dataSource.withOptions({ internal: true, signal }, () =>
               dataSource.retryableTransaction((manager) => work(executorOf(manager)), {

@@ -7,6 +7,7 @@ import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { Peers } from '../../cluster/peers/peers.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
@@ -19,6 +20,8 @@ import {
   MAX_EVENT_LOOP_DELAY_MS,
   EventLoopMonitor,
 } from '../../operations/health/event-loop-monitor.js';
+import { fetchLagging } from '../../operations/doctor/member-summary.js';
+import { ReadinessProbe, type HealthDeps } from '../../operations/health/readiness-probe.js';
 import { Health } from '../../operations/health/health.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
@@ -31,6 +34,7 @@ import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { provide } from './provide.js';
+import { HEALTH_DEPS } from './tokens.js';
 
 export const MONITORING_PROVIDERS: Provider[] = [
   LeadershipTracker,
@@ -47,7 +51,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
     },
   ),
   provide(
-    Health,
+    HEALTH_DEPS,
     {
       args: DAEMON_ARGS,
       state: StateDirectory,
@@ -60,18 +64,31 @@ export const MONITORING_PROVIDERS: Provider[] = [
       formation: FormationStatus,
       addresses: AddressMonitor,
       repair: SelfRepair,
+      peers: Peers,
     },
-    ({ args, state, identity, listeners, checks, addresses, repair, ...deps }) =>
-      new Health({
-        ...deps,
-        isListening: () => listeners.has(CORE_LISTENER),
-        diskFailure: () => repair.pending?.damage ?? deps.runtime.diskFailure,
-        lostAddress: () => addresses.check(),
-        certificates: () => presentedExpiries({ identity, state }),
-        extraChecks: () => checks.readiness(),
-        timeoutMs: args.timeouts.probe,
-      }),
+    ({
+      args,
+      state,
+      identity,
+      listeners,
+      checks,
+      addresses,
+      repair,
+      peers,
+      ...deps
+    }): HealthDeps => ({
+      ...deps,
+      isListening: () => listeners.has(CORE_LISTENER),
+      diskFailure: () => repair.pending?.damage ?? deps.runtime.diskFailure,
+      lostAddress: () => addresses.check(),
+      certificates: () => presentedExpiries({ identity, state }),
+      extraChecks: () => checks.readiness(),
+      replication: { identity, lagging: (leader, signal) => fetchLagging(peers, leader, signal) },
+      timeoutMs: args.timeouts.probe,
+    }),
   ),
+  provide(Health, { deps: HEALTH_DEPS }, ({ deps }) => new Health(deps)),
+  provide(ReadinessProbe, { deps: HEALTH_DEPS }, ({ deps }) => new ReadinessProbe(deps)),
   provide(
     Metrics,
     {

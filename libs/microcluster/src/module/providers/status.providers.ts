@@ -12,9 +12,11 @@ import { EntityCheck } from '../../operations/doctor/entity-check.js';
 import { ReportBuilder } from '../../operations/doctor/report-builder.js';
 import { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
+import { ReadinessProbe } from '../../operations/health/readiness-probe.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';
 import { CollectorElection } from '../../operations/status/collector-election.js';
+import { LinkProbe } from '../../operations/status/link-probe.js';
 import { MemberSurvey } from '../../operations/status/member-survey.js';
 import { ReleaseCheck } from '../../operations/status/release-check.js';
 import { ProblemHistory } from '../../operations/status/problem-history.js';
@@ -38,6 +40,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     records: CoreTables,
     repair: SelfRepair,
     repairs: RepairHistory,
+    readiness: ReadinessProbe,
     checks: ExtensionChecks,
     addresses: AddressMonitor,
     formation: FormationStatus,
@@ -47,6 +50,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     virtualAddress: VirtualAddress,
   }),
   EntityCheck,
+  LinkProbe,
   MemberSurvey,
   CollectorElection,
   ProblemHistory,

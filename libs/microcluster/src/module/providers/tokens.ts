@@ -8,6 +8,7 @@ import type {
   FORWARD_TO_TARGET,
   ForwardToTarget,
 } from '../../http/access/proxy-target.interceptor.js';
+import type { HealthDeps } from '../../operations/health/readiness-probe.js';
 import type { DAEMON_ARGS, ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { DAEMON_ARGS_ADJUSTMENT, DaemonArgsAdjustment } from '../adjust-daemon-args.js';
 
@@ -17,6 +18,9 @@ export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
 /** Token of the daemon's event logger, which is `logger` of its options. */
 export const LOGGER = Symbol('daemon logger');
 
+/** Token of the dependencies that `Health` and `ReadinessProbe` share. */
+export const HEALTH_DEPS = Symbol('health dependencies');
+
 /** What each token injects. `provide` injects a symbol or a string that is missing here as `unknown`. */
 export interface TokenTypes {
   [DAEMON_ARGS]: ParsedDaemonArgs;
@@ -24,6 +28,7 @@ export interface TokenTypes {
   [FAILPOINT_ACTION]: FailpointAction;
   [FORMATION]: Formation | null;
   [FORWARD_TO_TARGET]: ForwardToTarget;
+  [HEALTH_DEPS]: HealthDeps;
   [INTERNAL_DATA_SOURCE]: DqliteDataSource;
   [LOGGER]: EventLogger;
 }

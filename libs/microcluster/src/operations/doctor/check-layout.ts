@@ -2,6 +2,7 @@
 import { voterCountFor } from '@microcluster/dqlite/internal';
 import { sameAddress } from '../../protocol/address.js';
 import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
+import { mayServe } from './check-readiness.js';
 import {
   abbreviatedList,
   byName,
@@ -33,14 +34,19 @@ export function checkLayout(facts: Facts): Finding[] {
 
 function checkServingMembers(facts: Facts, members: readonly MemberFacts[]): Finding[] {
   const others = members.filter((member) => !isWitness(facts, member));
-  const serving = others.filter(
-    (member) => isUp(facts, member) || member.response.kind === 'skipped',
-  );
+  const serving = others.filter((member) => mayServe(facts, member));
   if (others.length === members.length || serving.length > 1) return [];
   const down = others.filter((member) => !serving.includes(member));
+  const unready = down.filter((member) => isUp(facts, member));
+  // `checkReadiness` reports this case as critical.
+  if (serving.length === 0 && unready.length > 0) return [];
+  const restore =
+    unready.length > 0
+      ? `Fix the other problems of ${namesOf(down)}`
+      : `Start the daemon on ${namesOf(down)}`;
   const repair =
     down.length > 0
-      ? `Start the daemon on ${namesOf(down)}`
+      ? restore
       : `Restart a witness without MICROCLUSTER_WITNESS, or add a member: ${microctl(facts, 'tokens add NAME')}`;
   return serving.length === 0
     ? [finding('critical', 'No member serves the application: only witnesses are online', repair)]

@@ -11,7 +11,7 @@ const STALE_HEARTBEAT_MS = 120_000;
 export function checkMembership(facts: Facts): Finding[] {
   const { table } = facts;
   const nodes = nodesOf(facts);
-  if (table === undefined || nodes === undefined) return [];
+  if (table === undefined || nodes === undefined || facts.isTableStale === true) return [];
   if (table.length === 0 && nodes.length > 0) {
     return [
       {

@@ -15,6 +15,7 @@ import {
   reportersOf,
   quorumStatus,
 } from './fact-queries.js';
+import { timelyVoters } from './member-results.js';
 
 export function checkQuorum(facts: Facts): Finding[] {
   // Advise no recovery on a machine that is merely disconnected, because that would split the cluster.
@@ -60,6 +61,16 @@ export function checkQuorum(facts: Facts): Finding[] {
         `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`,
         `Start the daemon on ${names}, or remove a permanently lost member: ` +
           `${microctl(facts, `cluster remove NAME --force`)}`,
+      ),
+    ];
+  }
+  const timely = timelyVoters(facts).length;
+  if (up.length > needed && timely <= needed) {
+    return [
+      finding(
+        'warning',
+        `One more failure can stop the cluster: ${timely} of ${voters.length} voters store new entries in time, ${needed} required`,
+        'Fix the other problems before you stop or upgrade a voter',
       ),
     ];
   }

@@ -6,6 +6,7 @@ import { hasInvalidDates } from './check-certificates.js';
 import { hasWrongClock } from './check-clocks.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
+import { isLate } from './member-results.js';
 import type { MemberReport } from './report.js';
 import { isBlockedByUpgrade } from './upgrade-state.js';
 import {
@@ -48,8 +49,9 @@ export function checkLocalDaemon(facts: Facts): Finding[] {
   const { daemonError, self, stateDir, members } = facts;
   if (daemonError === undefined) return [];
   const isUp = members.some(
-    ({ address, response }) =>
-      sameAddress(address, self?.address ?? '') && response.kind === 'report',
+    (member) =>
+      sameAddress(member.address, self?.address ?? '') &&
+      (member.response.kind === 'report' || isReachedByOthers(member)),
   );
   if (!isUp && isBlockedByUpgrade(facts, self?.address ?? '')) return [];
   return [
@@ -107,9 +109,11 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           check: 'daemon',
           member: knownName,
           problem: `${endpoint} does not respond: ${response.reason}`,
-          repair: lacksQuorum(facts)
-            ? `Check the network between this machine and ${name}, and whether its daemon is running`
-            : `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
+          // A member whose report is late may reach this one.
+          repair:
+            lacksQuorum(facts) || facts.members.some(isLate)
+              ? `Check the network between this machine and ${name}, and whether its daemon is running`
+              : `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
         },
       ];
     case 'forbidden':
@@ -178,11 +182,11 @@ function declaredLost(facts: Facts, name: string): Finding {
 
 function late(name: string): Finding {
   return {
-    severity: 'info',
+    severity: 'warning',
     check: 'daemon',
     member: name,
-    problem: `${name} responds, but its report timed out; its trust store, clock and disk were not checked`,
-    repair: `If this persists, check the load on ${name}, or raise timeouts.probe`,
+    problem: `${name} responds, but its report timed out; its readiness, trust store, clock and disk were not checked`,
+    repair: `If this persists, check the load and the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link. On a slow network, raise timeouts.probe`,
   };
 }
 

@@ -17,7 +17,8 @@ export function checkTrust(facts: Facts): Finding[] {
     .filter(({ report }) => report.engine !== '')
     .flatMap((reporter) => [
       ...rows.flatMap((row) => rowAgainstStore(facts, reporter, row)),
-      ...unknownTrustEntries(facts, reporter, table),
+      // A stale table lacks the members that have joined since.
+      ...(facts.isTableStale === true ? [] : unknownTrustEntries(facts, reporter, table)),
     ]);
   return [...insecurePaths(facts), ...stores];
 }

@@ -1,5 +1,6 @@
 /**
- * Collects the doctor's facts from the state directory, the local daemon, and every member that any record mentions.
+ * Collects the doctor's facts for `microctl`: from the state directory, and from the daemon's survey. If the daemon is
+ * down or has no survey, this process queries every member that any record mentions.
  */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -28,13 +29,15 @@ import { isLost } from '../../state/trust/lost-member.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { withClock } from './clock-probe.js';
+import { reportersOf } from './fact-queries.js';
 import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import { describeCertificate } from './reported-certificate.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 import { SplitProbe } from './split-probe.js';
+import { REQUEST_TIMEOUT_MS, SURVEY_PATH, surveySchema } from './survey.js';
 
-/** A member that does not respond within this time counts as unreachable. */
-const REQUEST_TIMEOUT_MS = 5_000;
+/** A survey has several steps, and queries a large cluster in batches. */
+const SURVEY_TIMEOUT_FACTOR = 4;
 const PRIVATE_KEYS = ['server.key', 'cluster.key'];
 const GROUP_AND_OTHERS = 0o077;
 
@@ -70,17 +73,75 @@ export async function collectFacts(
 ): Promise<Facts> {
   const call = { timeoutMs: requestTimeoutOf(options), ...signalOf(options) };
   options.onProgress?.('Querying the local daemon');
-  const [config, trusted, files] = await Promise.all([
-    readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
-    trustedMembers(path.join(daemon.stateDir, 'truststore')),
+  const [files, credentials] = await Promise.all([
     readFileFacts(daemon),
+    readMemberCredentials(daemon.stateDir).catch((error: unknown) => errorMessage(error)),
   ]);
   const local = daemon.localClient();
-  const [localResponse, localTable] = await Promise.all([
-    requestReport(local, call),
-    readTable(local, call),
+  const answer = await askDaemon(local, call).finally(() => local.close());
+  options.onProgress?.('Querying the members');
+  const facts =
+    'members' in answer ? answer : await queryMembers(daemon, answer, credentials, call);
+  const isCurrent = facts.table !== undefined && facts.isTableStale !== true;
+  const table = isCurrent ? undefined : await tableFromPeers(facts, credentials, call);
+  // Throw after an abort, because aborted requests would look like unreachable members.
+  options.signal?.throwIfAborted();
+  return { ...files, ...facts, ...(table && { table, isTableStale: false }) };
+}
+
+type ClusterFacts = Omit<Facts, keyof FileFacts>;
+
+/** What a daemon without a survey provides. */
+interface LocalFacts {
+  readonly response: MemberResponse;
+  readonly table?: Facts['table'];
+}
+
+async function askDaemon(
+  local: MicroclusterClient,
+  call: Call,
+): Promise<ClusterFacts | LocalFacts> {
+  // Begin with a short request, so that a frozen daemon costs only one timeout.
+  const error = await local.serverInfo(call).catch((thrown: unknown) => thrown);
+  if (isClientError(error, 'TIMEOUT')) return { response: failedResponse(error, error.message) };
+  const survey = await requestSurvey(local, call);
+  if (survey !== undefined) return survey;
+  const [response, table] = await Promise.all([requestReport(local, call), readTable(local, call)]);
+  return { response, table };
+}
+
+async function requestSurvey(
+  local: MicroclusterClient,
+  call: Call,
+): Promise<ClusterFacts | undefined> {
+  const query = { timeout_ms: String(Math.ceil(call.timeoutMs)) };
+  const timeoutMs = SURVEY_TIMEOUT_FACTOR * call.timeoutMs;
+  const survey = await local
+    .request('GET', SURVEY_PATH, { ...call, query, timeoutMs })
+    .then((body) => parseValue(surveySchema, body, 'survey'))
+    .catch(() => undefined);
+  if (survey === undefined) return undefined;
+  // The daemon keeps the last DNS answers, so only a new process finds out that the resolver has failed.
+  const members = await mapWithLimit(survey.members, async (member): Promise<MemberFacts> => {
+    const isOther = member.name !== survey.self?.name && member.summary !== undefined;
+    return isOther && (await checkHostName(member, call))
+      ? { ...member, isUnresolved: true }
+      : member;
+  });
+  return { ...survey, self: survey.self, table: survey.table, members, daemonError: undefined };
+}
+
+async function queryMembers(
+  { stateDir }: LocalDaemon,
+  { response: localResponse, table }: LocalFacts,
+  credentials: MemberCredentials | string,
+  call: Call,
+): Promise<ClusterFacts> {
+  const [config, trusted] = await Promise.all([
+    readDaemonConfigFile(path.join(stateDir, 'daemon.yaml')).catch(() => undefined),
+    trustedMembers(path.join(stateDir, 'truststore')),
   ]);
-  await local.close();
+  const report = localResponse.kind === 'report' ? localResponse.report : undefined;
   const self = selfOf(config, localResponse);
   const daemonError =
     localResponse.kind === 'unreachable' || localResponse.kind === 'forbidden'
@@ -88,18 +149,12 @@ export async function collectFacts(
       : undefined;
 
   const endpoints = distinct([
-    ...(localTable ?? []),
+    ...(table ?? []),
     ...(self === undefined ? [] : [self]),
     ...trusted,
-    ...(localResponse.kind === 'report' ? localResponse.report.trusted : []),
-    ...(localResponse.kind === 'report'
-      ? localResponse.report.nodes.map(({ address }) => ({ name: '', address }))
-      : []),
+    ...(report?.trusted ?? []),
+    ...(report?.nodes.map(({ address }) => ({ name: '', address })) ?? []),
   ]);
-  options.onProgress?.(`Querying ${endpoints.length} members`);
-  const credentials = await readMemberCredentials(daemon.stateDir).catch((error: unknown) =>
-    errorMessage(error),
-  );
   const members = await mapWithLimit(endpoints, async (endpoint): Promise<MemberFacts> => {
     const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
     const response =
@@ -112,28 +167,53 @@ export async function collectFacts(
         : readClock({ address, ...credentials }, anySignal(timeLimit(call.timeoutMs), call.signal)),
     );
   });
-  options.signal?.throwIfAborted();
-  const table = localTable ?? (await tableFromPeers(members, credentials, call));
-  const unreachableFrom = await findOneWayPeers(localResponse, members, credentials, call);
-  const probe = new SplitProbe(options.signal ?? new AbortController().signal);
-  const otherSide = await probe.otherSide(members);
-  // Throw after an abort, because aborted requests would look like unreachable members.
-  options.signal?.throwIfAborted();
+  const forwarded = report?.listen_address === undefined ? undefined : report.name;
+  const reach = members
+    .filter(({ name, response }) => name === forwarded || (name && response.kind === 'unreachable'))
+    .map(({ name }) => name);
+  const observed = await mapWithLimit(members, async (member): Promise<MemberFacts> => {
+    const isObserver = member.response.kind === 'report' && member.name !== self?.name;
+    if (!isObserver || reach.length === 0) return member;
+    const query = { reach: reach.join(',') };
+    const response = await queryMember(member, credentials, { ...call, query });
+    return response.kind === 'report' ? { ...member, response } : member;
+  });
   return {
-    ...files,
     now: currentDate(),
     self,
     daemonError,
-    formation: localResponse.kind === 'report' ? localResponse.report.formation : undefined,
-    settings: localResponse.kind === 'report' ? localResponse.report.settings : undefined,
+    formation: report?.formation,
+    settings: report?.settings,
     table,
-    members,
-    unreachableFrom,
-    otherSide,
+    ...withTestimonies(observed, forwarded),
+    otherSide: await new SplitProbe(call.signal ?? new AbortController().signal).otherSide(members),
   };
 }
 
-type FileFacts = Pick<
+/**
+ * Evaluates the `reached` lists in the members' reports.
+ *
+ * @param forwarded the local member's name, if the others were asked to reach it too
+ */
+export function withTestimonies(
+  members: readonly MemberFacts[],
+  forwarded: string | undefined,
+): Pick<Facts, 'members' | 'unreachableFrom'> {
+  const observers = (name: string, hasReached: boolean): string[] =>
+    reportersOf({ members })
+      .filter(({ report }) => report.reached?.includes(name) === hasReached)
+      .map((observer) => observer.name);
+  return {
+    members: members.map((member) =>
+      member.response.kind === 'unreachable'
+        ? { ...member, reachedBy: observers(member.name, true) }
+        : member,
+    ),
+    unreachableFrom: forwarded === undefined ? [] : observers(forwarded, false),
+  };
+}
+
+export type FileFacts = Pick<
   Facts,
   | 'stateDir'
   | 'failedUpdates'
@@ -174,7 +254,7 @@ export async function readFileFacts({
   };
 }
 
-type Call = { readonly timeoutMs: number; readonly signal?: AbortSignal };
+type Call = RequestOptions & { readonly timeoutMs: number };
 
 /** Requests a member's report. If the member has no such endpoint, requests its version instead. */
 async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
@@ -240,43 +320,22 @@ async function readTable(
   return client.clusterMembers(call).catch(() => undefined);
 }
 
-/** Reads the member table from the first member that can provide it. */
+/** Reads the member table from the first member that can provide it, preferably from one that has a leader. */
 async function tableFromPeers(
-  members: readonly MemberFacts[],
+  { members, table: stale }: ClusterFacts,
   credentials: MemberCredentials | string,
   call: Call,
 ): Promise<ClusterMember[] | undefined> {
-  for (const { response, ...endpoint } of members) {
-    const mayHaveTable =
-      response.kind === 'no-report' ||
-      (response.kind === 'report' && response.report.database_open);
-    if (!mayHaveTable || typeof credentials === 'string') continue;
-    const table = await withMember(endpoint, credentials, (client) => readTable(client, call));
+  if (typeof credentials === 'string') return undefined;
+  const withLeader = reportersOf({ members }).filter(({ report }) => report.leader !== '');
+  const others = members.filter(({ response }) =>
+    response.kind === 'report' ? response.report.database_open : response.kind === 'no-report',
+  );
+  for (const member of distinct([...withLeader, ...(stale === undefined ? others : [])])) {
+    const table = await withMember(member, credentials, (client) => readTable(client, call));
     if (table !== undefined) return table;
   }
   return undefined;
-}
-
-/**
- * Returns the members that respond, but list the local member as unreachable. A member cannot test its own DNS record
- * or port forwarding, because both may differ on its own machine.
- */
-async function findOneWayPeers(
-  local: MemberResponse,
-  members: readonly MemberFacts[],
-  credentials: MemberCredentials | string,
-  call: Call,
-): Promise<string[]> {
-  if (local.kind !== 'report' || typeof credentials === 'string') return [];
-  const { name: self, listen_address: listenAddress, database_open: isOpen } = local.report;
-  if (listenAddress === undefined || !isOpen) return [];
-  const peers = members.filter(({ name, response }) => name !== self && response.kind === 'report');
-  const tables = await Promise.all(
-    peers.map((peer) => withMember(peer, credentials, (client) => readTable(client, call))),
-  );
-  return peers
-    .filter((_, at) => tables[at]?.find(({ name }) => name === self)?.status === 'UNREACHABLE')
-    .map(({ name }) => name);
 }
 
 async function queryMember(

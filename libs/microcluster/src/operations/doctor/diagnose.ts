@@ -19,6 +19,8 @@ import {
   checkOpenDatabases,
   checkReachability,
 } from './check-reachability.js';
+import { checkReadiness } from './check-readiness.js';
+import { checkLinks, checkReplication } from './check-replication.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkStorage } from './check-storage.js';
@@ -40,7 +42,9 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkCertificates,
   checkTrust,
   checkReachability,
+  checkLinks,
   checkStalls,
+  checkReplication,
   checkQuorum,
   checkLayout,
   checkUpgrade,
@@ -63,7 +67,8 @@ const SEVERITIES: readonly Severity[] = ['critical', 'warning', 'info'];
 
 /** All findings, most severe first, and then in the order of the checks. The list is empty for a healthy cluster. */
 export function diagnose(facts: Facts): Finding[] {
-  return CHECKS.flatMap((check) => check(facts).toSorted(byMember))
+  const causes = CHECKS.flatMap((check) => check(facts).toSorted(byMember));
+  return [...causes, ...checkReadiness(facts, causes).toSorted(byMember)]
     .filter((finding) => !isExplainedBySplit(facts, finding))
     .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 }

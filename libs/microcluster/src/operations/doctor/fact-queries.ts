@@ -54,6 +54,10 @@ export function nameAt(facts: Facts, address: string): string {
   return row?.name ?? (queried?.name || address);
 }
 
+export function memberAt(facts: Facts, address: string): MemberFacts | undefined {
+  return facts.members.find((member) => sameAddress(member.address, address));
+}
+
 /** Whether the member sent any response, including a rejection. */
 export function isResponding({ response, clock }: MemberFacts): boolean {
   return ['report', 'no-report', 'forbidden'].includes(response.kind) || clock !== undefined;
@@ -68,8 +72,10 @@ export function isDistrusted({ response }: MemberFacts): boolean {
 }
 
 /** Whether the daemon reaches a member whose name the doctor cannot resolve. The daemon keeps the last DNS answer. */
-export function isOnlineButUnresolved(facts: Facts, { address, response }: MemberFacts): boolean {
-  const row = facts.table?.find((member) => sameAddress(member.address, address));
+export function isOnlineButUnresolved(facts: Facts, member: MemberFacts): boolean {
+  const { address, response, isUnresolved } = member;
+  if (isUnresolved === true) return isResponding(member);
+  const row = facts.table?.find((it) => sameAddress(it.address, address));
   return (
     response.kind === 'unreachable' && response.isUnresolved === true && row?.status === 'ONLINE'
   );

@@ -23,6 +23,8 @@ export interface Facts {
   readonly failedUpdates: SchemaVersions | undefined;
   /** The member table, from the first member that could read it; `undefined` if none could. */
   readonly table: readonly ClusterMember[] | undefined;
+  /** Whether `table` has the rows that the daemon read last, because it cannot read them now. */
+  readonly isTableStale?: boolean;
   /**
    * The last Raft configuration that the local member stored, for use when there is no leader. Empty if unavailable.
    */
@@ -56,8 +58,10 @@ export interface MemberFacts {
   readonly response: MemberResponse;
   /** The state of a member that responds. Only a daemon collects it. */
   readonly summary?: MemberSummary;
-  /** The members that reach this one, if the local member does not. Only a daemon collects it. */
+  /** The members that reach this one, if the local member does not. */
   readonly reachedBy?: readonly string[];
+  /** Whether the command cannot resolve the member's host name, although the daemon may reach it. */
+  readonly isUnresolved?: true;
   /** The clock of a member that gives no report because a certificate was rejected. */
   readonly clock?: ClockSkew;
 }

@@ -5,8 +5,10 @@ import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { Peers } from '../../cluster/peers/peers.js';
 import { isClientError } from '../../errors/client-error.js';
 import { parseValue } from '../../protocol/parse-body.js';
+import { laggingNodeSchema, type LaggingNode } from './report.js';
 
 /** Go members and earlier releases respond with 404. */
 export const SUMMARY_PATH = '/core/internal/presence';
@@ -19,6 +21,8 @@ export const memberSummarySchema = z.object({
   node_responds: z.boolean(),
   /** The address of the leader that the node follows; empty if there is none. */
   leader: z.string(),
+  /** Only a leader with the pinned engine has this field. */
+  lagging: z.array(laggingNodeSchema).optional(),
   /** Absent if the member has no virtual address. */
   holds_virtual_address: z.boolean().optional(),
 });
@@ -43,7 +47,7 @@ export async function localSummary(
 export async function askLocalNode(
   runtime: Pick<MemberRuntime, 'opened'>,
   signal: AbortSignal,
-): Promise<Pick<MemberSummary, 'node_responds' | 'leader'>> {
+): Promise<Pick<MemberSummary, 'node_responds' | 'leader' | 'lagging'>> {
   try {
     const { opened } = runtime;
     const leader = (await opened.knownLeader(signal)) ?? '';
@@ -51,6 +55,15 @@ export async function askLocalNode(
   } catch {
     return { node_responds: false, leader: '' };
   }
+}
+
+/** Asks the leader over the pooled connection. The result is empty if its engine does not measure the lag. */
+export async function fetchLagging(
+  peers: Pick<Peers, 'with'>,
+  leader: string,
+  signal: AbortSignal,
+): Promise<LaggingNode[]> {
+  return (await peers.with(leader, (client) => fetchSummary(client, { signal }))).lagging ?? [];
 }
 
 /** Requests a member's summary. For a member without that endpoint, it is derived from `GET /core/1.0`. */

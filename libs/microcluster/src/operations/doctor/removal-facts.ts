@@ -2,6 +2,7 @@
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
+import { isImpaired } from './member-results.js';
 import { planRemoval, type PlannedMember, type RemovalPlan } from './removal-plan.js';
 import {
   isReachedByOthers,
@@ -43,6 +44,7 @@ export function plannedMembers(facts: Facts, table: NonNullable<Facts['table']>)
       // Prefer the Raft configuration, because the table's roles date from the last heartbeat round.
       role: nodes?.find(({ address }) => sameAddress(address, row.address))?.role ?? row.role,
       ...(queried !== undefined && isWitness(facts, queried) && { isWitness: true }),
+      ...(queried !== undefined && isImpaired(facts, queried) && { isBehind: true }),
       isOnline: wasQueried
         ? isResponding(queried) || isReachedByOthers(queried)
         : row.status === 'ONLINE',

@@ -11,6 +11,8 @@ export interface PlannedMember {
   readonly role: string;
   readonly isOnline: boolean;
   readonly isWitness?: boolean;
+  /** Whether it does not store new entries in time. */
+  readonly isBehind?: boolean;
 }
 
 /** The consequences of a removal. */
@@ -63,7 +65,8 @@ export function planRemoval(
     if (promoted.includes(member)) return 'voter';
     return member === demoted ? 'spare' : member.role;
   };
-  const after = quorumOf(rest.map((member) => ({ ...member, role: roleAfter(member) })));
+  const final = rest.map((member) => ({ ...member, role: roleAfter(member) }));
+  const after = quorumOf(final);
   const steps = [
     ...(target.address === leader ? [`${name} transfers leadership to another voter.`] : []),
     ...(target.isOnline ? [`${name} runs its pre-remove hook.`] : []),
@@ -77,7 +80,7 @@ export function planRemoval(
     `Voters: ${before.voters} before, ${after.voters} after (${after.online} online, ${after.needed} required ` +
       'for a quorum).',
   ];
-  return { steps, warnings: warningsOf(target, rest, after), before, after };
+  return { steps, warnings: warningsOf(target, final, after), before, after };
 }
 
 function warningsOf(
@@ -96,12 +99,19 @@ function warningsOf(
       `${target.name} is offline, so the removal needs --force, and its pre-remove hook will not run.`,
     );
   }
+  const behind = rest.filter(({ isOnline, isBehind }) => isOnline && isBehind);
+  for (const { name } of behind) {
+    warnings.push(
+      `${name} does not store new entries in time, so the removal and later writes may wait for it.`,
+    );
+  }
+  const inTime = after.online - behind.filter(({ role }) => role === 'voter').length;
   if (after.online < after.needed) {
     warnings.push(
       `After the removal, the cluster has no quorum: ${after.online} of ${after.voters} voters online, ` +
         `${after.needed} required.`,
     );
-  } else if (after.online === after.needed && after.members > 1) {
+  } else if (inTime <= after.needed && after.members > 1) {
     warnings.push('After the removal, one more voter failure stops the cluster.');
   } else if (rest.length === 1) {
     warnings.push('After the removal, only one member remains. If it fails, the cluster stops.');

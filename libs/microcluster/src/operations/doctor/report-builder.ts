@@ -24,6 +24,7 @@ import type { BackupStatus } from '../../protocol/backup-status.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { ReadinessProbe } from '../health/readiness-probe.js';
 import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
 import {
@@ -34,13 +35,15 @@ import {
   type LocalFilesDeps,
 } from './local-files.js';
 import { askLocalNode } from './member-summary.js';
-import type { MemberReport, ReportedFinding } from './report.js';
+import type { FailedCheck, MemberReport, ReportedFinding } from './report.js';
 import { describeCertificate } from './reported-certificate.js';
 import { SingleFlight } from '../../async/single-flight.js';
 import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
+/** For this long after a probe has passed, a slow one indicates only a busy machine. */
+export const GRACE_MS = 10_000;
 /** How long the report waits for local files: normally, and while the disk is known to fail. */
 const FILES_TIMEOUT_MS = { working: 10_000, failing: 500 };
 
@@ -74,7 +77,11 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly daemon: Daemon;
   readonly schema: UpgradeCoordinator;
   readonly records: Pick<CoreTables, 'read'>;
-  readonly checks: { findings(): Promise<ReportedFinding[]> };
+  readonly checks: {
+    findings(): Promise<ReportedFinding[]>;
+    hasReadinessCheck(name: string): boolean;
+  };
+  readonly readiness: Pick<ReadinessProbe, 'check'>;
   readonly addresses: {
     readonly boundAddress: string | undefined;
     check(): Promise<string | undefined>;
@@ -96,6 +103,7 @@ export class ReportBuilder {
   private readonly files = new SingleFlight(() => readLocalFiles(this.deps));
   private readonly size = new SingleFlight(() => this.readSize());
   private readonly findings = new SingleFlight(() => this.deps.checks.findings());
+  private readonly readiness = new SingleFlight(() => this.checkReadiness());
   private readonly upgrade = new SingleFlight(() => this.deps.schema.status(this.queryLimit()));
 
   constructor(private readonly deps: ReportBuilderDeps) {}
@@ -110,7 +118,7 @@ export class ReportBuilder {
   async build(signal: AbortSignal): Promise<MemberReport> {
     const { diskFailure: failure } = this.deps.runtime;
     const { pending } = this.deps.repair;
-    const [files = UNREAD_FILES, { exposures, findings, ...database }, lostAddress, node] =
+    const [files = UNREAD_FILES, { exposures, findings, ...database }, lostAddress, node, failed] =
       await Promise.all([
         this.files.resultOrPrevious(
           timeLimit(FILES_TIMEOUT_MS[failure === undefined ? 'working' : 'failing']),
@@ -118,6 +126,7 @@ export class ReportBuilder {
         this.clusterPart(signal),
         this.deps.addresses.check(),
         askLocalNode(this.deps.runtime, signal),
+        this.failedChecks(signal),
       ]);
     const exposed = this.exposedKeys(files.exposedKeys, exposures);
     const storage = {
@@ -152,6 +161,8 @@ export class ReportBuilder {
       engine: this.deps.runtime.isOpen ? this.deps.runtime.opened.name : '',
       ...this.databaseProcess(),
       node_responds: node.node_responds,
+      ...(node.lagging && { lagging: node.lagging }),
+      ...(status.open && failed && { failed_checks: failed }),
       schema_internal_version: this.deps.schema.versions.internal,
       schema_external_version: this.deps.schema.versions.external,
       extensions: [...this.deps.schema.extensions],
@@ -213,6 +224,25 @@ export class ReportBuilder {
       ...(mismatches.length > 0 && { entity_mismatches: mismatches }),
       ...(upgrade !== undefined && { upgrade }),
     };
+  }
+
+  /** While the checks take longer than the report may, an earlier failure stays, and an earlier success expires. */
+  private async failedChecks(signal: AbortSignal): Promise<FailedCheck[] | undefined> {
+    if (!this.deps.daemon.databaseStatus().open) return undefined;
+    const failed = await this.readiness.resultOrPrevious(signal);
+    return failed?.length === 0 && this.readiness.ageMs > GRACE_MS ? undefined : failed;
+  }
+
+  private async checkReadiness(): Promise<FailedCheck[]> {
+    const { args, checks, readiness, trust } = this.deps;
+    const results = await readiness.check({
+      timeoutMs: scaledMs(args.timeouts.probe, 400, trust.list().length),
+      // Share the report's request, because each one costs the leader a handshake.
+      findLeader: async (signal) => (await this.view.result(signal))?.leader,
+    });
+    return results
+      .filter(({ status }) => status === 'failed')
+      .map(({ name, reason }) => ({ name, reason, custom: checks.hasReadinessCheck(name) }));
   }
 
   private async readView(): Promise<RaftView> {

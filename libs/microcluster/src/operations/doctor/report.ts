@@ -77,6 +77,24 @@ export type ReportedFinding = z.output<typeof reportedFindingSchema>;
 
 const adviceSchema = reportedFindingSchema.omit({ check: true, scope: true, summary: true });
 
+/** A node that does not store the leader's new entries in time. */
+export const laggingNodeSchema = z.object({
+  address: z.string(),
+  role: z.string(),
+  lag_ms: z.number(),
+  missing_bytes: z.number(),
+  loading_snapshot: z.boolean(),
+});
+export type LaggingNode = z.output<typeof laggingNodeSchema>;
+
+const failedCheckSchema = z.object({
+  name: z.string(),
+  reason: z.string(),
+  /** Whether it is a `@ReadinessCheck()`, whose reason may contain application data. */
+  custom: z.boolean(),
+});
+export type FailedCheck = z.output<typeof failedCheckSchema>;
+
 /** One member's view. */
 export const memberReportSchema = goObject({
   name: textSchema,
@@ -110,6 +128,10 @@ export const memberReportSchema = goObject({
   database_process: databaseProcessSchema.optional(),
   /** Whether the database node has responded while the report was built. Earlier releases omit this field. */
   node_responds: z.boolean().optional(),
+  /** Only a leader with the pinned engine has this field. */
+  lagging: z.array(laggingNodeSchema).optional(),
+  /** The failing checks of `readyz`. Absent if the database is closed or they took too long, and in the reports of earlier releases. */
+  failed_checks: z.array(failedCheckSchema).optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,
@@ -199,5 +221,7 @@ export const memberReportSchema = goObject({
   problem_ages_ms: z.record(z.string(), countSchema).optional(),
   /** Which of the members in the request's `reach` parameter this member reaches. Absent without that parameter. */
   reached: z.array(textSchema).optional(),
+  /** The members in the request's `links` parameter to which this member could not send an entry. */
+  broken_links: z.array(textSchema).optional(),
 });
 export type MemberReport = z.output<typeof memberReportSchema>;

@@ -1,5 +1,7 @@
 /** The liveness, readiness and rollout checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
+import { describeLag } from '../doctor/member-results.js';
+import type { LaggingNode } from '../doctor/report.js';
 import type { HealthCheck } from './health-report.js';
 
 /** The result of one probe. */
@@ -86,6 +88,14 @@ export function decideWaiting({ database, unavailable }: WaitingFacts): HealthCh
     database.hasFailedUpdate ? failed('upgrade', database.text) : ok('upgrade', database.text),
     membersCheck(unavailable),
   ];
+}
+
+/** @param lagging the nodes for which a rollout has to wait */
+export function decideReplication(lagging: readonly LaggingNode[]): HealthCheck[] {
+  const reasons = lagging.map(
+    (node) => `${node.address} does not store new entries in time: it ${describeLag(node)}`,
+  );
+  return reasons.length === 0 ? [] : [failed('replication', reasons.join('; '))];
 }
 
 function membersCheck(unavailable: WaitingFacts['unavailable']): HealthCheck {

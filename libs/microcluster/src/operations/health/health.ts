@@ -1,58 +1,27 @@
 /** Checks the daemon's health for `livez`, `readyz`, `rolloutz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { SingleFlight } from '../../async/single-flight.js';
-import type { FormationStatus } from '../../cluster/formation/formation-status.js';
-import type { Daemon } from '../../cluster/member/daemon.js';
-import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { readRejectedBytes } from '../../database/engine/database-size.js';
-import { errorMessage } from '../../errors/causes.js';
+import { sameAddress } from '../../protocol/address.js';
+import type { LaggingNode } from '../doctor/report.js';
 import { cacheReport } from './cache-report.js';
-import { decideLive, decideReady, decideWaiting, type Outcome } from './decide-health.js';
-import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
-
-/** A few rows with their indexes. A larger write that does not fit says nothing about the others. */
-const SMALL_WRITE_BYTES = 64 * 1024;
-
-export interface HealthDeps {
-  readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
-  readonly runtime: {
-    readonly isOpen: boolean;
-    readonly opened: Pick<
-      MemberRuntime['opened'],
-      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql' | 'space' | 'capacity'
-    >;
-  };
-  readonly formation?: Pick<FormationStatus, 'waiting'>;
-  readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
-  readonly isListening: () => boolean;
-  /** Returns why this member cannot store entries, if it cannot. */
-  readonly diskFailure?: () => string | undefined;
-  /** Returns why this machine no longer has the member's address, if it has lost it. */
-  readonly lostAddress?: () => Promise<string | undefined>;
-  /** The certificates that this member presents, with their expiry times. */
-  readonly certificates: () => Promise<
-    readonly { readonly name: string; readonly expires: Date }[]
-  >;
-  /** Runs the readiness checks of libraries. */
-  readonly extraChecks?: () => Promise<readonly HealthCheck[]>;
-  /** The timeout of each database probe, in milliseconds. */
-  readonly timeoutMs: number;
-}
-
-type RuntimeCall<T> = (
-  database: HealthDeps['runtime']['opened'],
-  signal: AbortSignal,
-) => Promise<T>;
+import { decideLive, decideReplication, decideWaiting } from './decide-health.js';
+import { healthReport, type HealthReport } from './health-report.js';
+import { ReadinessProbe, type HealthDeps } from './readiness-probe.js';
 
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
 export class Health {
   private readonly readiness = cacheReport(() => this.checkReadiness());
   private readonly waiting = cacheReport(() => this.checkWaiting());
-  /** It reads files, so a hung disk can block it. */
-  private readonly certificates = new SingleFlight(() => outcomeOf(this.deps.certificates()));
+  private readonly serving = cacheReport(() => this.checkServing());
+  /** Each search costs the leader a handshake, so the checks of one probe share it. */
+  private readonly leader = new SingleFlight(async () =>
+    this.deps.runtime.opened.leader(timeLimit(this.deps.timeoutMs)),
+  );
+  private readonly probe: ReadinessProbe;
 
-  constructor(private readonly deps: HealthDeps) {}
+  constructor(private readonly deps: HealthDeps) {
+    this.probe = new ReadinessProbe(deps);
+  }
 
   /** Reports whether the daemon works. A failure means that restarting the daemon may help. */
   live(): HealthReport {
@@ -75,106 +44,51 @@ export class Health {
   }
 
   /**
-   * Reports whether a rolling update may replace the next member. It is the same as {@link ready}, except that a member
-   * that is waiting for the others to be upgraded passes while all members are online. Never rejects.
+   * Reports whether a rolling update may replace the next member. A member passes if it is {@link ready}, and stores new
+   * entries in time. A member that is waiting for the others to be upgraded passes while all members are online, and all
+   * voters store new entries in time. Never rejects.
    */
   rollout(): Promise<HealthReport> {
     const isWaiting = this.deps.daemon.databaseStatus().reason === 'UPGRADE_IN_PROGRESS';
-    return isWaiting ? this.waiting() : this.ready();
-  }
-
-  private async checkWaiting(): Promise<HealthReport> {
-    const unavailable = await this.withinTimeout(async (database, signal) =>
-      (await database.unavailableMembers(signal)).map(({ address }) => address),
-    );
-    return healthReport(
-      decideWaiting({ database: this.deps.daemon.databaseStatus(), unavailable }),
-    );
+    return isWaiting ? this.waiting() : this.serving();
   }
 
   private async checkReadiness(): Promise<HealthReport> {
-    const { daemon, isListening, extraChecks, timeoutMs } = this.deps;
-    const [leader, query, fullDisk, presented, lostAddress, extra = []] = await Promise.all([
-      this.leader(),
-      this.query(),
-      this.fullDisk(),
-      this.certificates.resultOrPrevious(timeLimit(timeoutMs)),
-      this.deps.lostAddress?.(),
-      daemon.databaseStatus().open ? extraChecks?.() : [],
+    const { timeoutMs } = this.deps;
+    return healthReport(
+      await this.probe.check({ timeoutMs, findLeader: (signal) => this.leader.result(signal) }),
+    );
+  }
+
+  private async checkServing(): Promise<HealthReport> {
+    const { open } = this.deps.daemon.databaseStatus();
+    const [{ checks }, lagging] = await Promise.all([this.ready(), open ? this.lagging() : []]);
+    return healthReport([...checks, ...decideReplication(lagging.filter((it) => this.isSelf(it)))]);
+  }
+
+  private async checkWaiting(): Promise<HealthReport> {
+    const [unavailable, lagging] = await Promise.all([
+      this.probe.withinTimeout(this.deps.timeoutMs, async (database, signal) =>
+        (await database.unavailableMembers(signal)).map(({ address }) => address),
+      ),
+      this.lagging(),
     ]);
     return healthReport([
-      ...decideReady({
-        isShuttingDown: daemon.isShuttingDown(),
-        hasStarted: daemon.isReady,
-        formation: this.deps.formation?.waiting,
-        database: daemon.databaseStatus(),
-        leader,
-        query,
-        fullDisk,
-        diskFailure: this.deps.diskFailure?.(),
-        isListening: isListening(),
-        lostAddress,
-        certificates: presented ?? {
-          kind: 'failed',
-          reason: `they were not read within ${timeoutMs} ms`,
-        },
-        now: currentDate(),
-      }),
-      ...extra,
+      ...decideWaiting({ database: this.deps.daemon.databaseStatus(), unavailable }),
+      ...decideReplication(lagging.filter((it) => it.role === 'voter' || this.isSelf(it))),
     ]);
   }
 
-  private leader(): Promise<Outcome<string>> {
-    return this.probe(async (database, signal) => (await database.leader(signal)) ?? '');
+  /** Empty if the leader's daemon does not respond, because its failure must not fail the probes of all members. */
+  private async lagging(): Promise<readonly LaggingNode[]> {
+    const { replication, timeoutMs } = this.deps;
+    const signal = timeLimit(timeoutMs);
+    const leader = await this.leader.result(signal);
+    if (leader === undefined || replication === undefined) return [];
+    return replication.lagging(leader, signal).catch(() => []);
   }
 
-  private query(): Promise<Outcome<number>> {
-    return this.probe(async ({ sql }, signal) => {
-      const startedAt = performance.now();
-      await sql.run('SELECT 1', [], { signal, internal: true });
-      return performance.now() - startedAt;
-    });
-  }
-
-  /** A leader that is the only voter cannot transfer leadership, so its disk can block the writes of all members. */
-  private async fullDisk(): Promise<string | undefined> {
-    const { runtime } = this.deps;
-    try {
-      if (runtime.isOpen) runtime.opened.space.requireSpace();
-      // A member that rejects only inserts stays ready, so that users can reach the application to delete rows.
-      if (runtime.isOpen) runtime.opened.capacity?.requireRoom('update');
-    } catch (error) {
-      return errorMessage(error);
-    }
-    const rejected = await this.probe(({ sql }, signal) =>
-      readRejectedBytes(sql, { signal, internal: true }),
-    );
-    const bytes = rejected.kind === 'succeeded' ? rejected.value : 0;
-    return bytes > 0 && bytes <= SMALL_WRITE_BYTES
-      ? "even small writes do not fit on the leader's disk; free space there"
-      : undefined;
-  }
-
-  /** Runs `call` if the application may use the database. */
-  private async probe<T>(call: RuntimeCall<T>): Promise<Outcome<T>> {
-    return this.deps.daemon.databaseStatus().open ? this.withinTimeout(call) : { kind: 'skipped' };
-  }
-
-  private async withinTimeout<T>(call: RuntimeCall<T>): Promise<Outcome<T>> {
-    const { runtime, timeoutMs } = this.deps;
-    if (!runtime.isOpen) return { kind: 'skipped' };
-    const deadline = timeLimit(timeoutMs);
-    const outcome = await outcomeOf(call(runtime.opened, deadline));
-    return deadline.aborted && outcome.kind === 'failed'
-      ? { kind: 'failed', reason: `no response within ${timeoutMs} ms` }
-      : outcome;
-  }
-}
-
-async function outcomeOf<T>(cached: Promise<T>): Promise<Outcome<T>> {
-  try {
-    return { kind: 'succeeded', value: await cached };
-  } catch (error) {
-    return { kind: 'failed', reason: errorMessage(error) };
+  private isSelf({ address }: LaggingNode): boolean {
+    return sameAddress(address, this.deps.replication?.identity.address ?? '');
   }
 }

@@ -6,6 +6,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { nodesOf } from '../doctor/fact-queries.js';
 import type { Facts } from '../doctor/facts.js';
 import { releaseStateOf } from '../doctor/release-state.js';
+import { REQUEST_TIMEOUT_MS } from '../doctor/survey.js';
 import { EventLog } from '../events/event-log.js';
 import { MemberSurvey, tableOf, type PresenceCheck } from './member-survey.js';
 import { identifiedFindings, type IdentifiedFinding } from './problems.js';
@@ -38,6 +39,7 @@ interface Latest {
 export class ClusterStatus {
   private latest: Latest | undefined;
   private running: Promise<Snapshot> | undefined;
+  private thorough: Promise<Snapshot> | undefined;
   /** Counts the changes that a presence check may not show. */
   private changes = 0;
 
@@ -63,11 +65,16 @@ export class ClusterStatus {
     }));
   }
 
-  /** A diagnosis whose facts were all collected after this call. */
+  /** A diagnosis whose facts were all collected after this call. It waits longer for slow members than {@link current}. */
   async fresh(): Promise<Snapshot> {
-    await this.running?.catch(() => undefined);
-    this.invalidate();
-    return this.current();
+    await this.thorough?.catch(() => undefined);
+    return (this.thorough ??= this.survey
+      .checkPresence()
+      .then((presence) => this.diagnose(presence, REQUEST_TIMEOUT_MS))
+      .finally(() => {
+        this.thorough = undefined;
+        this.invalidate();
+      }));
   }
 
   /** Makes the next call collect all facts again. */
@@ -95,14 +102,14 @@ export class ClusterStatus {
     return snapshot;
   }
 
-  private async diagnose(summary: PresenceCheck): Promise<Snapshot> {
-    const facts = await this.survey.collect(summary);
+  private async diagnose(summary: PresenceCheck, timeoutMs?: number): Promise<Snapshot> {
+    const facts = await this.survey.collect(summary, timeoutMs);
     const findings = identifiedFindings(facts);
     return { facts, findings, ...(await this.memory.update(facts, findings)) };
   }
 }
 
-/** Everything in a presence check that can change a diagnosis. Heartbeat times change all the time, and do not. */
+/** Everything in a presence check that can change a diagnosis. Heartbeat times and the size of a lag change all the time, and do not. */
 function signatureOf({ rows, members }: PresenceCheck): string {
   const table = rows?.map(({ name, address, role, schemaInternal, schemaExternal }) => [
     name,
@@ -111,7 +118,11 @@ function signatureOf({ rows, members }: PresenceCheck): string {
     schemaInternal,
     schemaExternal,
   ]);
-  return JSON.stringify([table, members]);
+  const states = members.map(({ summary, ...member }) => [
+    member,
+    summary && { ...summary, lagging: summary.lagging?.map(({ address }) => address) },
+  ]);
+  return JSON.stringify([table, states]);
 }
 
 /** A diagnosis that found no leader although a node follows one was made during an election, or was too slow. */

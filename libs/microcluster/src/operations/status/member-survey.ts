@@ -1,4 +1,5 @@
 /** Collects the doctor's facts inside a daemon: within a fixed time, and over the pooled connections to the members. */
+import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
@@ -7,6 +8,7 @@ import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
+import { SingleFlight } from '../../async/single-flight.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { clusterMemberOf } from '../../cluster/records/member-list.js';
@@ -25,13 +27,16 @@ import {
   fetchReport,
   lostResponse,
   readFileFacts,
+  withTestimonies,
   type Endpoint,
+  type FileFacts,
 } from '../doctor/collect.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
 import { fetchSummary, localSummary, type MemberSummary } from '../doctor/member-summary.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
 import { VirtualAddress } from '../virtual-address/virtual-address.js';
+import { ENTRY_SIZED_HEADERS } from './link-probe.js';
 
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
 const LIMITS = {
@@ -39,10 +44,11 @@ const LIMITS = {
   summary: 0.6,
   reportQueries: 0.5,
   report: 0.8,
+  files: 0.2,
   clock: 0.2,
   split: 0.2,
 };
-/** How many members are asked whether they reach a member that the local one does not. */
+/** How many members of a large cluster are asked whether they reach a member that the local one does not. */
 const OBSERVERS = 3;
 
 /** The result of the first, cheap step. */
@@ -51,6 +57,8 @@ export interface PresenceCheck {
   readonly self: Endpoint | undefined;
   /** The member table. Without a leader, it has the rows that this process read last, if any. */
   readonly rows: readonly MemberRow[] | undefined;
+  /** Whether `rows` are from an earlier read. */
+  readonly isStale?: boolean;
   /** `summary` is absent if the member does not respond. */
   readonly members: readonly CalledMember[];
 }
@@ -60,6 +68,9 @@ export type CalledMember = Endpoint & { readonly summary?: MemberSummary };
 @Injectable()
 export class MemberSurvey {
   private readonly split: SplitProbe;
+  private readonly files = new SingleFlight(() =>
+    readFileFacts({ stateDir: this.state.path, socketPath: this.state.controlSocketPath }),
+  );
 
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
@@ -110,52 +121,54 @@ export class MemberSurvey {
       const { text, reason } = this.daemon.databaseStatus();
       throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
-    const [rows, summary, others] = await Promise.all([
+    const [table, summary, others] = await Promise.all([
       this.readRows(this.limit('summary')),
       this.summary(),
       mapWithLimit(this.peers.others(), (member) => this.askSummary(member, isBackground)),
     ]);
-    return { self: { name, address }, rows, members: [{ name, address, summary }, ...others] };
+    return { self: { name, address }, ...table, members: [{ name, address, summary }, ...others] };
   }
 
-  /** Asks every member for its report. A member that failed the presence check is queried too. */
-  async collect({ self, rows, members: called }: PresenceCheck): Promise<Facts> {
-    const files = await readFileFacts({
-      stateDir: this.state.path,
-      socketPath: this.state.controlSocketPath,
-    });
+  /**
+   * Asks every member for its report. A member that failed the presence check is queried too.
+   *
+   * @param timeoutMs the time for each report if an operator has asked for a diagnosis. All members are then observers.
+   */
+  async collect(presence: PresenceCheck, timeoutMs?: number): Promise<Facts> {
+    const { self, rows, isStale = false, members: called } = presence;
+    const scale = Math.max(1, (timeoutMs ?? 0) / this.limitMs('report'));
+    const files = await this.readFiles(this.limit('files', scale));
     const others = distinct([
       ...(self === undefined ? [] : [self, ...(rows ?? []), ...called]),
       ...(self === undefined ? [] : files.lastNodes.map(({ address }) => ({ name: '', address }))),
     ])
       .slice(1)
       .map((member): CalledMember => called.find(isAt(member)) ?? member);
-    const observers = others.filter(({ summary }) => summary !== undefined).slice(0, OBSERVERS);
+    const present = others.filter(({ summary }) => summary !== undefined);
+    const asksAll = timeoutMs !== undefined || isSmallCluster(called.length);
+    const observers = asksAll ? present : present.slice(0, OBSERVERS);
+    // Use both records, because either can be one round old.
+    const roles = [...files.lastNodes, ...(rows ?? [])].filter(({ role }) => role === 'voter');
+    const voters = called.filter((member) => member.summary && roles.some(isAt(member)));
     const missing = others.filter(({ name, summary }) => name !== '' && summary === undefined);
     // A member cannot test its own DNS record or port forwarding, so the observers also try the local member.
     const isForwarded = this.reports.listenAddress !== undefined;
     const reach = [...missing, ...(isForwarded && self ? [self] : [])].map(({ name }) => name);
 
     const [report, responses] = await Promise.all([
-      this.reports.build(this.limit('reportQueries')),
-      mapWithLimit(others, (member) => this.ask(member, observers.includes(member) ? reach : [])),
-    ]);
-    const testimonies = responses.flatMap(({ name, response }) =>
-      response.kind === 'report' && response.report.reached !== undefined
-        ? [{ name, reached: response.report.reached }]
-        : [],
-    );
-    const reachersOf = (name: string) =>
-      testimonies.filter(({ reached }) => reached.includes(name)).map((observer) => observer.name);
-    const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
-    const members: MemberFacts[] = [
-      ...called.slice(0, 1).map((member) => ({ ...member, response: local })),
-      ...responses.map((member) =>
-        member.response.kind === 'unreachable'
-          ? { ...member, reachedBy: reachersOf(member.name) }
-          : member,
+      this.reports.build(this.limit('reportQueries', scale)),
+      mapWithLimit(others, (member) =>
+        this.ask(member, scale, {
+          reach: observers.includes(member) ? reach : [],
+          links: voters.includes(member) ? voters.map(({ name }) => name) : [],
+        }),
       ),
-    ];
+    ]);
+    const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
+    const { members, unreachableFrom } = withTestimonies(
+      [...called.slice(0, 1).map((member) => ({ ...member, response: local })), ...responses],
+      isForwarded ? report.name : undefined,
+    );
     return {
       ...files,
       now: currentDate(),
@@ -164,12 +177,24 @@ export class MemberSurvey {
       formation: report.formation,
       settings: report.settings,
       table: tableOf(rows, members),
+      isTableStale: isStale,
       members,
-      otherSide: await this.split.otherSide(members, this.limit('split')),
-      unreachableFrom: testimonies
-        .filter(({ reached }) => isForwarded && !reached.includes(report.name))
-        .map(({ name }) => name),
+      otherSide: await this.split.otherSide(members, this.limit('split', scale)),
+      unreachableFrom,
     };
+  }
+
+  /** A hung disk must not block the diagnosis that reports it. */
+  private async readFiles(signal: AbortSignal): Promise<FileFacts> {
+    const unread = {
+      stateDir: this.state.path,
+      failedUpdates: undefined,
+      lastNodes: [],
+      exposedKeys: [],
+      recordedKeys: [],
+      insecurePaths: [],
+    };
+    return (await this.files.resultOrPrevious(signal)) ?? unread;
   }
 
   private async askSummary(
@@ -188,36 +213,47 @@ export class MemberSurvey {
       );
   }
 
-  private async ask(member: CalledMember, reach: readonly string[]): Promise<MemberFacts> {
+  private async ask(
+    member: CalledMember,
+    scale: number,
+    { reach, links }: Record<'reach' | 'links', readonly string[]>,
+  ): Promise<MemberFacts> {
     const lost = lostResponse(member, this.peers.others());
     if (lost !== undefined) return { ...member, response: lost };
     const query = {
-      timeout_ms: String(this.limitMs('reportQueries')),
+      timeout_ms: String(this.limitMs('reportQueries', scale)),
       ...(reach.length > 0 && { reach: reach.join(',') }),
+      ...(links.length > 0 && { links: links.join(',') }),
     };
-    const options = { query, timeoutMs: this.limitMs('report'), signal: this.daemon.signal };
+    const options = {
+      query,
+      headers: ENTRY_SIZED_HEADERS,
+      timeoutMs: this.limitMs('report', scale),
+      signal: this.daemon.signal,
+    };
     const response = await this.peers
       .with(member.address, (client) => fetchReport(client, options))
       .catch((error: unknown) => withoutReport(member, error));
     return withClock({ ...member, response }, (address) =>
-      this.peers.readClock(address, this.limit('clock')),
+      this.peers.readClock(address, this.limit('clock', scale)),
     );
   }
 
-  private async readRows(signal: AbortSignal): Promise<PresenceCheck['rows']> {
+  private async readRows(signal: AbortSignal): Promise<Pick<PresenceCheck, 'rows' | 'isStale'>> {
     const rows = await this.records
       .read(({ members }) => members.list(), { signal })
       .catch(() => undefined);
+    if (rows !== undefined) return { rows };
     const isReadable = this.daemon.databaseStatus().transactions;
-    return rows ?? (isReadable ? this.records.lastSeenMembers()?.rows : undefined);
+    return { rows: isReadable ? this.records.lastSeenMembers()?.rows : undefined, isStale: true };
   }
 
-  private limitMs(name: keyof typeof LIMITS): number {
-    return Math.ceil(LIMITS[name] * this.args.timeouts.probe);
+  private limitMs(name: keyof typeof LIMITS, scale = 1): number {
+    return Math.ceil(LIMITS[name] * scale * this.args.timeouts.probe);
   }
 
-  private limit(name: keyof typeof LIMITS): AbortSignal {
-    return timeLimit(this.limitMs(name));
+  private limit(name: keyof typeof LIMITS, scale = 1): AbortSignal {
+    return timeLimit(this.limitMs(name, scale));
   }
 }
 
@@ -246,6 +282,6 @@ function withoutReport({ summary }: CalledMember, error: unknown): MemberRespons
   return failedResponse(error, reason);
 }
 
-function isAt({ address }: Endpoint): (other: Endpoint) => boolean {
+function isAt({ address }: Endpoint): (other: Pick<Endpoint, 'address'>) => boolean {
   return (other) => sameAddress(other.address, address);
 }

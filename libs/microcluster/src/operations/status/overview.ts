@@ -10,6 +10,7 @@ import {
   isReachedByOthers,
   isResponding,
   isWitness,
+  memberAt,
   membersOf,
   nameAt,
   nodesOf,
@@ -17,6 +18,13 @@ import {
   reportersOf,
 } from '../doctor/fact-queries.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
+import {
+  describeLag,
+  failedChecksOf,
+  isLate,
+  lagOf,
+  reliableVoters,
+} from '../doctor/member-results.js';
 import { releaseStateOf } from '../doctor/release-state.js';
 import type { MemberReport } from '../doctor/report.js';
 import { activityIn, upgradeOf } from '../doctor/upgrade-state.js';
@@ -57,7 +65,7 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     .map((member) => describeMember(facts, member, known[member.name] ?? UNKNOWN))
     .toSorted(byName);
   const leader = leaderOf(facts);
-  const quorum = quorumOf(facts, members, leader !== undefined);
+  const quorum = quorumOf(facts, members, leader);
   return {
     time: facts.now.toISOString(),
     initialized: facts.self !== undefined,
@@ -124,14 +132,17 @@ function leaderOf(facts: Facts): string | undefined {
 function quorumOf(
   facts: Facts,
   members: readonly OverviewMember[],
-  hasLeader: boolean,
+  leader: string | undefined,
 ): OverviewQuorum {
   const { voters = [], needed = 0 } = quorumStatus(facts) ?? {};
   const online = voters.filter(({ address }) => {
     const member = memberAt(facts, address);
     return member !== undefined && canVote(member);
   }).length;
-  const hasQuorum = hasLeader && needed > 0 && online >= needed;
+  const hasQuorum = leader !== undefined && needed > 0 && online >= needed;
+  // Only the leader knows which voters store its entries.
+  const leading = memberAt(facts, leader ?? '');
+  const reliable = leading && canVote(leading) ? reliableVoters(facts).filter(canVote).length : 0;
   return {
     members: members.length,
     online: members.filter(({ status }) => status === 'online').length,
@@ -139,7 +150,7 @@ function quorumOf(
     voters_online: online,
     needed,
     has_quorum: hasQuorum,
-    tolerated: hasQuorum ? online - needed : 0,
+    tolerated: hasQuorum ? Math.max(0, reliable - needed) : 0,
   };
 }
 
@@ -168,7 +179,7 @@ function describeMember(
     address,
     role: node?.role ?? row?.role ?? '',
     ...(isWitness(facts, member) && { witness: true }),
-    ...statusOf(facts, member),
+    ...stateOf(facts, member),
     ...known,
     schema_version: (report ?? row)?.schema_external_version ?? null,
     last_heartbeat:
@@ -176,6 +187,34 @@ function describeMember(
     disk: report?.disk_total ? { free: report.disk_free, total: report.disk_total } : null,
     memory: memory ? { used: memory.used, available: memory.available, total: memory.total } : null,
     certificate_expires_at: earliestExpiry(report?.certificates ?? []),
+  };
+}
+
+/** Adds the member's results to its status. The reasons of readiness checks may contain application data. */
+function stateOf(
+  facts: Facts,
+  member: MemberFacts,
+): Pick<OverviewMember, 'status' | 'detail' | 'condition' | 'lag'> {
+  const { status, detail } = statusOf(facts, member);
+  if (status === 'offline') return { status, detail };
+  const lag = lagOf(facts, member);
+  const failed = failedChecksOf(facts, member).map(({ name }) => name);
+  const conditions = Object.entries({
+    'not-ready': failed.length > 0 && `Failing readiness checks: ${failed.join(', ')}`,
+    behind: lag && `It ${describeLag(lag)}`,
+    slow: isLate(member) && 'Its report timed out',
+  }).flatMap(([name, text]) => (text ? { name, text } : []));
+  return {
+    status,
+    detail: [detail, ...conditions.map(({ text }) => text)].filter(Boolean).join('. '),
+    ...(status === 'online' && conditions[0] && { condition: conditions[0].name }),
+    ...(lag && {
+      lag: {
+        ms: lag.lag_ms,
+        missing_bytes: lag.missing_bytes,
+        loading_snapshot: lag.loading_snapshot,
+      },
+    }),
   };
 }
 
@@ -213,8 +252,4 @@ function earliestExpiry(certificates: MemberReport['certificates']): string | nu
     .filter(({ fingerprint }) => fingerprint !== '')
     .map(({ not_after: expiry }) => expiry.getTime());
   return times.length === 0 ? null : new Date(Math.min(...times)).toISOString();
-}
-
-function memberAt(facts: Facts, address: string): MemberFacts | undefined {
-  return facts.members.find((member) => sameAddress(member.address, address));
 }

@@ -6,7 +6,9 @@ import { allowedEvents, allowedMember, allowedMetrics, REPORT_FIELDS } from './a
 describe('the allowlist of support archives', () => {
   it("has a decision for every field of a member's report", () => {
     const fields = Object.keys(memberReportSchema.out.shape);
-    expect([...REPORT_FIELDS, 'findings', 'upgrade'].toSorted()).toEqual(fields.toSorted());
+    expect([...REPORT_FIELDS, 'failed_checks', 'findings', 'upgrade'].toSorted()).toEqual(
+      fields.toSorted(),
+    );
   });
 
   it("leaves out a member's certificate and secret", () => {

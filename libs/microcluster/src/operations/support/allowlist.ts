@@ -53,7 +53,11 @@ export const REPORT_FIELDS: readonly string[] = [
   'backups',
   'problem_ages_ms',
   'reached',
+  'broken_links',
+  'lagging',
 ];
+
+const WITHHELD_ERROR = 'The error is withheld, because it may contain application data';
 
 /** The doctor's findings quote its facts, so the facts are filtered before the diagnosis. */
 export function allowedFacts(facts: Facts): Facts {
@@ -71,7 +75,7 @@ function allowedResponse(response: MemberResponse): MemberResponse {
 }
 
 export function allowedReport(report: MemberReport): MemberReport {
-  const { findings, upgrade } = report;
+  const { findings, upgrade, failed_checks: failed } = report;
   const copied = Object.entries(report).filter(([field]) => REPORT_FIELDS.includes(field));
   return {
     ...(Object.fromEntries(copied) as MemberReport),
@@ -79,9 +83,14 @@ export function allowedReport(report: MemberReport): MemberReport {
       upgrade: {
         ...upgrade,
         ...(upgrade.contract_failure !== undefined && {
-          contract_failure: 'The error is withheld, because it may contain application data',
+          contract_failure: WITHHELD_ERROR,
         }),
       },
+    }),
+    ...(failed !== undefined && {
+      failed_checks: failed.map((check) =>
+        check.custom ? { ...check, reason: WITHHELD_ERROR } : check,
+      ),
     }),
     ...(findings !== undefined && {
       findings: findings.map(({ check, severity, scope }) => ({
