@@ -56,6 +56,8 @@ const NAMES = [
   'log-record',
   'rewrite-files',
   'data-hash',
+  'flow-control',
+  'replication-report',
   'backtrace',
   'no-crash-trace',
   'faster-checksum',

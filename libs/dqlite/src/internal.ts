@@ -54,6 +54,11 @@ export * from './client/sql/create-table.js';
 export * from './client/sql/sql-names.js';
 export * from './client/sql/sql-tree.js';
 export { statementHead } from './client/sql/statement-head.js';
+export {
+  readReplication,
+  storesInTime,
+  type FollowerProgress,
+} from './client/leader/replication.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
 export { reuseWhile } from './client/connection/reuse.js';

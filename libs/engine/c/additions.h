@@ -1,8 +1,10 @@
 /* Declares what the patches call. The Makefile includes this file in every translation unit. */
+#include <limits.h>
 #include <stdint.h>
 
 #include "staging.h"
 #include "storage.h"
+#include "replication.h"
 
 #define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
 

@@ -6,13 +6,16 @@ import { BodyReader } from './body-reader.js';
 import { RESPONSE_TYPE, ROLES, WORD } from './constants.js';
 import { parseFailure } from './failure.js';
 import { MalformedMessage } from './malformed.js';
-import type { DumpedFile, Response, ServerEntry } from './messages.js';
+import type { DumpedFile, ReplicationEntry, Response, ServerEntry } from './messages.js';
 import type { RowsDecoder } from './rows-decoder.js';
 
 /** A member entry has at least an id, one word of address and a role. */
 const MIN_SERVER_BYTES = 3 * WORD;
 /** A file entry has at least one word of name and a length. */
 const MIN_FILE_BYTES = 2 * WORD;
+const REPLICATION_ENTRY_BYTES = 4 * WORD;
+const IS_LOADING_SNAPSHOT = 1n;
+const HAS_STORED = 2n;
 
 /**
  * @param type the type byte of the header
@@ -47,7 +50,7 @@ export function decodeResponse(type: number, body: Buffer, rows: RowsDecoder): R
     case RESPONSE_TYPE.files:
       return { type: 'files', files: readFiles(reader) };
     case RESPONSE_TYPE.metadata:
-      return { type: 'metadata', failureDomain: reader.uint64(), weight: reader.uint64() };
+      return readMetadata(reader);
     default:
       throw new MalformedMessage(`a response has the unknown type ${type}`);
   }
@@ -59,6 +62,26 @@ function readStatement(reader: BodyReader): Response {
   const parameterCount = reader.count();
   const tailOffset = reader.remaining >= WORD ? reader.count() : undefined;
   return { type: 'statement', id, parameterCount, tailOffset };
+}
+
+function readMetadata(reader: BodyReader): Response {
+  const [failureDomain, weight] = [reader.uint64(), reader.uint64()];
+  const replication: ReplicationEntry[] = [];
+  while (reader.remaining >= REPLICATION_ENTRY_BYTES) {
+    const entry = { id: reader.uint64(), lagMs: reader.count(), missingBytes: reader.count() };
+    const flags = reader.uint64();
+    replication.push({
+      ...entry,
+      isLoadingSnapshot: (flags & IS_LOADING_SNAPSHOT) !== 0n,
+      hasStored: (flags & HAS_STORED) !== 0n,
+    });
+  }
+  return {
+    type: 'metadata',
+    failureDomain,
+    weight,
+    ...(replication.length > 0 && { replication }),
+  };
 }
 
 function readServers(reader: BodyReader): ServerEntry[] {

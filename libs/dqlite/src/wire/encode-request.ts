@@ -87,8 +87,13 @@ export function encodeRequest(request: Request): Buffer {
     case 'leader':
       return allocate('leader', WORD, request.schema);
     case 'interrupt':
-    case 'describe':
-      return allocate(request.type, WORD);
+      return allocate('interrupt', WORD);
+    case 'describe': {
+      if (request.withReplication !== true) return allocate('describe', WORD);
+      const frame = allocate('describe', 2 * WORD);
+      frame.write(LOCAL_MARKER, HEADER_BYTES + WORD);
+      return frame;
+    }
   }
 }
 

@@ -14,6 +14,7 @@ export { isStopNotice } from './stop-notice.js';
 export type {
   DumpedFile,
   Position,
+  ReplicationEntry,
   Request,
   Response,
   RowsPart,

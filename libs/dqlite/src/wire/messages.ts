@@ -46,7 +46,7 @@ export type Request =
   | { readonly type: 'cluster' }
   /** An `id` of 0 selects any other voter. */
   | { readonly type: 'transfer'; readonly id: bigint }
-  | { readonly type: 'describe' }
+  | { readonly type: 'describe'; readonly withReplication?: boolean }
   | { readonly type: 'weight'; readonly weight: bigint };
 
 /** A member in the response to `cluster`. The role is undefined if we do not know its number. */
@@ -92,4 +92,24 @@ export type Response =
   | RowsPart
   | { readonly type: 'empty' }
   | { readonly type: 'files'; readonly files: readonly DumpedFile[] }
-  | { readonly type: 'metadata'; readonly failureDomain: bigint; readonly weight: bigint };
+  | {
+      readonly type: 'metadata';
+      readonly failureDomain: bigint;
+      readonly weight: bigint;
+      readonly replication?: readonly ReplicationEntry[];
+    };
+
+/** A leader's measurements of one node. Only the pinned engine reports them. */
+export interface ReplicationEntry {
+  readonly id: bigint;
+  /** How long the node takes to store an entry, or how long it has been silent. Near 0 for a healthy node. */
+  readonly lagMs: number;
+  /** The bytes of the log and the snapshot that the node lacks. */
+  readonly missingBytes: number;
+  readonly isLoadingSnapshot: boolean;
+  /**
+   * Whether it has stored what the leader had when it began to replicate to this node. After an election or a promotion,
+   * this is false for a few round trips, and `lagMs` starts at 0.
+   */
+  readonly hasStored: boolean;
+}

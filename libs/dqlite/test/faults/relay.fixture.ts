@@ -1,4 +1,4 @@
-/** A TCP relay for the connections that one node opens to another. It can delay, refuse and reset them. */
+/** A TCP relay for the connections that one node opens to another. It can delay, throttle, refuse and reset them. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
@@ -6,6 +6,7 @@ interface Relayed {
   readonly near: Socket;
   readonly far: Socket;
   readonly held: Buffer[];
+  readonly inTransit: Buffer[];
 }
 
 export class Relay {
@@ -15,6 +16,10 @@ export class Relay {
   attempts = 0;
   /** What the opening node has sent, including the bytes that are held. */
   sentBytes = 0;
+  /** Throttles what the opening node sends. All its connections share the bandwidth. */
+  link: { readonly bytesPerSecond: number; readonly delayMs: number } | undefined;
+  /** When the link will have carried all bytes so far, from `performance.now()`. */
+  #idleAt = 0;
   readonly #relayed = new Set<Relayed>();
   readonly #holding = new Set<Relayed>();
   readonly #server = createServer({ noDelay: true }, (near) => this.#accept(near));
@@ -63,18 +68,28 @@ export class Relay {
     this.reset();
   }
 
+  #forward({ near, far, inTransit }: Relayed, chunk: Buffer): void {
+    if (this.link === undefined) return void far.write(chunk);
+    const now = performance.now();
+    this.#idleAt = Math.max(now, this.#idleAt) + (1000 * chunk.length) / this.link.bytesPerSecond;
+    near.pause();
+    inTransit.push(chunk);
+    setTimeout(() => near.resume(), this.#idleAt - now);
+    setTimeout(() => far.write(inTransit.shift() ?? ''), this.#idleAt - now + this.link.delayMs);
+  }
+
   #accept(near: Socket): void {
     this.attempts += 1;
     near.on('error', () => undefined);
     if (this.refuses) return void near.resetAndDestroy();
     const far = connect({ host: '127.0.0.1', port: this.#targetPort, noDelay: true });
-    const relayed: Relayed = { near, far, held: [] };
+    const relayed: Relayed = { near, far, held: [], inTransit: [] };
     this.#relayed.add(relayed);
     if (this.#holdsNew) this.#holding.add(relayed);
     near.on('data', (chunk: Buffer) => {
       this.sentBytes += chunk.length;
       if (this.#holding.has(relayed)) relayed.held.push(chunk);
-      else far.write(chunk);
+      else this.#forward(relayed, chunk);
     });
     far.on('error', () => undefined).pipe(near);
     const end = (): void => {

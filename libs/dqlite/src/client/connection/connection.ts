@@ -14,7 +14,12 @@ import { classify } from '../sql/statement.js';
 import { Channel } from './channel.js';
 import { checkDatabaseName } from './database-name.js';
 import { requestOne, type QueryResult } from './exchanges.js';
-import { NodeRequests, type LeaderAnswer, type NodeMetadata } from './node-requests.js';
+import {
+  NodeRequests,
+  type FollowerProgress,
+  type LeaderAnswer,
+  type NodeMetadata,
+} from './node-requests.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
 import { SqlSession } from './sql-session.js';
@@ -240,6 +245,11 @@ export class DqliteConnection {
   /** Failure domain and weight of this node. */
   describe(options?: WaitOptions): Promise<NodeMetadata> {
     return this.#node.describe(options);
+  }
+
+  /** @internal See `readReplication`. */
+  replication(options?: WaitOptions): Promise<FollowerProgress[] | undefined> {
+    return this.#node.replication(options);
   }
 
   /** Sets the weight of this node, until it restarts. */

@@ -1,7 +1,13 @@
 /** Requests that need no database: the leader, the member list and membership changes. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { NodeInfo, NodeRole } from '../../values.js';
-import { encodeRequest, type DumpedFile, type Request, type Response } from '../../wire/index.js';
+import {
+  encodeRequest,
+  type DumpedFile,
+  type ReplicationEntry,
+  type Request,
+  type Response,
+} from '../../wire/index.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
 import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';
@@ -23,6 +29,8 @@ export interface NodeMetadata {
   readonly failureDomain: bigint;
   readonly weight: bigint;
 }
+
+export interface FollowerProgress extends NodeInfo, ReplicationEntry {}
 
 export class NodeRequests {
   readonly #channel: Channel;
@@ -57,6 +65,16 @@ export class NodeRequests {
   async describe(options?: WaitOptions): Promise<NodeMetadata> {
     const response = await this.#request('metadata', { type: 'describe' }, new Deadline(options));
     return { failureDomain: response.failureDomain, weight: response.weight };
+  }
+
+  async replication(options?: WaitOptions): Promise<FollowerProgress[] | undefined> {
+    const request = { type: 'describe', withReplication: true } as const;
+    const { replication } = await this.#request('metadata', request, new Deadline(options));
+    if (replication === undefined) return undefined;
+    return (await this.cluster(options)).flatMap((node) => {
+      const entry = replication.find(({ id }) => id === node.id);
+      return entry === undefined ? [] : [{ ...node, ...entry }];
+    });
   }
 
   async weight(weight: bigint, options?: WaitOptions): Promise<void> {

@@ -9,7 +9,7 @@ import type {
   StallReport,
   TunnelTrust,
 } from '@microcluster/dqlite';
-import type { NodeStorage } from '@microcluster/dqlite/internal';
+import type { FollowerProgress, NodeStorage } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
@@ -112,6 +112,8 @@ export interface DatabaseRuntime {
   leader(signal: AbortSignal): Promise<string | undefined>;
   /** The leader according to the local node alone, which may be outdated. Rejects if that node does not respond. */
   knownLeader(signal: AbortSignal): Promise<string | undefined>;
+  /** How far each node is behind, including this one. `undefined` unless the local node leads on the pinned engine. */
+  replication(signal: AbortSignal): Promise<readonly FollowerProgress[] | undefined>;
   /** The leader and the nodes at one point in time. The list of nodes is empty while there is no leader. */
   view(signal: AbortSignal): Promise<RaftView>;
   /** The nodes with their roles. */

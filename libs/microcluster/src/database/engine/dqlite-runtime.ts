@@ -14,6 +14,7 @@ import {
   LeaderConnector,
   nodeReplacement,
   nodeStorage,
+  readReplication,
   routeTo,
   watchLostPeer,
 } from '@microcluster/dqlite/internal';
@@ -206,6 +207,7 @@ export async function openDqlite(
       return (await app.leader(signal))?.address;
     },
     knownLeader: (signal) => app.knownLeader(signal),
+    replication: (signal) => readReplication(dial, options.address, { signal }),
     async view(signal) {
       const view = await app.view(signal);
       return { leader: view?.leader.address, members: view?.members ?? [] };

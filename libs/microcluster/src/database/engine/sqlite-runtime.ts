@@ -71,6 +71,7 @@ export function openSqlite(
     space: guard,
     ready: () => Promise.resolve(),
     leader: () => Promise.resolve(self.address),
+    replication: () => Promise.resolve(undefined),
     knownLeader: () => Promise.resolve(self.address),
     view: () => Promise.resolve({ leader: self.address, members: [self] }),
     members: () => Promise.resolve([self]),
