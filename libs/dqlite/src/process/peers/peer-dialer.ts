@@ -19,8 +19,6 @@ export class PeerDialer {
   onAppend: ((header: Buffer) => void) | undefined;
   readonly #dial: PeerDial;
   readonly #links = new Set<PeerLink>();
-  /** The addresses of peers that have been offline for a long time. */
-  readonly #lost = new Set<string>();
   readonly #closing = new AbortController();
 
   constructor(dial: PeerDial) {
@@ -41,10 +39,10 @@ export class PeerDialer {
       address,
       local: socketFromDescriptor(ours),
       dial: () => this.#dial(address, anySignal(this.#closing.signal, timeLimit(DIAL_MS))),
-      isLost: this.#lost.has(address),
       onAppend: (header) => this.onAppend?.(header),
     });
-    void this.#follow(link, address);
+    this.#links.add(link);
+    void link.ended.then(() => this.#links.delete(link));
     return theirs;
   };
 
@@ -62,13 +60,5 @@ export class PeerDialer {
   close(): void {
     this.#closing.abort();
     for (const link of this.#links) link.close();
-  }
-
-  async #follow(link: PeerLink, address: string): Promise<void> {
-    this.#links.add(link);
-    const isLost = await link.ended;
-    this.#links.delete(link);
-    if (isLost) this.#lost.add(address);
-    else this.#lost.delete(address);
   }
 }

@@ -62,9 +62,9 @@ export class CatchUpMonitor {
 
   #recordReceived(header: Buffer): void {
     const [previous, committed] = [wordAt(header, 3), wordAt(header, 5)];
-    // Ignore a synthetic heartbeat, which has no commit index.
+    // A synthetic heartbeat has no commit index, and neither has a request with only a part of an earlier term.
     if (isAppendResponse(header) || committed === 0n) return;
-    // The leader repeats the missed entries until it gets a response, and new entries queue behind those copies.
+    // New entries queue behind the missed ones, which other builds even repeat until they get a response.
     this.#target = previous < committed ? undefined : (this.#target ?? committed);
   }
 }

@@ -17,7 +17,7 @@ it('does not redial for each message that was queued while a dial timed out', as
     vi.advanceTimersByTime(5_000);
     throw new Error('the dial timed out');
   };
-  const link = new PeerLink({ address: '127.0.0.1:1', local, dial, isLost: false });
+  const link = new PeerLink({ address: '127.0.0.1:1', local, dial });
   const send = async (count: number) => {
     for (let term = 1n; term <= count; term += 1n) {
       local.write(grantedVote(term, false));

@@ -2,8 +2,8 @@
  * libdqlite's connection to a peer. It outlives the network connections that carry it, for two reasons:
  *
  * - libdqlite detects a closed connection only by losing a message, which may be a vote.
- * - If a leader fails to send to a member that it has not heard from yet, it sends the whole log or a snapshot when the
- *   member returns. If its messages are merely lost in transit, it probes for the member's last index instead.
+ * - On builds other than the pinned engine, a leader that fails to send to a member that it has not heard from yet sends
+ *   the whole log or a snapshot when the member returns. If its messages are merely lost, it probes instead.
  *
  * Messages to an offline peer are therefore dropped here, without an error.
  */
@@ -14,8 +14,8 @@ import type { PeerConnection } from './peer-connection.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 /**
- * How many bytes of one message may be dropped silently. With a lower value, a member that missed a few writes gets the
- * whole log. With a higher one, the leader spends longer resending the missed entries three times a second.
+ * How many bytes of one message may be dropped silently. Other builds repeat all missed entries three times a second. With
+ * a lower value, they send the whole log to a member that missed a few writes.
  */
 const MAX_LOST_BYTES = 16 * 1024 * 1024;
 
@@ -31,15 +31,13 @@ export interface PeerLinkDeps {
   /** Our end of libdqlite's connection. */
   readonly local: Duplex;
   readonly dial: () => Promise<PeerConnection>;
-  /** Whether the peer has been offline for a long time. If so, a failed dial is reported to libdqlite immediately. */
-  readonly isLost: boolean;
   /** Receives the header of each AppendEntries request and response that libdqlite sends. */
   readonly onAppend?: (header: Buffer) => void;
 }
 
 export class PeerLink {
-  /** Resolves when either side has closed the link. The value says whether the peer is lost. */
-  readonly ended: Promise<boolean>;
+  /** Resolves when either side has closed the link. */
+  readonly ended: Promise<void>;
   readonly #deps: PeerLinkDeps;
   readonly #heartbeats: SyntheticHeartbeats;
   readonly #messages = new RaftStream((header) => {
@@ -47,7 +45,6 @@ export class PeerLink {
     this.#deps.onAppend?.(header);
   });
   #peer: PeerConnection | undefined;
-  #isLost: boolean;
   #lostBytes = 0;
   /** From `performance.now()`. */
   #pauseEnd = 0;
@@ -56,19 +53,18 @@ export class PeerLink {
   #hasSnapshot = false;
 
   constructor(deps: PeerLinkDeps) {
-    const { local, dial, isLost } = deps;
+    const { local, dial } = deps;
     this.#deps = deps;
     this.#heartbeats = new SyntheticHeartbeats(dial);
-    this.#isLost = isLost;
     this.ended = new Promise((resolve) => {
       local.once('close', () => {
         this.#heartbeats.reset();
         const stream = this.#peer?.stream;
         if (stream === undefined) {
-          resolve(this.#isLost);
+          resolve();
           return;
         }
-        stream.once('close', () => resolve(this.#isLost));
+        stream.once('close', () => resolve());
         // Data that libdqlite has already sent still reaches the peer.
         stream.end(() => stream.destroy());
       });
@@ -164,7 +160,6 @@ export class PeerLink {
     // Forget the recorded messages, which never reached the peer.
     this.#heartbeats.reset();
     this.#peer = peer;
-    this.#isLost = false;
     this.#hasSnapshot = this.#messages.isSnapshot;
     const onClosed = (): void => {
       stream.destroy();
@@ -183,8 +178,6 @@ export class PeerLink {
 
   #drop(bytes: number): void {
     this.#lostBytes += bytes;
-    if (!this.#isLost && !this.#messages.isSnapshot && this.#lostBytes <= MAX_LOST_BYTES) return;
-    this.#isLost = true;
-    this.#deps.local.destroy();
+    if (this.#messages.isSnapshot || this.#lostBytes > MAX_LOST_BYTES) this.#deps.local.destroy();
   }
 }
