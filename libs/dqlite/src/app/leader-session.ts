@@ -2,6 +2,9 @@
 import { isDqliteError } from '../errors/index.js';
 import type { DqliteConnection, LeaderConnector } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
+import { MAX_LAG_MS, storesInTime, type FollowerProgress } from '../client/leader/replication.js';
+import { timeLimit } from '../time-limit.js';
+import { sleep } from '../timers.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
@@ -10,6 +13,7 @@ import type { MemberState, RoleStep } from './roles/index.js';
 const REQUEST_TIMEOUT_MS = 10_000;
 /** A promotion waits until the node has the whole log (dqlite-protocol.md, "Membership"). */
 const PROMOTION_TIMEOUT_MS = 60_000;
+const LOAD_POLL_MS = 50;
 const NOT_PROBED = { online: false, failureDomain: 0n, weight: 0n };
 
 /** The cluster as the leader reports it. */
@@ -78,11 +82,24 @@ export class LeaderSession {
   ): Promise<{ leader: NodeInfo; members: MemberState[] }> {
     const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
     const probed = await this.#prober.probe(members.filter(isRelevant), this.#signal, this.#probed);
-    const states = members.map(
-      (member) => probed.find(({ id }) => id === member.id) ?? { ...member, ...NOT_PROBED },
-    );
+    const progress = await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS));
+    const states = members.map((member) => ({
+      ...(probed.find(({ id }) => id === member.id) ?? { ...member, ...NOT_PROBED }),
+      ...(progress && { log: logOf(progress.find(({ id }) => id === member.id)) }),
+    }));
     const leader = members.find(({ address }) => address === this.address);
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
+  }
+
+  /** Waits while any of `nodes` is loading the log. Returns false after the timeout, although the nodes keep loading. */
+  async untilLoaded(nodes: readonly NodeInfo[], timeoutMs = PROMOTION_TIMEOUT_MS): Promise<boolean> {
+    for (const timeout = timeLimit(timeoutMs); !timeout.aborted; ) {
+      const progress = await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS));
+      const awaited = progress?.filter(({ id }) => nodes.some((node) => node.id === id)) ?? [];
+      if (awaited.every((node) => logOf(node) === 'current')) return true;
+      await sleep(LOAD_POLL_MS, { signal: this.#signal });
+    }
+    return false;
   }
 
   /** Adds a spare. Also succeeds if a member already has this id and address. */
@@ -118,6 +135,8 @@ export class LeaderSession {
     let rejection: unknown;
     for (const candidate of step.candidates) {
       try {
+        // The leader and a starting node may both prepare a promotion. The slower one must not undo it.
+        if (step.role === 'stand-by' && (await this.#isVoter(candidate.id))) return candidate;
         await this.assign(candidate.id, step.role);
         return candidate;
       } catch (error) {
@@ -151,7 +170,19 @@ export class LeaderSession {
     }
   }
 
+  async #isVoter(id: bigint): Promise<boolean> {
+    const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
+    return members.some((member) => member.id === id && member.role === 'voter');
+  }
+
   #wait(deadlineMs: number): { signal: AbortSignal; deadlineMs: number } {
     return { signal: this.#signal, deadlineMs };
   }
+}
+
+function logOf(progress: FollowerProgress | undefined): NonNullable<MemberState['log']> {
+  if (progress === undefined) return 'missing';
+  if (progress.missingBytes === 0 && progress.hasStored) return 'current';
+  if (progress.lagMs > MAX_LAG_MS) return 'behind';
+  return storesInTime(progress) ? 'current' : 'missing';
 }

@@ -9,10 +9,13 @@ import { callLeader, type ClusterView, type LeaderSession } from './leader-sessi
 import { declareWeight } from './local-node.js';
 import { takeStep, targetsFor, type MemberContext } from './member-context.js';
 import {
+  awaitedStandBys,
   decideAdjust,
   decideAssume,
   hasAllRoles,
   hasVacancyFor,
+  lacksLog,
+  loadLog,
   needsSecondVoter,
   type RoleTargets,
 } from './roles/index.js';
@@ -27,6 +30,8 @@ const RETRY_MS = 1000;
  */
 const CONFLICT_TIMEOUT_MS = 10_000;
 const CONFLICT_RETRY_MS = 100;
+/** How long a round waits for a new stand-by. A later round promotes one that takes longer. */
+const LOAD_WAIT_MS = 2_000;
 /** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Go members"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
 /** How many spares of a large cluster the leader probes in one round, while all roles are filled. */
@@ -131,24 +136,41 @@ export class RoleManager {
     return isListed;
   }
 
-  /** Assumes a vacant role, and returns whether any role may have changed. */
+  /**
+   * Assumes a vacant role, and returns whether any role may have changed. Future voters first load the log as stand-bys.
+   * If that takes long, this node starts as a stand-by, and the leader promotes them later.
+   */
   async #assume(
     session: LeaderSession,
     targets: RoleTargets,
     signal: AbortSignal,
   ): Promise<boolean> {
     const { context } = this.#options;
-    const timeout = timeLimit(CONFLICT_TIMEOUT_MS);
-    for (let hasConflicted = false; ; hasConflicted = true) {
+    let timeout = timeLimit(CONFLICT_TIMEOUT_MS);
+    let hasWaited = false;
+    for (let isRepeated = false; ; isRepeated = true) {
       // All members may start at once, so they probe the other spares only if they have to.
       let { members } = await session.states(
         ({ id, role }) => role !== 'spare' || id === context.id,
       );
       if (needsSecondVoter(members)) ({ members } = await session.states());
       const steps = decideAssume(members, context.id, targets);
+      const loading = steps
+        .flatMap(({ role, candidates }) => (role === 'voter' ? candidates.slice(0, 1) : []))
+        .filter(lacksLog);
       try {
-        for (const step of steps) await takeStep(context, session, step);
-        return hasConflicted || steps.length > 0;
+        if (loading.length === 0) {
+          for (const step of steps) await takeStep(context, session, step);
+          return isRepeated || steps.length > 0;
+        }
+        if (hasWaited) return true;
+        for (const step of loading.flatMap((node) => loadLog([node]) ?? [])) {
+          await takeStep(context, session, step);
+        }
+        await session.untilLoaded(loading);
+        hasWaited = true;
+        timeout = timeLimit(CONFLICT_TIMEOUT_MS);
+        continue;
       } catch (error) {
         if (timeout.aborted || !isDqliteError(error, 'BUSY', 'MEMBERSHIP')) {
           // A failure to promote the second voter must not block this node's start. The leader's adjustment does the
@@ -196,7 +218,11 @@ export class RoleManager {
       signal.throwIfAborted();
       const view = await session.states();
       const step = decideAdjust(view.members, context.id, targets, this.#settled);
-      if (step === undefined) return changes > 0;
+      if (step === undefined) {
+        const awaited = awaitedStandBys(view.members);
+        if (awaited.length > 0 && (await session.untilLoaded(awaited, LOAD_WAIT_MS))) continue;
+        return changes > 0;
+      }
       try {
         await this.#withHook(takeStep(context, session, step), view, signal);
       } catch (error) {

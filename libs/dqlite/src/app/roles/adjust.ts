@@ -1,6 +1,7 @@
 /** The leader's role adjustment, which changes one role at a time. */
 import {
   countDomains,
+  loadLog,
   orderForDemotion,
   orderForPromotion,
   stepOf,
@@ -9,6 +10,7 @@ import {
 import {
   attainableVoters,
   holders,
+  lacksLog,
   onlineHolders,
   promotable,
   SMALLEST_REPLICATED_CLUSTER,
@@ -18,6 +20,9 @@ import {
 } from './cluster-state.js';
 import { isVoteRedundant, mayAddVoter } from './guards.js';
 import { demoteOfflineVoter } from './offline-voters.js';
+
+/** Further spares load the log while the first choice is behind, but each costs the leader a copy of the database. */
+const MAX_LOADING = 3;
 
 /**
  * The next change toward the target roles, or `undefined` if no change is needed or safe. Call it again after each
@@ -48,6 +53,11 @@ export function decideAdjust(
   );
 }
 
+/** The stand-bys that a change of the voters may be waiting for, unless they are known to need long. */
+export function awaitedStandBys(members: readonly MemberState[]): readonly MemberState[] {
+  return onlineHolders(members, 'stand-by').filter(({ log }) => log === 'missing');
+}
+
 /** Whether enough voters and stand-bys are online. */
 export function hasAllRoles(members: readonly MemberState[], targets: RoleTargets): boolean {
   return (
@@ -76,20 +86,40 @@ function spreadVoters(members: readonly MemberState[], wanted: number): RoleStep
     const count = counts.get(failureDomain) ?? 0;
     return count + 2 <= most && (count === 0 || voters.length <= wanted);
   });
-  return stepOf('voter', candidates, 'a failure domain has too few voters');
+  const loaded = candidates.filter((node) => !lacksLog(node));
+  return (
+    stepOf('voter', loaded, 'a failure domain has too few voters') ??
+    loadWithinLimit(members, candidates.slice(0, 1))
+  );
+}
+
+function loadWithinLimit(
+  members: readonly MemberState[],
+  nodes: readonly MemberState[],
+): RoleStep | undefined {
+  const loading = onlineHolders(members, 'stand-by').filter(lacksLog);
+  return loading.length < MAX_LOADING ? loadLog(nodes) : undefined;
 }
 
 /**
  * Promotes another member to voter. If the online voters would not be a quorum of the enlarged set, an offline voter is
  * demoted first. Otherwise losing the new voter as well would lose the quorum.
+ *
+ * The voters stay as they are until the new one has the log. If their number grows from an odd one, two nodes must have
+ * it, because an even number has a larger quorum and tolerates no further failure.
  */
 function replaceVoter(
   members: readonly MemberState[],
   leaderId: bigint,
   settled: ReadonlySet<bigint>,
 ): RoleStep | undefined {
-  const candidates = voterCandidates(members, onlineHolders(members, 'voter'));
-  if (candidates.length > 0 && !mayAddVoter(members)) {
+  const voters = holders(members, 'voter');
+  const all = voterCandidates(members, onlineHolders(members, 'voter'));
+  const candidates = all.filter((node) => !lacksLog(node));
+  const isGrowing = voters.length % 2 === 1 && voters.every(({ online }) => online);
+  const needed = isGrowing && members.some(({ log }) => log !== undefined) ? 2 : 1;
+  if (candidates.length < needed) return loadWithinLimit(members, all.slice(0, needed));
+  if (!mayAddVoter(members)) {
     const demotion = demoteOfflineVoter(members, leaderId);
     if (demotion !== undefined) return demotion;
   }
@@ -127,7 +157,9 @@ function adjustStandBys(
     const spares = orderForPromotion(promotable(members, 'spare'), online);
     return stepOf('stand-by', spares, 'too few stand-bys are online');
   }
-  const surplus = online.length > wanted ? online.filter(({ id }) => id !== leaderId) : [];
+  // A stand-by that is loading may be about to become a voter.
+  const loaded = online.filter((node) => !lacksLog(node));
+  const surplus = loaded.length > wanted ? loaded.filter(({ id }) => id !== leaderId) : [];
   const lost = holders(members, 'stand-by').filter((node) => !node.online);
   return (
     stepOf('spare', orderForDemotion(surplus, online), 'too many stand-bys are online') ??

@@ -4,6 +4,7 @@ import { orderForPromotion } from './candidates.js';
 import {
   attainableVoters,
   isLeaving,
+  lacksLog,
   onlineHolders,
   SMALLEST_REPLICATED_CLUSTER,
   type MemberState,
@@ -45,12 +46,14 @@ export function decideAssume(
 ): readonly RoleStep[] {
   const self = members.find(({ id }) => id === selfId);
   if (members.length < SMALLEST_REPLICATED_CLUSTER || self === undefined) return [];
-  if (self.role !== 'spare' || isLeaving(self)) return [];
+  // With a leader that reports the logs, a spare becomes a stand-by on its way to a vote.
+  const isCandidate = self.role === 'spare' || (self.role === 'stand-by' && self.log !== undefined);
+  if (!isCandidate || isLeaving(self)) return [];
   const voters = onlineHolders(members, 'voter');
   const standBys = onlineHolders(members, 'stand-by');
   const missing = attainableVoters(members, targets.voters) - voters.length;
   if (missing <= 0) {
-    if (standBys.length >= targets.standBys) return [];
+    if (self.role === 'stand-by' || standBys.length >= targets.standBys) return [];
     return [{ role: 'stand-by', candidates: [self], reason: 'too few stand-bys are online' }];
   }
   // Assume no role until the leader's adjustment has demoted an offline voter.
@@ -63,6 +66,8 @@ export function decideAssume(
       member.online && member.role !== 'voter' && member.id !== selfId && !isLeaving(member),
   );
   if (others.length === 0) return [];
-  const candidates = orderForPromotion(others, [...voters, self]);
+  const candidates = orderForPromotion(others, [...voters, self]).toSorted(
+    (a, b) => Number(lacksLog(a)) - Number(lacksLog(b)),
+  );
   return [{ role: 'voter', candidates, reason }, selfPromotion];
 }

@@ -1,6 +1,6 @@
 /** Orders the candidates for a promotion or a demotion by failure domain and weight. */
 import type { NodeRole } from '../../values.js';
-import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
+import { lacksLog, promotable, type MemberState, type RoleStep } from './cluster-state.js';
 
 const byBigint = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);
 
@@ -33,14 +33,14 @@ export function orderForPromotion(
 
 /**
  * The nodes that could be added to `voters`, best first. Stand-bys come before spares, because they already have the
- * log.
+ * log. A stand-by that is behind could not help to commit an entry.
  */
 export function voterCandidates(
   members: readonly MemberState[],
   voters: readonly MemberState[],
 ): readonly MemberState[] {
   return [
-    ...orderForPromotion(promotable(members, 'stand-by'), voters),
+    ...orderForPromotion(promotable(members, 'stand-by'), voters).filter(({ log }) => log !== 'behind'),
     ...orderForPromotion(promotable(members, 'spare'), voters),
   ];
 }
@@ -58,6 +58,12 @@ export function orderForDemotion(
   return [...candidates].sort(
     (a, b) => crowd(b) - crowd(a) || byBigint(b.weight, a.weight) || byId(b, a),
   );
+}
+
+/** Makes a spare among `nodes` a stand-by, so that it has the log before it gets a vote. */
+export function loadLog(nodes: readonly MemberState[]): RoleStep | undefined {
+  const spares = nodes.filter((node) => node.role === 'spare' && lacksLog(node));
+  return stepOf('stand-by', spares, 'it needs the log before it can vote');
 }
 
 /** The change that assigns `role` to one of `candidates`, or `undefined` if there are none. */

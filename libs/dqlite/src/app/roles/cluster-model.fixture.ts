@@ -15,7 +15,7 @@ import {
   type RoleStep,
   type RoleTargets,
 } from './index.js';
-import { assigned } from './members.fixture.js';
+import { assigned, withLogs } from './members.fixture.js';
 
 /** An event in a cluster's history. `pick` chooses a member, modulo the number of members. */
 export type Event =
@@ -38,7 +38,7 @@ export class ClusterModel {
   private leader: bigint | undefined = 1n;
   private nextId = 2n;
 
-  constructor(private readonly wanted: RoleTargets) {}
+  constructor(private readonly wanted: RoleTargets & { readonly reportsLogs?: boolean }) {}
 
   apply(action: Event): void {
     switch (action.kind) {
@@ -65,7 +65,8 @@ export class ClusterModel {
     for (;;) {
       const leader = this.elect();
       if (leader === undefined) return changes;
-      const step = decideAdjust(this.members, leader, this.wanted);
+      const members = this.wanted.reportsLogs === true ? withLogs(this.members) : this.members;
+      const step = decideAdjust(members, leader, this.wanted);
       if (step === undefined) return changes;
       assert.ok(
         step.role !== 'spare' || step.candidates.every(({ id }) => id !== leader),

@@ -12,6 +12,11 @@ export interface MemberState extends NodeInfo {
   readonly failureDomain: bigint;
   /** Lower weights are promoted first, and higher ones are demoted first. For an offline node, the last known value. */
   readonly weight: bigint;
+  /**
+   * @internal Whether the node has the leader's log. It is `missing` on a spare and on a new stand-by, and `behind` once
+   * loading has taken several seconds. Absent if the leader's build of libdqlite does not report it.
+   */
+  readonly log?: 'current' | 'missing' | 'behind';
 }
 
 /** The target number of nodes in each role. All other nodes are spares. */
@@ -43,6 +48,11 @@ export const WITNESS_WEIGHT = LEAVING_WEIGHT - 1n;
 /** Whether a node is about to stop. */
 export function isLeaving({ weight }: MemberState): boolean {
   return weight === LEAVING_WEIGHT;
+}
+
+/** Whether a promotion to voter would have to wait for the node, and block other membership changes meanwhile. */
+export function lacksLog({ log = 'current' }: MemberState): boolean {
+  return log !== 'current';
 }
 
 /**

@@ -1,8 +1,10 @@
 /** Role decisions. All are pure functions from the members' states to the next change. */
-export { decideAdjust, hasAllRoles } from './adjust.js';
+export { awaitedStandBys, decideAdjust, hasAllRoles } from './adjust.js';
+export { loadLog } from './candidates.js';
 export { decideAssume, hasVacancyFor, needsSecondVoter } from './assume.js';
 export {
   isLeaving,
+  lacksLog,
   LEAVING_WEIGHT,
   quorumOf,
   SMALLEST_REPLICATED_CLUSTER,

@@ -27,6 +27,17 @@ export function members(text: string): MemberState[] {
   });
 }
 
+/** Adds what the pinned engine reports. Spares lack the log, and other members have it, unless `logs` names their id. */
+export function withLogs(
+  before: readonly MemberState[],
+  logs: Readonly<Record<string, MemberState['log']>> = {},
+): MemberState[] {
+  return before.map((member) => ({
+    ...member,
+    log: logs[String(member.id)] ?? (member.role === 'spare' ? 'missing' : 'current'),
+  }));
+}
+
 /** The members after `id` was given `role`. */
 export function assigned(
   before: readonly MemberState[],

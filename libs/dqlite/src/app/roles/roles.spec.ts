@@ -10,9 +10,39 @@ import {
   mayRetire,
   mayStopVoting,
 } from './index.js';
-import { members, stepText } from './members.fixture.js';
+import { members, stepText, withLogs } from './members.fixture.js';
 
 const targets = { voters: 3, standBys: 3 };
+
+describe('adjust, with a leader that reports the logs', () => {
+  const [missing, behind] = ['missing', 'behind'];
+
+  it.each([
+    ['future voters load the log first', 'v1 p2 p3', {}, 'stand-by<-2,3'],
+    ['the second voter waits for the third', 'v1 s2 s3', { 3: missing }, 'nothing'],
+    ['it also waits for a third that is offline', 'v1 s2 s3-', {}, 'nothing'],
+    ['both are promoted once they have the log', 'v1 s2 s3', {}, 'voter<-2,3'],
+    ['an offline voter stays while its replacement loads', 'v1 v2- v3 s4', { 4: missing }, 'nothing'],
+    ['a stand-by with the log goes first', 'v1 v2 s3 s4', { 3: missing }, 'voter<-4'],
+    ['a spare loads if the stand-by is behind', 'v1 v2 s3 p4', { 3: behind }, 'stand-by<-4'],
+    ['at most three load', 'v1 v2 s3 s4 s5 p6', { 3: behind, 4: behind, 5: behind }, 'nothing'],
+    ['a new failure domain loads first', 'v1 v2 v3 s4 s5 s6 p7@1', {}, 'stand-by<-7'],
+    ['a loading stand-by is no surplus', 'v1 v2 v3 s4 s5 s6 s7@1', { 7: behind }, 'nothing'],
+  ])('%s', (_, cluster, logs, expected) => {
+    expect(stepText(decideAdjust(withLogs(members(cluster), logs), 1n, targets))).toBe(expected);
+  });
+
+  it('grows from three voters to five only when both have the log', () => {
+    const cluster = withLogs(members('v1 v2 v3 s4 s5'), { 5: behind });
+    expect(decideAdjust(cluster, 1n, { ...targets, voters: 5 })).toBeUndefined();
+  });
+
+  it('lets neither a handover nor a removal wait for a stand-by that is behind', () => {
+    const cluster = withLogs(members('v1 v2 v3 s4'), { 4: behind });
+    expect(decideSuccession(cluster, 2n, 1n)).toBeUndefined();
+    expect(decideRemoval(cluster, 2n, 1n)).toMatchObject({ kind: 'demote' });
+  });
+});
 
 describe('adjust, with node 1 leading', () => {
   it.each([
