@@ -50,7 +50,9 @@ export function useBuilder(): (programs: readonly string[], cflags: string) => P
 }
 
 async function addTestFiles(tree: string): Promise<void> {
-  await copyFile(join(TEST_FOLDER, 'node-host.c'), join(tree, 'node-host.c'));
+  for (const file of ['node-host.c', 'with-flow-control.c']) {
+    await copyFile(join(TEST_FOLDER, file), join(tree, file));
+  }
 
   const automake = await readFile(join(tree, 'Makefile.am'), 'utf8');
   const lists = automake.replaceAll('\\\n', '').match(/^\w+_sources \+?=.*$/gim) ?? [];

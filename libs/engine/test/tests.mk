@@ -25,6 +25,8 @@ node-host: node-host.o $(call objects,$(SOURCES))
 libtest.a: $(call objects,$(SOURCES) $(libraft_la_SOURCES) $(libtest_la_SOURCES))
 	$(AR) qcs $@ $^
 
+raft-core-fuzzy-test: with-flow-control.o
+
 .SECONDEXPANSION:
 $(UPSTREAM_PROGRAMS): $$(call objects,$$(filter test/%,$$($$(subst -,_,$$@)_SOURCES))) libtest.a
 	$(LINK)

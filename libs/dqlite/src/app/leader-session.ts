@@ -92,8 +92,11 @@ export class LeaderSession {
   }
 
   /** Waits while any of `nodes` is loading the log. Returns false after the timeout, although the nodes keep loading. */
-  async untilLoaded(nodes: readonly NodeInfo[], timeoutMs = PROMOTION_TIMEOUT_MS): Promise<boolean> {
-    for (const timeout = timeLimit(timeoutMs); !timeout.aborted; ) {
+  async untilLoaded(
+    nodes: readonly NodeInfo[],
+    timeoutMs = PROMOTION_TIMEOUT_MS,
+  ): Promise<boolean> {
+    for (const timeout = timeLimit(timeoutMs); !timeout.aborted;) {
       const progress = await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS));
       const awaited = progress?.filter(({ id }) => nodes.some((node) => node.id === id)) ?? [];
       if (awaited.every((node) => logOf(node) === 'current')) return true;

@@ -14,7 +14,8 @@ const OPTIONS = { networkLatencyMs: 200 };
 async function joinSlowly(cluster) {
   const client = cluster.members[0].app.client('test');
   await client.exec('CREATE TABLE t (a)');
-  for (let i = 0; i < 24; i += 1) await client.exec('INSERT INTO t VALUES (randomblob(?))', [MB / 4]);
+  for (let i = 0; i < 24; i += 1)
+    await client.exec('INSERT INTO t VALUES (randomblob(?))', [MB / 4]);
   const address = await freeAddress();
   const relay = await Relay.to(address);
   onTestFinished(() => relay.close());

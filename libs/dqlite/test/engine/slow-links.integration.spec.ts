@@ -83,8 +83,10 @@ describe.runIf(isPinned)('a follower on a slow link', () => {
   });
 
   it('keeps its leader while an entry takes several election timeouts', async () => {
-    const { leader, remote, relay, admin, insert, progress } = await leaderAndRemote();
+    const { leader, remote, relay, admin, insert, progress, untilCaughtUp } =
+      await leaderAndRemote();
     await admin.assign(remote.id, 'voter');
+    await untilCaughtUp();
     const { term } = await readVote(leader.directory);
     relay.link = SLOW_LINK;
 

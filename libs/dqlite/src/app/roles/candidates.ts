@@ -40,7 +40,9 @@ export function voterCandidates(
   voters: readonly MemberState[],
 ): readonly MemberState[] {
   return [
-    ...orderForPromotion(promotable(members, 'stand-by'), voters).filter(({ log }) => log !== 'behind'),
+    ...orderForPromotion(promotable(members, 'stand-by'), voters).filter(
+      ({ log }) => log !== 'behind',
+    ),
     ...orderForPromotion(promotable(members, 'spare'), voters),
   ];
 }

@@ -30,7 +30,11 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   { weight: 5, arbitrary: fc.record({ kind: fc.constant('tick' as const) }) },
 );
 
-const targets = fc.record({ voters: fc.constantFrom(3, 5, 7), standBys: fc.nat(3), reportsLogs: fc.boolean() });
+const targets = fc.record({
+  voters: fc.constantFrom(3, 5, 7),
+  standBys: fc.nat(3),
+  reportsLogs: fc.boolean(),
+});
 
 /** The cluster after a history. Throws if the history breaks an invariant. */
 function after(

@@ -22,7 +22,12 @@ describe('adjust, with a leader that reports the logs', () => {
     ['the second voter waits for the third', 'v1 s2 s3', { 3: missing }, 'nothing'],
     ['it also waits for a third that is offline', 'v1 s2 s3-', {}, 'nothing'],
     ['both are promoted once they have the log', 'v1 s2 s3', {}, 'voter<-2,3'],
-    ['an offline voter stays while its replacement loads', 'v1 v2- v3 s4', { 4: missing }, 'nothing'],
+    [
+      'an offline voter stays while its replacement loads',
+      'v1 v2- v3 s4',
+      { 4: missing },
+      'nothing',
+    ],
     ['a stand-by with the log goes first', 'v1 v2 s3 s4', { 3: missing }, 'voter<-4'],
     ['a spare loads if the stand-by is behind', 'v1 v2 s3 p4', { 3: behind }, 'stand-by<-4'],
     ['at most three load', 'v1 v2 s3 s4 s5 p6', { 3: behind, 4: behind, 5: behind }, 'nothing'],

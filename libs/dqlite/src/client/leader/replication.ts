@@ -8,7 +8,7 @@ import type { WaitOptions } from '../deadline.js';
 export type { FollowerProgress };
 
 /** If another voter fails, each write waits this long. That is about the duration of a failover. */
-const MAX_LAG_MS = 5_000;
+export const MAX_LAG_MS = 5_000;
 
 /** Whether writes would continue if the quorum depended on this node. */
 export function storesInTime(progress: Omit<ReplicationEntry, 'id' | 'missingBytes'>): boolean {
