@@ -162,6 +162,12 @@ describe('decorated methods', () => {
       status: 'failed',
       reason: 'the index is loading',
     });
+    expect((await admin.diagnose()).findings).toContainEqual(
+      expect.objectContaining({
+        severity: 'critical',
+        problem: 'n1 is not ready, because its check "audit" fails: the index is loading',
+      }),
+    );
     const findings = async () =>
       (await admin.diagnose()).findings.filter(({ check }) => check === 'audit');
     library.findings = () => [{ severity: 'warning', problem: 'Full', repair: 'Empty it' }];

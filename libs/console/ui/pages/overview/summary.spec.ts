@@ -50,6 +50,13 @@ function headlineOf(overview): string {
   return `${tone}: ${state} ${outlook}`;
 }
 
+it('does not count a member that is not ready as serving', () => {
+  const overview = overviewOf('online online online', { witness: 'n3' });
+  const member = Object.assign(overview.members[1], { condition: 'not-ready' });
+  expect(describeMember(overview, member)).toEqual({ tone: 'warning', text: 'Not ready' });
+  expect(headlineOf(overview)).toContain('If n1 stops, the application is down.');
+});
+
 describe('the headline', () => {
   // prettier-ignore
   it.each([

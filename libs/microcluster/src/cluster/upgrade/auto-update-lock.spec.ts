@@ -8,6 +8,7 @@ import {
 } from '../../database/sql/sqlite-session.fixture.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import { VirtualCluster } from '../heartbeat/heartbeat.fixture.js';
+import { MembersTable } from '../../database/tables/members-table.js';
 import { OBSTACLE_TIMEOUT_MS, AutoUpdateLock, type PeerState } from './auto-update-lock.js';
 
 const NAMES = ['m1', 'm2', 'm3'];
@@ -16,6 +17,7 @@ const transactions = new SerialQueue();
 let session: FixtureSession;
 let directory: string;
 let states: Record<string, PeerState>;
+let lagging: { address: string }[] | undefined;
 
 beforeEach(async () => {
   session = await openFixtureSession();
@@ -23,6 +25,7 @@ beforeEach(async () => {
   directory = await mkdtemp(path.join(tmpdir(), 'update-turns-'));
   for (const name of NAMES) await mkdir(path.join(directory, name));
   states = {};
+  lagging = [];
   await start('m1', 1);
 });
 afterEach(async () => {
@@ -36,6 +39,7 @@ function turnsOf(name: string, monotonicMs = () => 0): AutoUpdateLock {
     databasePath: path.join(directory, name),
     transaction: (work) => transactions.run(() => work(session)),
     stateOf: async (member) => states[member.name] ?? 'ready',
+    lagging: async () => lagging,
     logger: { warn: () => undefined },
     monotonicMs,
   });
@@ -56,6 +60,14 @@ async function outcomeOf(name: string): Promise<string> {
   if (!(await turnsOf(name, () => now).acquire(pause, signal))) return 'never';
   return now < OBSTACLE_TIMEOUT_MS ? 'at once' : 'after the timeout';
 }
+
+it.each([
+  ['m2', 'at once'],
+  ['m3', 'after the timeout'],
+])('while %s lags, gives m2 the turn %s', async (name, outcome) => {
+  lagging = (await new MembersTable(session).list()).filter((row) => row.name === name);
+  expect(await outcomeOf('m2')).toBe(outcome);
+});
 
 it('gives the turn to one of two concurrent members, until it times out', async () => {
   const outcomes = await Promise.all(['m2', 'm3'].map(outcomeOf));

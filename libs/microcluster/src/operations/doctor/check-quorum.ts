@@ -15,7 +15,7 @@ import {
   reportersOf,
   quorumStatus,
 } from './fact-queries.js';
-import { timelyVoters } from './member-results.js';
+import { isLate, timelyVoters } from './member-results.js';
 
 export function checkQuorum(facts: Facts): Finding[] {
   // Advise no recovery on a machine that is merely disconnected, because that would split the cluster.
@@ -59,8 +59,10 @@ export function checkQuorum(facts: Facts): Finding[] {
       finding(
         'warning',
         `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`,
-        `Start the daemon on ${names}, or remove a permanently lost member: ` +
-          `${microctl(facts, `cluster remove NAME --force`)}`,
+        // A member whose report is late may reach them.
+        facts.members.some(isLate)
+          ? `Check the network, and whether the daemon runs on ${names}`
+          : `Start the daemon on ${names}, or remove a permanently lost member: ${microctl(facts, 'cluster remove NAME --force')}`,
       ),
     ];
   }

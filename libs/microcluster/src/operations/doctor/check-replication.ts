@@ -15,7 +15,7 @@ export function checkReplication(facts: Facts): Finding[] {
         check: 'replication',
         member: member.name,
         problem: `${name} does not store new entries in time: it ${describeLag(lag)}`,
-        repair: `To watch it catch up, run: microctl status. If it makes no progress, check the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link to the leader`,
+        repair: `To watch it catch up, run: microctl status. If it makes no progress, check the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link`,
       },
     ];
   });

@@ -22,7 +22,7 @@ export function describeLag(lag: LaggingNode): string {
   const size = bytes < MIB ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
   const state = lag.loading_snapshot
     ? 'is loading a snapshot'
-    : `is ${Math.round(lag.lag_ms / 1_000)} s behind`;
+    : `is ${Math.ceil(lag.lag_ms / 1_000)} s behind`;
   return bytes > 0 ? `${state}, with ${size} left` : state;
 }
 

@@ -1,4 +1,5 @@
 /** A member's summary: the few values that show whether its last report is still valid. It needs no leader. */
+import { storesInTime, type FollowerProgress } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
@@ -50,11 +51,30 @@ export async function askLocalNode(
 ): Promise<Pick<MemberSummary, 'node_responds' | 'leader' | 'lagging'>> {
   try {
     const { opened } = runtime;
-    const leader = (await opened.knownLeader(signal)) ?? '';
-    return { node_responds: opened.node?.storage.failure === undefined, leader };
+    const [leader = '', followers] = await Promise.all([
+      opened.knownLeader(signal),
+      opened.replication(signal),
+    ]);
+    return {
+      node_responds: opened.node?.storage.failure === undefined,
+      leader,
+      ...(followers && { lagging: laggingAmong(followers) }),
+    };
   } catch {
     return { node_responds: false, leader: '' };
   }
+}
+
+function laggingAmong(followers: readonly FollowerProgress[]): LaggingNode[] {
+  return followers
+    .filter((follower) => !storesInTime(follower))
+    .map(({ address, role, lagMs, missingBytes, isLoadingSnapshot }) => ({
+      address,
+      role,
+      lag_ms: lagMs,
+      missing_bytes: missingBytes,
+      loading_snapshot: isLoadingSnapshot,
+    }));
 }
 
 /** Asks the leader over the pooled connection. The result is empty if its engine does not measure the lag. */

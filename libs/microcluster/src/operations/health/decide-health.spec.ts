@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   decideLive,
   decideReady,
+  decideReplication,
   decideWaiting,
   type ReadyFacts,
   type WaitingFacts,
@@ -164,4 +165,17 @@ describe('a member that is waiting for an upgrade', () => {
   ])('halts a rollout if %s', (_, change, failures) => {
     expect(failuresOf(healthReport(decideWaiting({ ...waiting, ...change })))).toBe(failures);
   });
+});
+
+it.each([
+  { behind: 'c', isWaiting: false, failing: 'c' },
+  { behind: 'a', isWaiting: false, failing: 'a' },
+  { behind: 'abc', isWaiting: false, failing: 'bc' },
+  { behind: 'c', isWaiting: true, failing: 'abc' },
+])('halts a rollout for a lag: %o', ({ behind, isWaiting, failing }) => {
+  const lag = { role: 'voter', lag_ms: 9_000, missing_bytes: 0, loading_snapshot: false };
+  const lagging = behind.split('').map((address) => ({ address, ...lag }));
+  const fails = (self: string) =>
+    decideReplication({ self, leader: 'a', isWaiting, lagging }).length > 0;
+  expect(['a', 'b', 'c'].filter(fails).join('')).toBe(failing);
 });

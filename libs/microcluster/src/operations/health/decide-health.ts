@@ -1,5 +1,6 @@
 /** The liveness, readiness and rollout checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
+import { sameAddress } from '../../protocol/address.js';
 import { describeLag } from '../doctor/member-results.js';
 import type { LaggingNode } from '../doctor/report.js';
 import type { HealthCheck } from './health-report.js';
@@ -51,6 +52,15 @@ export interface WaitingFacts {
   readonly unavailable: Outcome<readonly string[]>;
 }
 
+/** The input of the rollout's replication check. `self` and `leader` are addresses. */
+export interface ReplicationFacts {
+  readonly self: string;
+  readonly leader: string;
+  /** Whether this member is waiting for an upgrade. */
+  readonly isWaiting: boolean;
+  readonly lagging: readonly LaggingNode[];
+}
+
 /**
  * Decides whether the daemon works or should be restarted. A restart would not fix a lost leader, a lost quorum, or a
  * database process that its supervisor is already restarting, so these do not fail.
@@ -90,11 +100,17 @@ export function decideWaiting({ database, unavailable }: WaitingFacts): HealthCh
   ];
 }
 
-/** @param lagging the nodes for which a rollout has to wait */
-export function decideReplication(lagging: readonly LaggingNode[]): HealthCheck[] {
-  const reasons = lagging.map(
-    (node) => `${node.address} does not store new entries in time: it ${describeLag(node)}`,
-  );
+/** A member that serves fails only for its own lag, and the leader only if it lags alone, so that one stays in service. */
+export function decideReplication({
+  self,
+  leader,
+  isWaiting,
+  lagging,
+}: ReplicationFacts): HealthCheck[] {
+  if (!isWaiting && sameAddress(self, leader) && lagging.length > 1) return [];
+  const reasons = lagging
+    .filter(({ address, role }) => sameAddress(address, self) || (isWaiting && role === 'voter'))
+    .map((node) => `${node.address} does not store new entries in time: it ${describeLag(node)}`);
   return reasons.length === 0 ? [] : [failed('replication', reasons.join('; '))];
 }
 

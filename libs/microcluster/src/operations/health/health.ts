@@ -1,11 +1,9 @@
 /** Checks the daemon's health for `livez`, `readyz`, `rolloutz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { SingleFlight } from '../../async/single-flight.js';
-import { sameAddress } from '../../protocol/address.js';
-import type { LaggingNode } from '../doctor/report.js';
 import { cacheReport } from './cache-report.js';
 import { decideLive, decideReplication, decideWaiting } from './decide-health.js';
-import { healthReport, type HealthReport } from './health-report.js';
+import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 import { ReadinessProbe, type HealthDeps } from './readiness-probe.js';
 
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
@@ -61,34 +59,34 @@ export class Health {
   }
 
   private async checkServing(): Promise<HealthReport> {
-    const { open } = this.deps.daemon.databaseStatus();
-    const [{ checks }, lagging] = await Promise.all([this.ready(), open ? this.lagging() : []]);
-    return healthReport([...checks, ...decideReplication(lagging.filter((it) => this.isSelf(it)))]);
+    const [{ checks }, replication] = await Promise.all([
+      this.ready(),
+      this.checkReplication(false),
+    ]);
+    return healthReport([...checks, ...replication]);
   }
 
   private async checkWaiting(): Promise<HealthReport> {
-    const [unavailable, lagging] = await Promise.all([
+    const [unavailable, replication] = await Promise.all([
       this.probe.withinTimeout(this.deps.timeoutMs, async (database, signal) =>
         (await database.unavailableMembers(signal)).map(({ address }) => address),
       ),
-      this.lagging(),
+      this.checkReplication(true),
     ]);
     return healthReport([
       ...decideWaiting({ database: this.deps.daemon.databaseStatus(), unavailable }),
-      ...decideReplication(lagging.filter((it) => it.role === 'voter' || this.isSelf(it))),
+      ...replication,
     ]);
   }
 
   /** Empty if the leader's daemon does not respond, because its failure must not fail the probes of all members. */
-  private async lagging(): Promise<readonly LaggingNode[]> {
-    const { replication, timeoutMs } = this.deps;
+  private async checkReplication(isWaiting: boolean): Promise<HealthCheck[]> {
+    const { daemon, replication, timeoutMs } = this.deps;
+    if (replication === undefined || !(isWaiting || daemon.databaseStatus().open)) return [];
     const signal = timeLimit(timeoutMs);
     const leader = await this.leader.result(signal);
-    if (leader === undefined || replication === undefined) return [];
-    return replication.lagging(leader, signal).catch(() => []);
-  }
-
-  private isSelf({ address }: LaggingNode): boolean {
-    return sameAddress(address, this.deps.replication?.identity.address ?? '');
+    if (leader === undefined) return [];
+    const lagging = await replication.lagging(leader, signal).catch(() => []);
+    return decideReplication({ self: replication.identity.address, leader, isWaiting, lagging });
   }
 }
