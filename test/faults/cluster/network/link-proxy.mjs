@@ -64,7 +64,8 @@ async function carry(from, to, direction) {
     inFlight -= chunk.length;
   };
   try {
-    for await (const chunk of from) {
+    // Keep the sockets open at the end of the input, because delayed bytes are still in flight.
+    for await (const chunk of from.iterator({ destroyOnReturn: false })) {
       inFlight += chunk.length;
       const at = direction.arrival(chunk.length);
       tail = tail.then(() => deliver(chunk, at));
@@ -96,7 +97,6 @@ for (const peer of JSON.parse(process.argv[2])) {
       [far, near],
     ]) {
       one.on('error', () => other.destroy());
-      one.on('close', () => other.destroy());
     }
     void carry(near, far, both.forward);
     void carry(far, near, both.backward);
