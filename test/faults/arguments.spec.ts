@@ -30,11 +30,24 @@ describe('the command line', () => {
     ['five-voters', { members: 5, voters: 5 }],
     ['witness', { members: 3, witness: 2 }],
     ['two-sites', { members: 5, voters: 5, witness: 4, domains: [1, 1, 2, 2, 3] }],
+    ['slow-witness', { witness: 2, witnessLink: { bitsPerSecond: 4_000_000, roundTripMs: 50 } }],
   ])('accepts the layout %s with its faults', (name, layout) => {
     const faults = LAYOUTS[name]?.survives ?? [];
     expect(faults).toContain('crash-minority');
     const options = parseOptions(['--layout', name, '--faults', faults.join()]);
     expect(options).toMatchObject({ ...layout, faults });
+  });
+
+  it.each([
+    ['--layout witness --minutes 5', expect.arrayContaining(['partition-leader-witness', 'hang-disk']), true],
+    ['--minutes 4', [], false],
+    ['--throughout distance', [], false],
+    ['--faults kill,hang-disk', ['hang-disk'], false],
+    ['--minutes 0 --faults= --lasting freeze', ['freeze'], false],
+  ])('chooses the lasting faults for %s', (args, lasting, requiresEveryCheck) => {
+    expect(parseOptions(args.split(' '))).toMatchObject({
+      doctor: { lasting, requiresEveryCheck },
+    });
   });
 
   it('picks a random seed that --seed accepts', () => {
@@ -51,6 +64,7 @@ describe('the command line', () => {
     [['--layout', 'five-voters', '--faults', 'elect-witness'], /no fault 'elect-witness' in this/],
     [['--workload', 'stack'], /register, lists, bank, set, schedule, locks, queue/],
     [['--faults', 'flood'], /no fault 'flood'/],
+    [['--lasting', 'flood'], /--lasting: there is no fault/],
     [['--network', 'tokenring'], /namespaces/],
     [['--clients', '0'], /number from 1 to 100/],
     [['--colour'], /colour/],

@@ -11,6 +11,21 @@ const MAX_SEED = 2 ** 31;
 /** Large enough for Raft's segments and snapshots, and for the reserved tenth to hold a few of them. */
 const DISK_MIB = 512;
 
+/** A seeded run of this many minutes ends with those of `LASTING_FAULTS` that it allows. */
+const LONG_RUN_MINUTES = 5;
+const LASTING_FAULTS = [
+  // All voters keep up, so the overview tolerates a failure.
+  'distance',
+  'partition-leader',
+  'partition-leader-follower',
+  'partition-leader-witness',
+  'partition-machines',
+  'mtu-black-hole',
+  'throttle-follower',
+  'slow-disk',
+  'hang-disk',
+];
+
 export const USAGE = `usage: npm run test:faults -- [options]
 
   --seed N          repeat the run with this seed (default: random)
@@ -22,6 +37,8 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --clients N       clients of each workload at each member, 1 to 100 (default 1)
   --faults NAMES    comma-separated, from ${FAULTS.map(({ name }) => name).join(', ')} (default: all)
   --throughout NAME keep this fault in effect for the whole run, instead of a schedule
+  --lasting NAMES   after the schedule, keep each of these faults for 30 s, and check the doctor
+                    (default from ${LONG_RUN_MINUTES} minutes: ${LASTING_FAULTS.join(', ')})
   --kills N         leaders killed at the end to measure unavailability (default 30)
   --cuts N          leaders partitioned after that, to measure the same (default 0)
   --network KIND    ${NETWORKS.join(', ')} (default auto)
@@ -51,6 +68,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
       clients: { type: 'string', default: '1' },
       faults: { type: 'string' },
       throughout: { type: 'string' },
+      lasting: { type: 'string' },
       kills: { type: 'string', default: '30' },
       cuts: { type: 'string', default: '0' },
       network: { type: 'string', default: 'auto' },
@@ -73,6 +91,15 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
       ? Math.floor(Math.random() * MAX_SEED)
       : number('--seed', values.seed, 0, MAX_SEED);
   const durationMs = number('--minutes', values.minutes, 0, 24 * 60) * 60_000;
+  const faults =
+    values.faults === undefined ? undefined : faultNames('--faults', values.faults, layout);
+  const isLong = durationMs >= LONG_RUN_MINUTES * 60_000 && values.throughout === undefined;
+  const allowed = faults ?? faultsIn(layout).map(({ name }) => name);
+  const lasting =
+    values.lasting === undefined
+      ? LASTING_FAULTS.filter((name) => isLong && allowed.includes(name))
+      : faultNames('--lasting', values.lasting, layout);
+  const requiresEveryCheck = isLong && faults === undefined && values.lasting === undefined;
   return {
     seed,
     durationMs,
@@ -85,7 +112,8 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
     hasFaultyDisks: values.disks === 'faulty',
     leaderKills: number('--kills', values.kills, 0, 1000),
     leaderCuts: number('--cuts', values.cuts, 0, 1000),
-    ...(values.faults !== undefined && { faults: faultNames('--faults', values.faults, layout) }),
+    doctor: { lasting, requiresEveryCheck },
+    ...(faults && { faults }),
     ...(values.throughout !== undefined && {
       steps: [
         {

@@ -13,12 +13,16 @@ export class Clients {
   private isOver = false;
   private readonly running: readonly Promise<void>[];
 
-  /** @param perMember the number of clients per workload and member */
+  /**
+   * @param perMember the number of clients per workload and member
+   * @param writerPauseMs the mean of a further pause after each operation of a client that writes
+   */
   constructor(
     members: readonly Member[],
     workloads: readonly Workload[],
     random: Random,
     perMember = 1,
+    private readonly writerPauseMs = 0,
   ) {
     const places = workloads.flatMap((workload) =>
       members.flatMap((member) =>
@@ -53,6 +57,8 @@ export class Clients {
       const hasFailed = workload.counts.ok === before;
       const pause = random.integer(PAUSE_MS.least, PAUSE_MS.most);
       await sleep(workload.extraPauseMs + (hasFailed ? PAUSE_AFTER_FAILURE_MS : pause));
+      if (this.writerPauseMs > 0 && !workload.onlyReads?.(client))
+        await sleep(random.integer(0, 2 * this.writerPauseMs));
     }
   }
 }

@@ -7,6 +7,10 @@ export interface Layout {
   readonly voters?: number;
   /** The host of the witness. It cannot be the first, which bootstraps the cluster and pauses the schedule. */
   readonly witness?: number;
+  /** The link between the witness and all other hosts, for the whole run. Needs network namespaces. */
+  readonly witnessLink?: { readonly bitsPerSecond: number; readonly roundTripMs: number };
+  /** Added to the pause of each client that writes, so that the entries fit through that link on any machine. */
+  readonly writerPauseMs?: number;
   /** The failure domain of each host. The spares repeat the list, so that they add no site. */
   readonly domains?: readonly number[];
   /** The faults of `nemesis/faults/minority.ts` that this layout must survive. A seeded run begins with each of them. */
@@ -17,6 +21,7 @@ const WITH_WITNESS = [
   'partition-leader-site',
   'partition-other-site',
   'partition-witness',
+  'partition-leader-witness',
   'elect-witness',
   'crash-minority',
 ];
@@ -29,6 +34,13 @@ export const LAYOUTS: Readonly<Record<string, Layout>> = {
     voters: 5,
     witness: 4,
     domains: [1, 1, 2, 2, 3],
+    survives: [...WITH_WITNESS, 'partition-machines'],
+  },
+  'slow-witness': {
+    members: 3,
+    witness: 2,
+    witnessLink: { bitsPerSecond: 4_000_000, roundTripMs: 50 },
+    writerPauseMs: 2_000,
     survives: WITH_WITNESS,
   },
 };

@@ -46,6 +46,7 @@ export const cutOff: Loss = async (leader, cluster) => {
 export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<number> {
   await cluster.settled();
   await pause(REPLAY_MS);
+  await cluster.redundant();
   const leader = await cluster.leader();
   const survivors = cluster.serving.filter((member) => member !== leader);
   // Open the connections and prepare the statements first, as they would be under load.

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { eventually } from '../support/eventually.js';
 import { checkCopies } from './checkers/copies.js';
+import { checkDoctor } from './checkers/doctor.js';
 import { checkElections } from './checkers/elections.js';
 import { checkLayout } from './checkers/layout.js';
 import { checkMembership } from './checkers/membership.js';
@@ -9,6 +10,7 @@ import { checkSchema } from './checkers/schema.js';
 import type { Verdict } from './checkers/violation.js';
 import { Clients } from './clients.js';
 import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.js';
+import { DoctorProbes, LASTING_MS } from './doctor-probes.js';
 import { LayoutProbes } from './layout-probes.js';
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
@@ -58,6 +60,7 @@ const OPENING_STEPS = [
 
 /** The steps for the layout's own faults follow them. These outlast a failover and the services' leases. */
 const LAYOUT_STEP = { durationMs: 10_000, pauseMs: 1_000 };
+const LASTING_STEP = { durationMs: LASTING_MS, pauseMs: 0, checksDoctor: true };
 
 export interface RunOptions extends FaultClusterOptions {
   readonly seed: number;
@@ -70,6 +73,13 @@ export interface RunOptions extends FaultClusterOptions {
   readonly faults?: readonly string[];
   /** Fixed steps to use instead of a seeded schedule. */
   readonly steps?: readonly FaultStep[];
+  /** Checks the doctor after every step, and during the lasting faults. */
+  readonly doctor?: {
+    /** Faults that follow the schedule, one at a time. */
+    readonly lasting: readonly string[];
+    /** Whether the run fails unless it has exercised each check. */
+    readonly requiresEveryCheck: boolean;
+  };
   /** How many leaders to kill at the end, one at a time, to measure unavailability. Default: 0. */
   readonly leaderKills?: number;
   /** How many leaders to partition after that. Default: 0. */
@@ -119,11 +129,13 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
       for (const witness of cluster.witnesses) await witness.nodes();
     });
   const probes = new LayoutProbes(cluster, clock);
+  const doctor = options.doctor && new DoctorProbes(cluster, clock);
   const nemesis = new Nemesis({
     ...options,
     cluster,
     membership,
     probes,
+    doctor,
     faults,
     clock,
     recovered,
@@ -140,7 +152,13 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
         workload.prepare?.(new Session(-1, await cluster.leader())),
       );
     }
-    const clients = new Clients(founders, workloads, random, options.clients);
+    const clients = new Clients(
+      founders,
+      workloads,
+      random,
+      options.clients,
+      options.writerPauseMs,
+    );
     await underLoad(clients, async () => {
       await recovered(clock());
       await inject(nemesis, options, random, clock);
@@ -205,6 +223,14 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     });
     reports.push(reportOf({ name: 'layout', counts }, verdict));
   }
+  if (doctor !== undefined) {
+    const { examinations, recoveries } = doctor;
+    const isFinished = failure === undefined && options.signal?.aborted !== true;
+    const requiresEveryCheck = isFinished && options.doctor?.requiresEveryCheck === true;
+    const counts = { ok: examinations.length, failed: 0, unknown: 0 };
+    const verdict = checkDoctor({ examinations, recoveries, requiresEveryCheck });
+    reports.push(reportOf({ name: 'doctor', counts }, verdict));
+  }
   if (copiesVerdict !== undefined) {
     const counts = { ok: cluster.members.length, failed: 0, unknown: 0 };
     reports.push(reportOf({ name: 'copies', counts }, copiesVerdict));
@@ -239,12 +265,8 @@ function requiredFaults({ survives = [], faults, steps }: RunOptions): readonly 
 }
 
 function faultsOf(options: RunOptions): Fault[] {
-  const { upgradeTo, faults } = options;
-  const all = [
-    ...faultsIn(options),
-    ...(upgradeTo === undefined ? [] : [rollingUpgrade(upgradeTo)]),
-  ];
-  return all.filter(({ name }) => faults?.includes(name) ?? true);
+  const { upgradeTo } = options;
+  return [...faultsIn(options), ...(upgradeTo === undefined ? [] : [rollingUpgrade(upgradeTo)])];
 }
 
 async function underLoad(clients: Clients, during: () => Promise<void>): Promise<void> {
@@ -262,7 +284,9 @@ async function inject(
   clock: () => number,
 ): Promise<void> {
   const signal = options.signal ?? new AbortController().signal;
-  const names = faultsOf(options).map(({ name }) => name);
+  const names = faultsOf(options)
+    .map(({ name }) => name)
+    .filter((name) => options.faults?.includes(name) ?? true);
   for (const step of options.steps ? [] : OPENING_STEPS) {
     if (!step.faults.every((name) => names.includes(name))) continue;
     await nemesis.carryOut({ ...step, seed: options.seed }, signal);
@@ -275,8 +299,13 @@ async function inject(
     options.steps ??
     schedule(random.fork('schedule'), names, PARTITION_ALL.name, 'power-cut', 'power-cut-all');
   for (const step of steps) {
-    if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
+    if (signal.aborted || (!options.steps && clock() > options.durationMs)) break;
     await nemesis.carryOut(step, signal);
+  }
+  for (const name of options.doctor?.lasting ?? []) {
+    if (signal.aborted) return;
+    const { seed } = random.fork(name);
+    await nemesis.carryOut({ ...LASTING_STEP, faults: [name], seed }, signal);
   }
 }
 

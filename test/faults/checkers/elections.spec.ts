@@ -6,6 +6,7 @@ describe('elections', () => {
     ['stall-follower', 0],
     ['stall-leader', 0],
     ['stall-leader', 1],
+    ['partition-machines', 2],
     ['crash-leader', 3],
   ])('%s may cause %d', (fault, elections) => {
     expect(checkElections([{ faults: [fault], elections }]).violations).toEqual([]);
@@ -15,6 +16,7 @@ describe('elections', () => {
     ['stall-follower', 1],
     ['stall-leader', 2],
     ['busy-processors', 1],
+    ['partition-machines', 3],
     ['distance', 1],
   ])('%s must not cause %d', (fault, elections) => {
     expect(checkElections([{ faults: [fault], elections }]).violations).toHaveLength(1);

@@ -21,6 +21,8 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'skew-clocks': 0,
   // Together with the skew, the jump can make the leader's clock count as wrong.
   'jump-leader-clock': 1,
+  // The witness takes over, and transfers leadership only after the partition.
+  'partition-machines': 2,
 };
 
 /** Checks only faults that were injected alone. */

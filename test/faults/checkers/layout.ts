@@ -1,4 +1,4 @@
-/** Checks what a layout promises: a majority keeps writing, and a witness neither stays the leader nor does any work. */
+/** Checks what a layout promises: a majority keeps writing, and a witness neither leads beside a fit machine nor does any work. */
 import type { Execution } from '../history/execution.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
 

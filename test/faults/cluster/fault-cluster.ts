@@ -10,7 +10,7 @@ import {
 import type { Copy } from '../checkers/copies.js';
 import type { HookRun } from '../checkers/membership.js';
 import type { Execution } from '../history/execution.js';
-import { votersOf, type Layout } from '../layouts.js';
+import { quorumOf, votersOf, type Layout } from '../layouts.js';
 import { eventually } from '../../support/eventually.js';
 import { testProgram } from '../../support/programs.js';
 import { run } from './command.js';
@@ -45,6 +45,8 @@ export class FaultCluster implements AsyncDisposable {
   /** The current members of the cluster, running or not. */
   readonly joined = new Set<Member>();
   private readonly conditions = new Set<readonly LinkCondition[]>();
+  /** The layout's own latency, which is no fault and is never healed. */
+  private latency: readonly LinkCondition[] = [];
   private readonly mounted: string[] = [];
 
   private constructor(
@@ -81,6 +83,7 @@ export class FaultCluster implements AsyncDisposable {
     const clocks = await WallClocks.create(directory, members + spares);
     const cluster = new FaultCluster(directory, network, clocks, options);
     try {
+      await cluster.slowDownWitness();
       await cluster.mountDisks();
       const founders = cluster.all.slice(0, members);
       await Promise.all(founders.map(({ daemon }) => daemon.start()));
@@ -187,11 +190,30 @@ export class FaultCluster implements AsyncDisposable {
   /** Applies conditions to the network, and returns a function that removes them. */
   async breakLinks(conditions: readonly LinkCondition[]): Promise<() => Promise<void>> {
     this.conditions.add(conditions);
-    await this.network.shape([...this.conditions].flat());
+    await this.shape();
     return async () => {
       this.conditions.delete(conditions);
-      await this.network.shape([...this.conditions].flat());
+      await this.shape();
     };
+  }
+
+  /** Whether a fault affects the link between two members, in either direction. */
+  hasFaultyLink({ host: one }: Member, { host: other }: Member): boolean {
+    return [...this.conditions]
+      .flat()
+      .some(({ from, to }) => (from === one && to === other) || (from === other && to === one));
+  }
+
+  /** Waits until every overview tolerates the loss of a minority. A voter behind a slow link must first catch up. */
+  async redundant(): Promise<void> {
+    await eventually('every overview to tolerate the loss of a minority', TIMEOUT_MS, async () => {
+      for (const member of this.members) {
+        const { quorum, problems } = await member.overview();
+        if (quorum.tolerated >= quorumOf(this.options) - 1) continue;
+        const reasons = problems.map(({ problem }) => problem).join('; ');
+        throw new Error(`${member.name} tolerates ${quorum.tolerated}: ${reasons}`);
+      }
+    });
   }
 
   /** Waits until every member's database responds and lists all members, with the layout's voters. */
@@ -270,6 +292,22 @@ export class FaultCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  private shape(): Promise<void> {
+    return this.network.shape([this.latency, ...this.conditions].flat());
+  }
+
+  private async slowDownWitness(): Promise<void> {
+    const { witness, witnessLink } = this.options;
+    if (witness === undefined || witnessLink === undefined) return;
+    await this.network.limitBandwidth(witness, witnessLink.bitsPerSecond);
+    const delayMs = witnessLink.roundTripMs / 2;
+    this.latency = this.all.flatMap(({ host }) => [
+      { from: host, to: witness, delayMs },
+      { from: witness, to: host, delayMs },
+    ]);
+    await this.shape();
   }
 
   private async mountDisks(): Promise<void> {

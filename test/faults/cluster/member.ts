@@ -1,14 +1,19 @@
 /** One daemon of the cluster under test, with the operations that faults need. */
 import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { FaultyDisk } from '../../../libs/dqlite/test/disk/faulty-disk.fixture.js';
 import { databaseProcess } from '../../cluster/processes.js';
 import { Daemon, type DaemonOptions } from '../../support/daemon.js';
+import { runProgram } from '../../support/programs.js';
 import { raftTerm } from '../../support/raft-term.js';
 import { overSocket } from '../../../scripts/demo/requests.mjs';
+import { findingsSchema, overviewSchema, type Finding, type Overview } from '../history/doctor.js';
 import { executionRecordSchema, type Execution } from '../history/execution.js';
 
 const QUERY_TIMEOUT_MS = 5_000;
+const OVERVIEW_TIMEOUT_MS = 10_000;
+const DOCTOR_TIMEOUT_MS = 30_000;
 
 const nodes = z.object({
   leader: z.string(),
@@ -72,9 +77,14 @@ export class Member {
   }
 
   /** Sends a request with a short timeout and returns its `metadata`. Throws on an error response. */
-  async request(method: string, path: string, body?: unknown): Promise<unknown> {
+  async request(
+    method: string,
+    path: string,
+    body?: unknown,
+    timeoutMs = QUERY_TIMEOUT_MS,
+  ): Promise<unknown> {
     const { socketPath } = this.daemon;
-    const response = await overSocket(socketPath, method, path, body, QUERY_TIMEOUT_MS);
+    const response = await overSocket(socketPath, method, path, body, timeoutMs);
     if (response.status !== 200) throw new Error(`${this.name}: ${response.error}`);
     return response.metadata;
   }
@@ -84,6 +94,25 @@ export class Member {
     // Only a witness uses the doctor's report, because it costs much more.
     const path = this.isWitness ? '/core/internal/report' : '/1.0/workload/nodes';
     return nodes.parse(await this.request('GET', path));
+  }
+
+  async overview(): Promise<Overview> {
+    const path = '/core/1.0/overview';
+    return overviewSchema.parse(await this.request('GET', path, undefined, OVERVIEW_TIMEOUT_MS));
+  }
+
+  /** Runs `microctl doctor` with this member's network, disk and clock. */
+  async doctor(): Promise<Finding[]> {
+    const { stateDir, prefix = [], env } = this.options;
+    const args = ['--state-dir', stateDir, 'doctor', '--format', 'json'];
+    const limited = ['timeout', '--signal=KILL', String(DOCTOR_TIMEOUT_MS / 1000), ...prefix];
+    const { code, out, err } = await Promise.race([
+      runProgram('microctl', args, { ...process.env, ...env }, '', limited),
+      // A process on a hung disk cannot exit.
+      sleep(DOCTOR_TIMEOUT_MS, { code: null, out: '', err: 'timed out' }, { ref: false }),
+    ]);
+    if (code !== 0 && code !== 2) throw new Error(`microctl doctor: ${err.trim()}`);
+    return findingsSchema.parse(JSON.parse(out));
   }
 
   /** The Raft term on this member's disk. Every election increases it. */

@@ -9,6 +9,8 @@ export interface FaultContext {
   readonly cluster: FaultCluster;
   readonly random: Random;
   readonly membership: MembershipLog;
+  /** Whether it is the only fault of its step. */
+  readonly isAlone: boolean;
   /** Members that another simultaneous fault already affects. */
   readonly taken: Set<Member>;
   /** Whether another simultaneous fault has cut a link. */
@@ -17,6 +19,8 @@ export interface FaultContext {
   hasBadDisk?: boolean;
   /** Set by a fault that leaves a quorum: the serving members that must keep writing, unless another fault interferes. */
   survivors?: readonly Member[];
+  /** Set by a fault that lets no machine reach a quorum, so that the witness must keep leading. */
+  needsWitnessAsLeader?: boolean;
 }
 
 /** Heals the fault. Resolves when the member runs again or the network is restored. Called once. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Span } from '../checkers/real-time.js';
 import type { FaultCluster } from '../cluster/fault-cluster.js';
-import type { Member } from '../cluster/member.js';
+import type { DoctorProbes } from '../doctor-probes.js';
 import type { LayoutProbes } from '../layout-probes.js';
 import type { MembershipLog } from '../membership-log.js';
 import { Random } from '../random.js';
@@ -19,7 +19,7 @@ export interface Injected extends FaultStep {
   readonly skipped: readonly string[];
   /** The time from healing the faults until a request succeeded on every serving member. */
   readonly recoveryMs: number;
-  /** The increase of the Raft term from the injection until the recovery. */
+  /** The increase of the Raft term from the injection until the recovery, or until a check of the doctor killed a voter. */
   readonly elections: number;
 }
 
@@ -27,6 +27,8 @@ export interface NemesisOptions {
   readonly cluster: FaultCluster;
   readonly membership: MembershipLog;
   readonly probes: LayoutProbes;
+  /** Absent if the run does not check the doctor. */
+  readonly doctor: DoctorProbes | undefined;
   readonly faults: readonly Fault[];
   readonly clock: () => number;
   /** Resolves when a request that started after `since` has succeeded on every serving member. Rejects on timeout. */
@@ -41,20 +43,29 @@ export class Nemesis {
 
   /** @throws Error if the cluster does not recover or a member does not restart */
   async carryOut(step: FaultStep, signal: AbortSignal): Promise<void> {
-    const { clock, log, recovered, cluster, probes } = this.options;
+    const { clock, log, recovered, cluster, probes, doctor } = this.options;
+    const before = step.checksDoctor ? await doctor?.baseline() : undefined;
     const at = clock();
     const termBefore = cluster.term();
     log(`${(at / 1000).toFixed(1)} s: ${step.faults.join(' and ')}`);
-    const { heals, skipped, survivors } = await this.begin(step);
+    const { heals, skipped, context } = await this.begin(step);
     const began = clock();
-    if (heals.length > 0) await this.hold(step, survivors, signal);
+    const [termAtKill] =
+      heals.length === 0
+        ? []
+        : await Promise.all([
+            before && doctor?.examine(step.faults, before, context, signal),
+            this.hold(step, context, signal),
+          ]);
     const inEffect = { began, ended: clock() };
     await healAll(heals);
     const healedAt = clock();
     await recovered(healedAt);
     const recoveryMs = clock() - healedAt;
+    // The witness may lead until a machine is fit again, so wait for the findings first.
+    await doctor?.awaitRecovery(step.faults);
     await probes.awaitServingLeader(cluster.serving, step.faults);
-    const elections = Number(cluster.term() - termBefore);
+    const elections = Number((termAtKill ?? cluster.term()) - termBefore);
     this.injected.push({ ...step, at, inEffect, skipped, recoveryMs, elections });
     for (const why of skipped) log(`  skipped ${why}`);
     log(`  recovered within ${(recoveryMs / 1000).toFixed(1)} s, elections: ${elections}`);
@@ -62,25 +73,24 @@ export class Nemesis {
   }
 
   /** Keeps the faults in effect for the step's duration, and until the survivors have written at its start and its end. */
-  private async hold(
-    step: FaultStep,
-    survivors: readonly Member[],
-    signal: AbortSignal,
-  ): Promise<void> {
+  private async hold(step: FaultStep, context: FaultContext, signal: AbortSignal): Promise<void> {
     const { probes } = this.options;
+    // A second fault may remove the quorum.
+    const survivors = context.isAlone ? (context.survivors ?? []) : [];
     const duration = pause(step.durationMs, signal);
     await probes.awaitWrites(survivors, step.faults);
-    await probes.awaitServingLeader(survivors, step.faults);
+    if (!context.needsWitnessAsLeader) await probes.awaitServingLeader(survivors, step.faults);
     await duration;
     await probes.awaitWrites(survivors, step.faults);
   }
 
   private async begin(
     step: FaultStep,
-  ): Promise<{ heals: Heal[]; skipped: string[]; survivors: readonly Member[] }> {
+  ): Promise<{ heals: Heal[]; skipped: string[]; context: FaultContext }> {
     const { cluster, membership, faults } = this.options;
     const random = new Random(step.seed);
-    const context: FaultContext = { cluster, membership, random, taken: new Set() };
+    const isAlone = step.faults.length === 1;
+    const context: FaultContext = { cluster, membership, random, isAlone, taken: new Set() };
     const heals: { readonly isLast: boolean; readonly heal: Heal }[] = [];
     const skipped: string[] = [];
     for (const name of step.faults) {
@@ -95,9 +105,7 @@ export class Nemesis {
       }
     }
     const inOrder = heals.toSorted((a, b) => Number(a.isLast) - Number(b.isLast));
-    // A second fault may remove the quorum.
-    const survivors = step.faults.length === 1 ? (context.survivors ?? []) : [];
-    return { heals: inOrder.map(({ heal }) => heal), skipped, survivors };
+    return { heals: inOrder.map(({ heal }) => heal), skipped, context };
   }
 }
 

@@ -8,6 +8,8 @@ export interface FaultStep {
   readonly durationMs: number;
   /** How long the cluster runs without faults afterwards. */
   readonly pauseMs: number;
+  /** Whether the doctor is checked while the faults last. That may kill a voter. */
+  readonly checksDoctor?: boolean;
   /** Seeds the faults' own random choices. */
   readonly seed: number;
 }

@@ -52,6 +52,10 @@ export class LocalWorkload extends RecordedWorkload<LocalCall, LocalResult> {
   private readonly pausedUntil = new Map<number, number>();
   private nextId = 1;
 
+  onlyReads(client: number): boolean {
+    return client % this.tasks.length !== 0;
+  }
+
   async act(session: Session, random: Random): Promise<void> {
     if (this.clock() < (this.pausedUntil.get(session.member.host) ?? 0)) return;
     await this.tasks[session.client % this.tasks.length]?.(session, random);

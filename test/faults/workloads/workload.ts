@@ -14,6 +14,8 @@ export interface Workload {
   readonly clientFactor: number;
   /** Milliseconds that a client waits after each operation, in addition to the usual pause. */
   readonly extraPauseMs: number;
+  /** Whether this client never writes. */
+  onlyReads?(client: number): boolean;
   /** Prepares the cluster before the clients start. Throws if that fails, and may then be called again. */
   prepare?(session: Session): Promise<void>;
   /** If this exists, the workload continues after its final reads, while the cluster restores a backup. */

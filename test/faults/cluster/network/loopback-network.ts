@@ -24,6 +24,10 @@ export class LoopbackNetwork implements Network {
     return this.proxies.shape(conditions);
   }
 
+  async limitBandwidth(): Promise<void> {
+    throw new Error('a slow link needs network namespaces, so run this layout as root');
+  }
+
   close(): Promise<void> {
     return this.proxies.close();
   }

@@ -68,6 +68,14 @@ export class NamespaceNetwork implements Network {
     ]);
   }
 
+  async limitBandwidth(host: number, bitsPerSecond: number): Promise<void> {
+    const bucket = `root tbf rate ${bitsPerSecond}bit burst 32kb latency 50ms`.split(' ');
+    // A queue limits only what its interface sends, so each end of the link needs one.
+    await run(['tc', '-n', this.hub, 'qdisc', 'replace', 'dev', `port${host}`, ...bucket]);
+    const namespace = this.namespaces[host] ?? '';
+    await run(['tc', '-n', namespace, 'qdisc', 'replace', 'dev', 'eth0', ...bucket]);
+  }
+
   async close(): Promise<void> {
     await this.proxies?.close();
     const existing = await run(['ip', 'netns', 'list']);
@@ -104,8 +112,9 @@ export class NamespaceNetwork implements Network {
 function ruleset(host: number, conditions: readonly LinkCondition[]): string {
   const rules = conditions
     .filter(({ to }) => to === host)
-    .flatMap(({ from, isCut, lossPercent }) => [
+    .flatMap(({ from, isCut, mtu, lossPercent }) => [
       ...(isCut === true ? [`ip saddr ${ipOf(from)} drop`] : []),
+      ...(mtu === undefined ? [] : [`ip saddr ${ipOf(from)} meta length > ${mtu} drop`]),
       ...(lossPercent === undefined
         ? []
         : [`ip saddr ${ipOf(from)} numgen random mod 100 < ${lossPercent} drop`]),

@@ -13,8 +13,13 @@ createServer((it) => it.on('error', () => {}).pipe(it)).listen(Number(port), hos
 const CLIENT = `import { connect } from 'node:net';
 const [host, port] = process.argv[1].split(':');
 const began = performance.now();
+let missing = Number(process.argv[2]);
 connect({ host, port: Number(port) })
-  .on('data', () => { console.log(Math.round(performance.now() - began)); process.exit(); })
+  .on('data', ({ length }) => {
+    if ((missing -= length) > 0) return;
+    console.log(Math.round(performance.now() - began));
+    process.exit();
+  })
   .on('error', () => process.exit(1))
   .write('x'.repeat(Number(process.argv[2])));
 setTimeout(() => process.exit(2), Number(process.argv[3]));`;
@@ -58,7 +63,36 @@ describe.each([
     await network.shape([]);
     await isQuick(network);
   });
+
+  it.runIf(isPossible)('delivers delayed bytes after their sender has closed', async () => {
+    network = await create(2);
+    await serve(network, 1, SERVER.replace('pipe(it)', "on('data', (bytes) => it.end(bytes))"));
+    await network.shape([{ from: 1, to: 0, delayMs: DELAY_MS }]);
+    expect(await echo(network)).toBeGreaterThanOrEqual(DELAY_MS - ROUNDING_MS);
+  });
 });
+
+it.runIf(mayUseNamespaces)('an MTU black hole drops only large packets', async () => {
+  network = await NamespaceNetwork.create(2);
+  await serve(network, 1);
+  await network.shape([{ from: 0, to: 1, mtu: 1_400 }]);
+  await echo(network);
+  await expect(echo(network, SILENCE_MS, { bytes: 4_096 })).rejects.toThrow('exited with 2');
+});
+
+it.runIf(mayUseNamespaces)(
+  'all peers share the bandwidth of a host, also after healing',
+  async () => {
+    const slow = (network = await NamespaceNetwork.create(3));
+    await serve(slow, 1);
+    await slow.limitBandwidth(1, 4_000_000);
+    await slow.shape([]);
+    const began = performance.now();
+    // Each transfer takes a second on its own.
+    await Promise.all([0, 2].map((from) => echo(slow, '25000', { bytes: 500_000, from })));
+    expect(performance.now() - began).toBeGreaterThan(1_900);
+  },
+);
 
 it.runIf(mayUseNamespaces)('no namespace is left behind', async () => {
   const before = await run(['ip', 'netns', 'list']);
@@ -71,9 +105,9 @@ it.runIf(mayUseNamespaces)('no namespace is left behind', async () => {
   expect(before).not.toContain(namespace);
 });
 
-async function serve(on: Network, host: number): Promise<void> {
+async function serve(on: Network, host: number, script = SERVER): Promise<void> {
   const { prefix } = on.placement(host);
-  const [command = '', ...args] = [...prefix, ...node(SERVER), on.addresses[host] ?? ''];
+  const [command = '', ...args] = [...prefix, ...node(script), on.addresses[host] ?? ''];
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   processes.push(child);
   await once(child.stdout, 'data');
@@ -84,12 +118,16 @@ async function isQuick(on: Network): Promise<void> {
   await expect.poll(() => echo(on)).toBeLessThan(DELAY_MS - ROUNDING_MS);
 }
 
-/** The round-trip time from host 0 to host 1, in milliseconds. */
-async function echo(on: Network, timeoutMs = '15000'): Promise<number> {
-  const { prefix, env } = on.placement(0);
+/** The round-trip time to host 1, in milliseconds. */
+async function echo(
+  on: Network,
+  timeoutMs = '15000',
+  { bytes = 10, from = 0 } = {},
+): Promise<number> {
+  const { prefix, env } = on.placement(from);
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   const command = [...prefix, 'env', ...variables, ...node(CLIENT)];
-  return Number(await run([...command, on.addresses[1] ?? '', '10', timeoutMs]));
+  return Number(await run([...command, on.addresses[1] ?? '', String(bytes), timeoutMs]));
 }
 
 function node(script: string): string[] {

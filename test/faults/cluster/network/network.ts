@@ -12,6 +12,8 @@ export interface LinkCondition extends Link {
   readonly isCut?: boolean;
   /** The percentage of packets that are lost on the first attempt. */
   readonly lossPercent?: number;
+  /** Drops larger packets silently, like a tunnel whose ICMP errors are filtered. Needs namespaces. */
+  readonly mtu?: number;
   /** Added latency. */
   readonly delayMs?: number;
   readonly bytesPerSecond?: number;
@@ -33,6 +35,12 @@ export interface Network extends AsyncDisposable {
   placement(host: number): Placement;
   /** Replaces all link conditions. An empty list heals the network. */
   shape(conditions: readonly LinkCondition[]): Promise<void>;
+  /**
+   * Limits each direction of a host's link permanently. All of its connections share the bandwidth.
+   *
+   * @throws Error on loopback
+   */
+  limitBandwidth(host: number, bitsPerSecond: number): Promise<void>;
   /** Removes everything that the network created. Idempotent. */
   close(): Promise<void>;
 }

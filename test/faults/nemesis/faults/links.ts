@@ -1,12 +1,24 @@
 /** Network faults: partitions of several shapes, delay, packet loss and limited bandwidth. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Link, LinkCondition } from '../../cluster/network/index.js';
-import { always, takeFollower, takeLeader, type Fault, type FaultContext } from '../fault.js';
+import {
+  always,
+  LEADER_TIMEOUT_MS,
+  take,
+  takeFollower,
+  takeLeader,
+  type Fault,
+  type FaultContext,
+} from '../fault.js';
 
 /** Long enough for the operations of paused clients to finish, unless another fault delays them. */
 const DRAIN_MS = 500;
 /** Long enough for the other members to elect a leader and write, unless another fault delays them. */
 const FAILOVER_MS = 8_000;
+/** Heartbeats and probes fit into a packet of this size, but a database page does not. */
+const BLACK_HOLE_MTU = 1_400;
+/** Enough for heartbeats and probes, but not for the workloads' entries. */
+const STARVED_BYTES_PER_SECOND = 10_000;
 
 const both = (one: number, other: number): Link[] => [
   { from: one, to: other },
@@ -15,7 +27,7 @@ const both = (one: number, other: number): Link[] => [
 
 const hostsOf = ({ cluster }: FaultContext): number[] => cluster.members.map(({ host }) => host);
 
-const allLinks = (hosts: readonly number[]): Link[] =>
+export const allLinks = (hosts: readonly number[]): Link[] =>
   hosts.flatMap((from) => hosts.filter((to) => to !== from).map((to) => ({ from, to })));
 
 function onLinks(
@@ -95,6 +107,35 @@ function alone(context: FaultContext, host: number): LinkCondition[] {
   );
 }
 
+/** A partial partition: both members still reach all others. */
+async function leaderFromFollower(context: FaultContext): Promise<LinkCondition[]> {
+  return cut(both((await takeLeader(context)).host, (await takeFollower(context)).host));
+}
+
+/** The links to any member but the leader, including a witness. */
+async function linksToFollower(context: FaultContext): Promise<Link[]> {
+  const leader = await context.cluster.leader(LEADER_TIMEOUT_MS);
+  const { host } = take(
+    context,
+    context.cluster.members.filter((member) => member !== leader),
+  );
+  return allLinks(hostsOf(context)).filter(({ to }) => to === host);
+}
+
+/** One follower responds to small requests, but receives no entries. */
+const MTU_BLACK_HOLE: Fault = {
+  ...onLinks('mtu-black-hole', async (context) =>
+    (await linksToFollower(context)).map((link) => ({ ...link, mtu: BLACK_HOLE_MTU })),
+  ),
+  isPossible: ({ network }) => network.kind === 'namespaces',
+};
+
+/** One follower receives entries, but falls further and further behind. */
+async function starved(context: FaultContext): Promise<LinkCondition[]> {
+  const links = await linksToFollower(context);
+  return links.map((link) => ({ ...link, bytesPerSecond: STARVED_BYTES_PER_SECOND }));
+}
+
 function halves(context: FaultContext): LinkCondition[] {
   const hosts = context.random.shuffled(hostsOf(context));
   const middle = Math.ceil(hosts.length / 2);
@@ -167,9 +208,12 @@ export const LINK_FAULTS: readonly Fault[] = [
   onLinks('partition-halves', halves),
   onLinks('partition-ring', ring),
   onLinks('partition-one-way', oneWay),
+  onLinks('partition-leader-follower', leaderFromFollower),
+  MTU_BLACK_HOLE,
   onLinks('delay', slow),
   DELAY_REPLICATION,
   onLinks('distance', distant),
   onLinks('throttle', narrow),
+  onLinks('throttle-follower', starved),
   onLinks('loss', lossy),
 ];

@@ -1,4 +1,4 @@
-/** Faults that take away a minority of the voters. The other members must keep acknowledging writes. */
+/** Faults that take away a minority of the voters, or some of their links. The other members must keep acknowledging writes. */
 import { eventually } from '../../../support/eventually.js';
 import type { FaultCluster } from '../../cluster/fault-cluster.js';
 import type { Member } from '../../cluster/member.js';
@@ -13,7 +13,7 @@ import {
   type FaultContext,
   type Heal,
 } from '../fault.js';
-import { between, cut } from './links.js';
+import { allLinks, between, cut } from './links.js';
 import { crashed } from './processes.js';
 
 type Strike = (minority: readonly Member[], context: FaultContext) => Promise<Heal>;
@@ -31,6 +31,7 @@ function onMinority(
       const { cluster, taken, isPartitioned } = context;
       // After a membership fault, a voter may still be waiting for its promotion.
       if (taken.size === 0 && !isPartitioned) await cluster.settled(LEADER_TIMEOUT_MS);
+      if (context.isAlone) await cluster.redundant();
       const minority = await choose(context);
       const heal = await strike(minority, context);
       context.survivors = cluster.serving.filter((member) => !minority.includes(member));
@@ -60,6 +61,20 @@ const cutOffAheadOfOtherSite: Strike = async (site, context) => {
   } finally {
     await reconnect();
   }
+};
+
+/** The minority still reaches the followers. */
+const cutOffFromLeader: Strike = async (minority, context) => {
+  const { host } = await takeLeader(context);
+  context.isPartitioned = true;
+  return context.cluster.breakLinks(cut(between(hostsOf(minority), [host])));
+};
+
+/** Each machine reaches only the witness. With five voters, no machine then reaches a quorum. */
+const cutBetweenMachines: Strike = (_, context) => {
+  context.isPartitioned = true;
+  context.needsWitnessAsLeader = true;
+  return context.cluster.breakLinks(cut(allLinks(hostsOf(context.cluster.serving))));
 };
 
 /** The leader and as many other members as can fail with it. In the layouts, every founder is a voter. */
@@ -102,5 +117,7 @@ export const MINORITY_FAULTS: readonly Fault[] = [
   onMinority('partition-leader-site', leaderSite, cutOff),
   onMinority('partition-other-site', otherSite, cutOff),
   onMinority('partition-witness', witness, cutOff),
+  onMinority('partition-leader-witness', witness, cutOffFromLeader),
+  onMinority('partition-machines', async () => [], cutBetweenMachines),
   onMinority('elect-witness', leaderSite, cutOffAheadOfOtherSite),
 ];
