@@ -2,7 +2,8 @@
  * A client on another host that opens a write transaction and prints `begun`. The test then partitions it.
  *
  * Arguments: the member's address, its state directory, the kind of tunnel (`ours` or `go`), and whether the client
- * waits for a slow query (`waits`) or is idle (`rests`).
+ * waits for a slow query (`waits`) or is idle (`rests`), possibly with further
+ * connections in the write queue (`queues`). It commits when its standard input ends, and prints `committed`.
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -44,13 +45,23 @@ async function begin() {
   }
 }
 
-const connection = await DqliteConnection.connect({
-  address,
-  dial: (_, signal) =>
-    kind === 'go' ? dialAsGo() : dialTunnel({ address, identity, trusted, signal }),
-});
-await connection.open('db.bin');
+async function open() {
+  const opened = await DqliteConnection.connect({
+    address,
+    dial: (_, signal) =>
+      kind === 'go' ? dialAsGo() : dialTunnel({ address, identity, trusted, signal }),
+  });
+  await opened.open('db.bin');
+  return opened;
+}
+
+const connection = await open();
+const waiters = await Promise.all(Array.from({ length: what === 'queues' ? 15 : 0 }, open));
+for (const waiter of waiters) await waiter.query('PRAGMA microcluster_extensions');
 await begin();
+for (const waiter of waiters)
+  waiter.exec('BEGIN IMMEDIATE', [], { deadlineMs: 600_000 }).catch(() => undefined);
+await connection.query('SELECT 1');
 console.log('begun');
 if (what === 'waits') {
   const slow =
@@ -60,3 +71,6 @@ if (what === 'waits') {
     () => undefined, // expected after the partition
   );
 }
+await once(process.stdin.resume(), 'end');
+await connection.exec('COMMIT');
+console.log('committed');

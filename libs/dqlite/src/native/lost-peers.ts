@@ -10,15 +10,13 @@
 import { readdirSync } from 'node:fs';
 import { clearInterval, setInterval } from '../timers.js';
 import { LINUX, libc } from './libc.js';
+import { readTcpInfo } from './tcp-info.js';
 
 const CHECK_INTERVAL_MS = 2_000;
 /** How long a host may leave data unacknowledged. With a lower value, a lossy network would close connections. */
 const SILENCE_MS = 8_000;
 /** Requiring retransmissions rules out a connection that was merely idle until now. */
 const MIN_RETRANSMITS = 3;
-
-/** The size of Linux's `struct tcp_info` and two offsets in it, in 4-byte words. New kernels only append fields. */
-const INFO = { words: 26, unacknowledged: 6, sinceAcknowledgement: 14 } as const;
 
 /**
  * Starts checking TCP connections periodically.
@@ -43,14 +41,10 @@ function openDescriptors(): readonly number[] {
 }
 
 function isLost(fd: number): boolean {
-  const info = new Int32Array(INFO.words);
-  const length = new Uint32Array([info.byteLength]);
-  // Fails if the descriptor is not a TCP socket.
-  if (libc().getsockopt(fd, LINUX.IPPROTO_TCP, LINUX.TCP_INFO, info, length) !== 0) return false;
-  const [, , retransmits = 0, probes = 0, backoff = 0] = new Uint8Array(info.buffer);
-  const unacknowledged = info[INFO.unacknowledged] ?? 0;
-  const silenceMs = info[INFO.sinceAcknowledgement] ?? 0;
+  const info = readTcpInfo(fd);
+  if (info === undefined) return false;
+  const { unacknowledged, retransmits, probes, backoff, sinceAcknowledgmentMs } = info;
   // Keep-alive probes are counted too, but do not back off.
   const unanswered = unacknowledged > 0 ? retransmits : Math.min(probes, backoff);
-  return unanswered >= MIN_RETRANSMITS && silenceMs >= SILENCE_MS;
+  return unanswered >= MIN_RETRANSMITS && sinceAcknowledgmentMs >= SILENCE_MS;
 }

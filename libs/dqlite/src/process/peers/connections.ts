@@ -7,6 +7,7 @@ import { performance, sleep } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
 import { encodeStopNotice } from '../../wire/stop-notice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
+import { LostWriters, type WatchedConnection } from './lost-writers.js';
 import { disconnectWhenIdle } from './silent-writers.js';
 
 /** How long clients get to receive their responses and to disconnect. */
@@ -14,13 +15,9 @@ const DRAIN_MS = 1_000;
 /** The polling interval while clients are drained. */
 const POLL_MS = 5;
 
-interface ProxiedConnection<Owner> {
+interface ProxiedConnection<Owner> extends WatchedConnection {
   readonly owner: Owner;
-  /** The peer's stream and the node's stream. */
-  readonly ends: readonly [Duplex, Duplex];
   kind: ConnectionKind;
-  /** Whether the node has responded to every request of a client. */
-  readonly isAnswered: () => boolean;
 }
 
 /** Callbacks for inbound connections that carry Raft messages. */
@@ -33,6 +30,7 @@ export interface RaftWatch {
 /** Pairs of piped streams, each with an owner. */
 export class Connections<Owner> {
   readonly #connections = new Set<ProxiedConnection<Owner>>();
+  readonly #lostWriters = new LostWriters(this.#connections);
   readonly #raftWatch: RaftWatch | undefined;
   #isDraining = false;
 
@@ -48,8 +46,8 @@ export class Connections<Owner> {
   join(owner: Owner, peer: Duplex, local: Duplex): void {
     const ends = [peer, local] as const;
     if (this.#isDraining) return ends.forEach((end) => end.destroy());
-    const isAnswered = disconnectWhenIdle(peer, local);
-    const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', isAnswered };
+    const client = disconnectWhenIdle(peer, local, () => this.#lostWriters.watch());
+    const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', ...client };
     this.#connections.add(connection);
     watchKind(peer, (kind, raft) => {
       connection.kind = kind;

@@ -39,12 +39,22 @@ const IDLE_TIMEOUTS: Partial<Record<Transaction, number>> = {
   brief: SILENT_BRIEF_WRITER_MS,
 };
 
+export interface ClientState {
+  /** Whether every complete request has its complete response. */
+  readonly isAnswered: () => boolean;
+  readonly holdsLock: () => boolean;
+}
+
 /**
  * Monitors `client`, which is piped to `local`, until the connection closes. Consumes nothing.
  *
- * @returns a function that tells whether every complete request has its complete response
+ * @param onWriting called with each request and response while the client holds the write lock
  */
-export function disconnectWhenIdle(client: Duplex, local: Duplex): () => boolean {
+export function disconnectWhenIdle(
+  client: Duplex,
+  local: Duplex,
+  onWriting: () => void,
+): ClientState {
   let transaction: Transaction = 'none';
   /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
   const outstanding: Buffer[] = [];
@@ -53,11 +63,15 @@ export function disconnectWhenIdle(client: Duplex, local: Duplex): () => boolean
   /** The client has got the write lock after a wait, during which it may have frozen. Any request confirms it. */
   let needsConfirmation = false;
 
+  const idleTimeoutMs = (): number | undefined =>
+    needsConfirmation ? SILENT_BRIEF_WRITER_MS : IDLE_TIMEOUTS[transaction];
   const restartTimer = (): void => {
     activity += 1;
     clearTimeout(timer);
-    const timeoutMs = needsConfirmation ? SILENT_BRIEF_WRITER_MS : IDLE_TIMEOUTS[transaction];
-    if (timeoutMs !== undefined) timer = setTimeout(onTimeout, timeoutMs);
+    const timeoutMs = idleTimeoutMs();
+    if (timeoutMs === undefined) return;
+    timer = setTimeout(onTimeout, timeoutMs);
+    onWriting();
   };
   const onTimeout = (): void => {
     const seen = activity;
@@ -101,7 +115,10 @@ export function disconnectWhenIdle(client: Duplex, local: Duplex): () => boolean
     client.off('data', onRequest);
     clearTimeout(timer);
   });
-  return () => outstanding.length === 0;
+  return {
+    isAnswered: () => outstanding.length === 0,
+    holdsLock: () => !local.destroyed && idleTimeoutMs() !== undefined,
+  };
 }
 
 /** The state of the transaction after a request has succeeded. */
