@@ -1,7 +1,9 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
 import { mkdir, mkdtemp, open, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { canMount, SmallDisk } from '../../../../dqlite/src/native/small-disk.fixture.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import { CapacityMeter } from './capacity-meter.js';
@@ -32,3 +34,22 @@ it.runIf(canMount)(
     });
   },
 );
+
+it('closes while a system call hangs', async () => {
+  const root = await mkdtemp(path.join(tmpdir(), 'capacity-'));
+  onTestFinished(() => rm(root, { recursive: true }));
+  const pipe = path.join(root, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  // Each call blocks a thread of the pool until the pipe has a writer.
+  const blocked = Array.from({ length: 64 }, () => open(pipe, 'r'));
+  const [onMeasured, onClosed] = [vi.fn(async () => undefined), vi.fn()];
+  try {
+    void new CapacityMeter(root, onMeasured).close().then(onClosed);
+    await expect.poll(() => onClosed, { timeout: 5_000 }).toHaveBeenCalled();
+  } finally {
+    const writer = openSync(pipe, 'r+');
+    for (const file of await Promise.all(blocked)) await file.close();
+    closeSync(writer);
+  }
+  expect(onMeasured).not.toHaveBeenCalled();
+});

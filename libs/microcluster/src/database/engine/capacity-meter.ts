@@ -3,6 +3,7 @@ import { lstat, readdir, stat, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { listRaftFiles } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { readSpace } from './space-guard.js';
 
@@ -42,6 +43,12 @@ export class CapacityMeter {
   }
 
   private async sample(signal: AbortSignal): Promise<number> {
+    // A system call cannot be aborted, so `close()` must not wait for one on a hung disk.
+    if (await untilAbort(this.measure(), signal)) await this.onMeasured(this.bytes, signal);
+    return INTERVAL_MS;
+  }
+
+  private async measure(): Promise<void> {
     for (const file of this.unlinkedFiles) if (file.fd === -1) this.unlinkedFiles.delete(file);
     const { free } = await readSpace(this.directory);
     // An idle member needs only that one system call.
@@ -51,8 +58,6 @@ export class CapacityMeter {
       const capacity = files + Math.min(free, (await readSpace(this.directory)).free);
       this.samples = [...this.samples, { free, capacity }].slice(-SAMPLES);
     }
-    await this.onMeasured(this.bytes, signal);
-    return INTERVAL_MS;
   }
 }
 

@@ -1,6 +1,7 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { statfs } from 'node:fs/promises';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
@@ -94,7 +95,10 @@ export class SpaceGuard {
   private async poll(signal: AbortSignal): Promise<number> {
     const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
-      this.space = await read(directory);
+      const reading = read(directory);
+      // A system call cannot be aborted, so `close()` must not wait for one on a hung disk.
+      if (!(await untilAbort(reading, signal))) return POLL_INTERVAL_MS;
+      this.space = await reading;
       const { free, size } = this.space;
       const reusable =
         free < this.enoughFree ? await this.readReusable?.(signal).catch(() => 0) : 0;
