@@ -1,4 +1,7 @@
 /** Two members and a witness run an application that records its work. The cases share the cluster, and run in order. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { addAbortSignal } from 'node:stream';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import {
   CliCommand,
@@ -27,7 +30,7 @@ import { Controller, Get, Injectable } from '@nestjs/common';
 import { Interval, ScheduleModule } from '@nestjs/schedule';
 import { WebSocketGateway } from '@nestjs/websockets';
 import { Gauge } from 'prom-client';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { Device, release } from './changes/changes.fixture.js';
 import { ChangeFeed, ClusterChangesModule, OnChange, Reconcile } from './changes/index.js';
 import { ClusterLocksModule, Singleton } from './locks/index.js';
@@ -155,6 +158,7 @@ class Monitor {
   @OnClusterMessage('ping') receive() {
     this.calls.push('message');
   }
+  @MemberRoute('GET', 'monitor/{id}') route() {}
 }
 
 @Controller('1.0/name')
@@ -220,6 +224,15 @@ async function restart(number: number): Promise<void> {
   );
 }
 
+/** The members in the result. By default, the request has no timeout. */
+async function askOthers(from: number, path: string, timeoutMs = 0): Promise<string[]> {
+  const replies = await cluster
+    .member(from)
+    .get(ClusterState)
+    .askOthers((client) => client.request('GET', path, { timeoutMs }));
+  return replies.map((it) => `${it.member.name}${'error' in it ? ' failed' : ''}`).toSorted();
+}
+
 const untilRun = (what: string, ...numbers: number[]) =>
   cluster.until(() => numbers.some((number) => ranOn(number).includes(what)));
 
@@ -266,15 +279,10 @@ it('serves no route of the application', async () => {
 it.each([
   ['/1.0/name', ['n2']],
   ['/core/features/work', ['n2']],
+  ['/core/features/monitor/1', ['n2', 'n3']],
   ['/core/1.0/ready', ['n2', 'n3']],
 ])('causes no error in a request for %s to all other members', async (path, names) => {
-  const replies = await cluster
-    .member(1)
-    .get(ClusterState)
-    .askOthers((client) => client.request('GET', path));
-  expect(
-    replies.map((reply) => ('error' in reply ? reply.error : reply.member.name)).toSorted(),
-  ).toEqual(names);
+  expect(await askOthers(1, path)).toEqual(names);
 });
 
 it('is ready, and has its metrics and commands', async () => {
@@ -313,10 +321,34 @@ it('runs no shutdown hook, and is not among the members that handlers are awaite
   expect(results).toEqual({ applied: ['n1', 'n2'], failed: [], timedOut: [], offline: [] });
 });
 
+it.each(['refuses connections', 'is silent'])(
+  'is omitted only from requests for the application while it %s',
+  async (fault) => {
+    if (fault === 'is silent') {
+      await restart(2);
+      const [host, port] = cluster.member(3).address.split(':');
+      const server = createServer((socket) => socket.on('error', () => undefined).resume());
+      const closing = new AbortController();
+      server.on('connection', (socket) => addAbortSignal(closing.signal, socket));
+      onTestFinished(() => closing.abort());
+      await once(server.listen({ host, port: Number(port), signal: closing.signal }), 'listening');
+    }
+    for (const path of ['/1.0/name', '/core/features/work'])
+      expect(await askOthers(2, path)).toEqual(['n1']);
+    for (const path of ['/core/1.0/ready', '/core/features/monitor/1'])
+      expect(await askOthers(2, path, 1_000)).toContain('n3 failed');
+    const { client } = cluster.member(2);
+    await client.updateDaemonServers(await client.daemonServers());
+  },
+);
+
 it('becomes a member again at a restart, and takes over from members that become witnesses', async () => {
   witnesses.delete(3);
   versions[2] = '2';
   await restart(3);
+  await cluster.stop(3);
+  expect(await askOthers(2, '/1.0/name')).toEqual(['n1', 'n3 failed']);
+  await cluster.start(3);
   for (const number of [1, 2]) {
     witnesses.add(number);
     await restart(number);

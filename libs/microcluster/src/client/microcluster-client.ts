@@ -58,6 +58,8 @@ export interface Transport {
   readonly endpoint?: Endpoint;
   /** Carries reads and heartbeats, which are retried if the peer had closed the connection. */
   readonly keepAlive: KeepAliveConnection | undefined;
+  /** Called when a request begins. The signal aborts that request. */
+  readonly signalFor?: ((method: HttpMethod, path: string) => AbortSignal) | undefined;
 }
 
 let setTransport: (client: MicroclusterClient, transport: Transport) => void;
@@ -81,11 +83,13 @@ export class MicroclusterClient {
   readonly #timeoutMs: number;
   readonly #closing = new AbortController();
   #keepAlive: KeepAliveConnection | undefined;
+  #signalFor: Transport['signalFor'];
 
   static {
-    setTransport = (client, { endpoint = client.#endpoint, keepAlive }) => {
+    setTransport = (client, { endpoint = client.#endpoint, keepAlive, signalFor }) => {
       client.#endpoint = endpoint;
       client.#keepAlive = keepAlive;
+      client.#signalFor = signalFor;
     };
   }
 
@@ -428,7 +432,7 @@ export class MicroclusterClient {
       ...options,
       method,
       path,
-      signal: anySignal(this.#closing.signal, options.signal),
+      signal: anySignal(this.#closing.signal, options.signal, this.#signalFor?.(method, path)),
     };
   }
 

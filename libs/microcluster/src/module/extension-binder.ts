@@ -3,6 +3,8 @@ import { Injectable } from '@nestjs/common';
 import { BusTransport } from '../cluster/bus/bus-transport.js';
 import { ClusterBus } from '../cluster/bus/cluster-bus.js';
 import { BUS_PATH } from '../cluster/bus/frames.js';
+import { ActiveProviders } from '../cluster/hooks/active-providers.js';
+import { ApplicationPeers } from '../cluster/hooks/application-peers.js';
 import { managementRoute, memberRoute } from '../core-api/extension.endpoints.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { ExtensionCommands } from '../extension-api/extension-commands.js';
@@ -15,12 +17,19 @@ export class ExtensionBinder {
     private readonly commands: ExtensionCommands,
     private readonly bus: ClusterBus,
     private readonly transport: BusTransport,
+    private readonly active: ActiveProviders,
+    private readonly applications: ApplicationPeers,
   ) {}
 
   /** @throws if two routes or two commands conflict */
   bind(adapter: MicroclusterAdapter): void {
     adapter.serveCoreUpgrade(BUS_PATH, (upgrade) => this.transport.accept(upgrade));
-    for (const route of this.methods.of('route')) adapter.addCoreRoute(memberRoute(route));
+    const runsOnWitness = this.active.witnessFilter();
+    for (const method of this.methods.of('route')) {
+      const route = memberRoute(method);
+      adapter.addCoreRoute(route);
+      this.applications.addMemberRoute(route, runsOnWitness(method.instance));
+    }
     for (const route of this.methods.of('management-route'))
       adapter.addCoreRoute(managementRoute(route));
     for (const { topic, call } of this.methods.of('message')) this.bus.on(topic, call);

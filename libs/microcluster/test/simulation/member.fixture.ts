@@ -220,7 +220,7 @@ export class SimulatedMember {
       hooks,
       isOpen: () => true,
     };
-    const effects = new RemovalCalls(common);
+    const effects = new RemovalCalls({ ...common, applications: common.peers });
     const shared = { ...common, effects, records, queue, failpoints, logger: silentLogger };
     const schema = RELEASE;
     const admission = {

@@ -27,7 +27,11 @@ export class ActiveProviders {
 
   /** Returns a test for the instances that exist now. On a member that is not a witness, all of them pass. */
   filter(): (instance: object) => boolean {
-    if (!this.args.witness) return () => true;
+    return this.args.witness ? this.witnessFilter() : () => true;
+  }
+
+  /** What {@link filter} returns on a witness. */
+  witnessFilter(): (instance: object) => boolean {
     const modules = [
       ...[...this.modules.values()].filter(({ metatype }) => isMarked(metatype)),
       // Keep TypeORM's modules, whose shutdown hooks close the connections that their factories have opened.

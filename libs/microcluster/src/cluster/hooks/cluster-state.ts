@@ -10,7 +10,6 @@ import type { Release } from '../../database/migrations/apply/check-versions.js'
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
-import { isWitnessRejection } from '../../errors/witness-rejection.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { decodeExtensionsCell } from '../../protocol/extensions-cell.js';
@@ -23,6 +22,7 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterClock } from '../clock/cluster-clock.js';
 import type { ClusterTime } from '../clock/decide-time.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
+import type { ApplicationPeers } from './application-peers.js';
 
 /** The dependencies of {@link ClusterState}. */
 export interface ClusterStateDeps {
@@ -34,6 +34,7 @@ export interface ClusterStateDeps {
   readonly runtime: { readonly opened: Pick<DatabaseRuntime, 'members' | 'leader'> };
   readonly schema: Release;
   readonly peers: Peers;
+  readonly applications: ApplicationPeers;
   readonly clock: Pick<ClusterClock, 'time'>;
   readonly dataSource: DqliteDataSource;
   readonly declared: DeclaredServers;
@@ -234,15 +235,12 @@ export class ClusterState {
    *
    * @param call pass `notification: true` with a request that the other members would otherwise forward in turn
    * @returns a result or an error for each other member, so one failure does not reject the promise. The list is empty
-   * in a cluster of one. It omits a witness that has rejected a request for the application.
+   * in a cluster of one. It omits a witness from a request for the application, whether it is online or not.
    */
   async askOthers<T>(
     call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    const replies = await this.deps.peers.callEach(this.deps.peers.others(), call, {
-      atOnce: true,
-    });
-    return replies.filter((reply) => !('error' in reply && isWitnessRejection(reply.error)));
+    return this.deps.applications.callEach(this.deps.peers.others(), call, { atOnce: true });
   }
 
   private requestSignal(): AbortSignal {

@@ -9,6 +9,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
+import type { ApplicationPeers } from '../hooks/application-peers.js';
 import type { Peers } from '../peers/peers.js';
 import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
@@ -21,6 +22,7 @@ export interface DaemonConfigurationDeps {
   readonly servers: ServerListeners;
   readonly runtime: Pick<MemberRuntime, 'failureDomain' | 'useFailureDomain'>;
   readonly peers: Peers;
+  readonly applications: ApplicationPeers;
   readonly failpoints: Failpoints;
 }
 
@@ -132,9 +134,9 @@ export class DaemonConfiguration {
   }
 
   private async announce(): Promise<void> {
-    const { peers } = this.deps;
+    const { peers, applications } = this.deps;
     const config = await this.read();
-    const replies = await peers.callEach(peers.others(), (client, member) =>
+    const replies = await applications.callEach(peers.others(), (client, member) =>
       client.runHook('on-daemon-config-update', config, {
         target: member.name,
         notification: true,

@@ -5,7 +5,11 @@ import type { OnApplicationShutdown } from '@nestjs/common';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
-import { MicroclusterClient, withTransport } from '../../client/microcluster-client.js';
+import {
+  MicroclusterClient,
+  withTransport,
+  type Transport,
+} from '../../client/microcluster-client.js';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { explain } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -27,7 +31,7 @@ export type PeerAnswer<T> =
   | { readonly member: TrustedMember; readonly answer: T }
   | { readonly member: TrustedMember; readonly error: unknown };
 
-export interface PeerOptions {
+export interface PeerOptions extends Pick<Transport, 'signalFor'> {
   /** Keeps a request open even if its recipient is removed meanwhile. Default `false`. */
   readonly survivesRemoval?: boolean;
 }
@@ -53,6 +57,7 @@ export class Peers implements OnApplicationShutdown {
     return withTransport(new MicroclusterClient({ ...target, timeoutMs }), {
       endpoint: this.endpoint(target, options),
       keepAlive: this.connections.to(address, credentials, members),
+      signalFor: options?.signalFor,
     });
   }
 

@@ -51,7 +51,7 @@ export function leaderOf(
     ...network,
     nodes,
     records,
-    effects: new RemovalCalls(network),
+    effects: new RemovalCalls({ ...network, applications: network.peers }),
     failpoints: new Failpoints(),
     logger: silentLogger,
     queue: new MembershipQueue(1),

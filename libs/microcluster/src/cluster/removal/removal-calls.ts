@@ -8,6 +8,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
+import type { ApplicationPeers } from '../hooks/application-peers.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
@@ -32,7 +33,8 @@ export interface RemovalCallsDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'stateDir'>;
   readonly identity: MemberIdentity;
   readonly runtime: { readonly opened: ReplicationMembers };
-  readonly peers: Pick<Peers, 'callEach' | 'others' | 'with'>;
+  readonly peers: Pick<Peers, 'others' | 'with'>;
+  readonly applications: Pick<ApplicationPeers, 'callEach'>;
   readonly propagation: Pick<TrustPropagation, 'forget'>;
   readonly hooks: Pick<HookRunner, 'run'>;
   /** Whether this member's database is open. It is not open while the member waits for an upgrade. */
@@ -88,7 +90,7 @@ export class RemovalCalls implements RemovalEffects {
     force: boolean,
     signal: AbortSignal,
   ): Promise<readonly string[]> {
-    const { hooks, peers, identity, args, isOpen } = this.deps;
+    const { hooks, peers, applications, identity, args, isOpen } = this.deps;
     const missed: string[] = [];
     if (isOpen()) {
       const timeout = { hook: 'postRemove', timeoutMs: args.timeouts.request, signal } as const;
@@ -102,7 +104,7 @@ export class RemovalCalls implements RemovalEffects {
     }
     const rest = peers.others().filter((member) => member.name !== name);
     const timeout = () => anySignal(signal, timeLimit(args.timeouts.request));
-    const replies = await peers.callEach(rest, (client, { name: peer }) =>
+    const replies = await applications.callEach(rest, (client, { name: peer }) =>
       client.runHook(
         'post-remove',
         { force },
@@ -115,9 +117,11 @@ export class RemovalCalls implements RemovalEffects {
       if (isClientError(error, 'REPLIED') && error.status !== 503) {
         failedWith(`Failed to execute post-remove hook on cluster member "${member.name}"`)(error);
       }
-      missed.push(member.name);
     }
-    return missed;
+    const reached = new Set(
+      replies.flatMap((reply) => ('answer' in reply ? reply.member.name : [])),
+    );
+    return [...missed, ...rest.map((member) => member.name).filter((peer) => !reached.has(peer))];
   }
 }
 

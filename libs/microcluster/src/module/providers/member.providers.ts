@@ -4,6 +4,7 @@ import { ClockWatch } from '../../cluster/clock/clock-watch.js';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { LastMajority } from '../../cluster/clock/last-majority.js';
 import { ActiveProviders } from '../../cluster/hooks/active-providers.js';
+import { ApplicationPeers } from '../../cluster/hooks/application-peers.js';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
@@ -112,7 +113,9 @@ export const MEMBER_PROVIDERS: Provider[] = [
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
       }),
   ),
+  provide(ApplicationPeers, { args: DAEMON_ARGS, peers: Peers, runtime: MemberRuntime }),
   provide(ClusterState, {
+    applications: ApplicationPeers,
     args: DAEMON_ARGS,
     state: StateDirectory,
     identity: MemberIdentity,
@@ -126,6 +129,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     declared: DeclaredServers,
   }),
   provide(DaemonConfiguration, {
+    applications: ApplicationPeers,
     args: DAEMON_ARGS,
     state: StateDirectory,
     identity: MemberIdentity,

@@ -1,5 +1,6 @@
 /** Providers that add and remove members, and that forward requests to them. */
 import type { Provider } from '@nestjs/common';
+import { ApplicationPeers } from '../../cluster/hooks/application-peers.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Membership } from '../../cluster/join/membership.js';
@@ -73,6 +74,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
   provide(
     RemovalCalls,
     {
+      applications: ApplicationPeers,
       args: DAEMON_ARGS,
       identity: MemberIdentity,
       runtime: MemberRuntime,
