@@ -183,3 +183,39 @@ bool microcluster_has_snapshot_stalled(struct raft *r, unsigned i)
 	raft_time since = max(p->snapshot_last_send, p->follower.progressed_at);
 	return !p->follower.snapshot.is_sending && r->io->time(r->io) - since >= r->install_snapshot_timeout;
 }
+
+/* Like logTermOf(), but a request can also begin with the oldest entry. That is where the previous snapshot ends. */
+uint64_t microcluster_previous_term(struct raft *r, uint64_t index)
+{
+	bool is_before_log = r->storage != NULL && index == r->log->offset && index == r->storage->before_log.index;
+	return is_before_log ? r->storage->before_log.term : logTermOf(r->log, index);
+}
+
+/*
+ * Returns how many entries up to a new snapshot stay in memory, at least `trailing`. A follower that is catching up keeps
+ * the entries that it needs next, unless they are larger than that snapshot.
+ */
+unsigned microcluster_retained_entries(struct raft *r, unsigned trailing)
+{
+	raft_index end = r->snapshot.pending.index;
+	for (unsigned i = 0; r->storage != NULL && r->state == RAFT_LEADER && i < r->configuration.n; i++) {
+		const struct raft_progress *p = &r->leader_state.progress[i];
+		raft_index previous = p->state == PROGRESS__SNAPSHOT ? p->snapshot_index : p->next_index - 1;
+		bool is_in_contact = !is_silent(r, p) || p->follower.snapshot.is_sending;
+		if (!is_in_contact || previous < r->log->offset || previous + trailing >= end) {
+			continue;
+		}
+		uint64_t bytes = 0;
+		for (raft_index index = previous + 1; index <= end; index++) {
+			bytes += logGet(r->log, index)->buf.len;
+		}
+		if (bytes <= microcluster_database_bytes(r->storage->vfs)) {
+			trailing = (unsigned)(end - previous);
+		}
+	}
+	if (r->storage != NULL && end > trailing && end - trailing >= r->log->offset) {
+		r->storage->before_log.term = microcluster_previous_term(r, end - trailing);
+		r->storage->before_log.index = end - trailing;
+	}
+	return trailing;
+}

@@ -50,6 +50,8 @@ bool microcluster_handle_response(struct raft *r, unsigned i, const struct raft_
 void microcluster_probe_again(struct raft *r, unsigned i);
 void microcluster_track_snapshot(struct raft *r, uint64_t follower, uint64_t bytes, bool is_sending);
 bool microcluster_has_snapshot_stalled(struct raft *r, unsigned i);
+uint64_t microcluster_previous_term(struct raft *r, uint64_t index);
+unsigned microcluster_retained_entries(struct raft *r, unsigned trailing);
 
 /* partial-message.c */
 uint64_t microcluster_response_flags(struct raft *r);

@@ -27,6 +27,10 @@ struct microcluster_storage {
 		uint64_t retry_at;
 	} log;
 	bool has_unused_memory;
+	/* The last entry that a snapshot has dropped from memory. */
+	struct {
+		uint64_t index, term;
+	} before_log;
 
 	/* Constant while a worker thread writes a snapshot. */
 	struct {

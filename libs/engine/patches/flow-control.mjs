@@ -74,6 +74,16 @@ int logAcquireAtMost(struct raft_log *l, raft_index index, unsigned limit, struc
       replace:
         'probe mode. */\n\t\t\t(microcluster_has_flow_control(r) ? microcluster_probe_again : progressToProbe)(r, i);',
     },
+    {
+      file: REPLICATION,
+      find: 'return microcluster_trailing_entries(r);',
+      replace: 'return microcluster_retained_entries(r, microcluster_trailing_entries(r));',
+    },
+    {
+      file: REPLICATION,
+      find: 'logTermOf(r->log, prev_index);',
+      replace: 'microcluster_previous_term(r, prev_index);',
+    },
 
     // Responses.
     {

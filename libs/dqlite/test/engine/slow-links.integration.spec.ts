@@ -112,6 +112,17 @@ describe.runIf(isPinned)('a follower on a slow link', () => {
     expect(relay.sentBytes).toBeLessThan(1.1 * 28 * MB);
   });
 
+  it('continues with the log, although the leader has taken further snapshots', async () => {
+    const { remote, relay, admin, insert, untilCaughtUp } = await withSnapshot(6);
+    await admin.assign(remote.id, 'stand-by');
+    await expect.poll(() => relay.sentBytes).toBeGreaterThan(MB / 2);
+
+    await insert(200, 1);
+    await untilCaughtUp();
+
+    expect(relay.sentBytes).toBeLessThan(1.3 * 6 * MB);
+  });
+
   it('gets the snapshot again if its connection is lost', async () => {
     const { remote, relay, admin, untilCaughtUp } = await withSnapshot(2);
     await admin.assign(remote.id, 'stand-by');
