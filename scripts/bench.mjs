@@ -3,7 +3,7 @@
  *
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
  *                     shop, save, items, http, large-results, queue, watches, reconciler, backups, large-database,
- *                     verification, cluster-size, layouts, heartbeats, tcp, tunnel, data-source, go
+ *                     verification, cluster-size, layouts, virtual-address, heartbeats, tcp, tunnel, data-source, go
  *   --duration 3      seconds per measurement
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
@@ -11,7 +11,7 @@
  *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
  *   --rows NAME,...   for shop: read, local, save, batch, transaction, lone
  *   --networks ...    for shop: loopback, 1ms
- *   --warm-up 5       for shop and items: seconds of load before a route is measured
+ *   --warm-up 5       for shop, items and virtual-address: seconds of load before a route is measured
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -43,6 +43,7 @@ const OWN_CLUSTERS = {
   watches: ['changes-cases', 'measureChanges'],
   reconciler: ['changes-reconciled', 'measureReconciled'],
   layouts: ['layout-cases', 'measureLayouts'],
+  'virtual-address': ['address-cases', 'measureAddress'],
 };
 const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'go', 'save', 'items'];
 const CASES = [...Object.keys(OWN_CLUSTERS), 'queue', 'shop', 'cluster-size', ...DATABASE_CASES];
@@ -103,7 +104,8 @@ let bySize;
 for (const [name, [file, measureCase]] of Object.entries(OWN_CLUSTERS)) {
   if (!cases.has(name)) continue;
   const module = await import(`./bench/${file}.mjs`);
-  results.push(...(await module[measureCase](directory, { connections, rounds, durationMs, log })));
+  const options = { connections, rounds, durationMs, warmUpMs, log };
+  results.push(...(await module[measureCase](directory, options)));
 }
 if (cases.has('queue')) {
   const { measureQueue } = await import('./bench/queue-cases.mjs');

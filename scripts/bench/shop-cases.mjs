@@ -95,7 +95,7 @@ async function measureRows({ network, clients, own, postgres }, options) {
  * @param {import('./shop-subjects.mjs').Shop} shop
  * @param {ReturnType<typeof startChild>} clients
  */
-async function openShop({ name, listeners, pids, call }, clients) {
+export async function openShop({ name, listeners, pids, call }, clients) {
   await call('fill');
   const before = await call('totals');
   let acknowledged = 0;

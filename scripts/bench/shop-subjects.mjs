@@ -26,11 +26,11 @@ const { execArgv } = process;
  *
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
- * @param {{heartbeatIntervalMs?: number}} [options] for the members
- * @returns {Promise<Shop & {setConsistency: (level?: string) => Promise<unknown>,
+ * @param {{heartbeatIntervalMs?: number, env?: NodeJS.ProcessEnv}} [options] for the members
+ * @returns {Promise<Shop & {members: Member[], setConsistency: (level?: string) => Promise<unknown>,
  *   localReads: () => Promise<{answered: number, fallbacks: number}>}>}
  */
-export async function startClusterShop(directory, machines, options) {
+export async function startClusterShop(directory, machines, { env: settings, ...options } = {}) {
   const folder = await mkdtemp(join(directory, 'shop-'));
   const ports = await freePorts(2 * machines.length);
   const listeners = listenersOf(machines, ports.splice(0, machines.length));
@@ -39,7 +39,7 @@ export async function startClusterShop(directory, machines, options) {
     const address = `${host}:${ports[at]}`;
     return new Member({ name, address, root, stateDir: join(folder, name), env: process.env });
   });
-  const env = { MICROCLUSTER_ENGINE: 'dqlite' };
+  const env = { MICROCLUSTER_ENGINE: 'dqlite', ...settings };
   const children = machines.map(({ prefix }, at) =>
     startChild(
       PROCESS,
@@ -57,6 +57,7 @@ export async function startClusterShop(directory, machines, options) {
     const localReads = () => countLocalReads(children);
     return {
       name: 'cluster',
+      members,
       listeners,
       pids,
       call: children[0].call,

@@ -10,9 +10,9 @@ export const DAY = 86_400;
 export const YEAR = 365 * DAY;
 
 /** The cluster is closed when the test finishes. */
-export async function formCluster(members: number): Promise<FaultCluster> {
+export async function formCluster(members: number, witness?: number): Promise<FaultCluster> {
   const options = { members, spares: 0, network: 'loopback', log: () => undefined } as const;
-  const cluster = await FaultCluster.form(options);
+  const cluster = await FaultCluster.form({ ...options, witness });
   onTestFinished(() => cluster.close());
   if (cluster.clocks.whyUnavailable !== undefined) throw new Error(cluster.clocks.whyUnavailable);
   return cluster;

@@ -96,6 +96,23 @@ it('keeps the time when the leader leaves one right clock and one wrong, also af
   expect(await damageIn(cluster)).toEqual(NO_DAMAGE);
 });
 
+it('lets the witness lead while the only machine is in the year 2000', async () => {
+  const cluster = await formCluster(3, 2);
+  const [machine, dead] = cluster.members.filter(({ isWitness }) => !isWitness);
+  const yearInSql = () => machine.daemon.control('sql', "SELECT strftime('year %Y')");
+  const leader = async () =>
+    (await machine.daemon.request('GET', '/core/internal/presence')).metadata.leader;
+  await dead.daemon.kill();
+  await expect.poll(leader).toBe(machine.daemon.address);
+
+  await setClocks(cluster, [machine], secondsUntil('2000-06-01'));
+  await expect.poll(leader).toBe(cluster.witnesses[0].daemon.address);
+  expect(await yearInSql()).not.toContain('year 2000');
+
+  await setClocks(cluster, [machine], 0);
+  await expect.poll(leader).toBe(machine.daemon.address);
+});
+
 it('starts nothing early if the only voter of two members boots a year ahead', async () => {
   const { cluster, leader } = await start(2);
   await leader.daemon.kill();

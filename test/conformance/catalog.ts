@@ -295,6 +295,8 @@ export const catalog: readonly Row[] = [
   row('POST',   '/core/internal/verification/marker',     internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
   row('POST',   '/core/internal/verification/check',      internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
   row('POST',   '/core/internal/verification/verdict',    internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
+  row('GET',    '/core/internal/leadership',              internal, false, false, { reached: { open: ok } }),
+  row('POST',   '/core/internal/leadership',              internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/removal-evidence',        internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/split-evidence',          internal, true,  true,  { reached: { closed: ok, open: ok } }),

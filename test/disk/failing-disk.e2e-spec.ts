@@ -91,6 +91,19 @@ describe.runIf(canInjectDiskFaults)('a member', () => {
     expect(await c1.log(1000)).not.toContain('disk-failed');
   });
 
+  it('gives up the leadership if it stores entries too late, although its disk works', async () => {
+    await using disk = await FaultyDisk.create();
+    await using cluster = await DaemonCluster.form(3, { disks: [disk] });
+    const [c1, c2] = cluster.members;
+    keepWriting(c2);
+
+    await disk.set({ flushMs: 4_000 });
+
+    await expect.poll(async () => (await cluster.leader([c2])).name).not.toBe('c1');
+    expect(await c1.log(1000)).not.toContain('disk-failed');
+    await disk.set();
+  });
+
   it('repairs a file with a bad sector', async () => {
     await using disk = await FaultyDisk.create();
     await using cluster = await DaemonCluster.form(3, { disks: [disk] });

@@ -28,6 +28,8 @@ export { splice } from './transport/splice.js';
 export { DQLITE_ALPN } from './transport/upgrade.js';
 export { NodeDirectory } from './app/files/index.js';
 export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js';
+export { leadership, type Leadership } from './app/leadership/leadership.js';
+export type { LeaderPreference } from './app/leadership/policy.js';
 export { nodeReplacement } from './app/node-replacement.js';
 export { nodeStorage, type NodeStorage } from './process/node-storage.js';
 export { deletePartialSnapshot, listRaftFiles } from './native/raft-files.js';

@@ -13,6 +13,8 @@ import { handOver } from './handover.js';
 import { holdClients } from './hold-clients.js';
 import { considersItselfLeader, leaderKnownTo, dialWithLocal } from './local-node.js';
 import { callLeader, type ClusterView } from './leader-session.js';
+import { DeclaredWeight } from './leadership/declared-weight.js';
+import { Leadership, leadership } from './leadership/leadership.js';
 import type { MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
 import { NodeReplacement, nodeReplacement } from './node-replacement.js';
@@ -29,7 +31,6 @@ import { BackgroundLoop } from '../background-loop.js';
 import { RoleManager } from './role-manager.js';
 import { startNode } from './start-node.js';
 import { findSuccessor, untilPromotionIsKnown } from './transfer.js';
-import { resignAsWitness } from './witness.js';
 
 /** Options for calls that wait. */
 export interface AppWaitOptions {
@@ -53,7 +54,7 @@ export class DqliteApp {
   readonly #dial: Dial;
   readonly #readiness = new Readiness();
   readonly #loop: BackgroundLoop;
-  readonly #witnessLoop: BackgroundLoop;
+  readonly #leadership: Leadership;
   readonly #replica: Replica;
   readonly #replicaLoop: BackgroundLoop;
   readonly #clients: Set<DqliteClient>;
@@ -89,7 +90,7 @@ export class DqliteApp {
       joining: plan.joining,
       onReady: ({ role }) => {
         this.#replicaLoop.wake();
-        this.#witnessLoop.wake();
+        this.#leadership.start();
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
@@ -100,13 +101,12 @@ export class DqliteApp {
       retryDelayMs,
       onError,
     });
-    this.#witnessLoop = new BackgroundLoop({
-      round: async (signal) =>
-        context.options.witness ? resignAsWitness(context, dial, this.#loop, signal) : undefined,
-      retryDelayMs,
-      onError,
-    });
+    this.#leadership = leadership.attach(
+      this,
+      new Leadership({ context, clients, replica: this.#replica, roles: this.#loop }),
+    );
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
+      context.weight.invalidate();
       if (status !== 'failed') return;
       const { address } = context;
       const details = { cause: reason };
@@ -143,7 +143,14 @@ export class DqliteApp {
       store,
       connector: new LeaderConnector(searchOptions, search),
       search,
+      dial,
       prober: new Prober(dial),
+      weight: new DeclaredWeight(options),
+      policy: {
+        isUnfit: () => false,
+        unfitAmong: () => [],
+        onFailure: (error) => options.onEvent?.({ type: 'round-failed', error }),
+      },
       emit: (event) => options.onEvent?.(event),
       holdClients: (timeout) => holdClients(clients, timeout),
     };
@@ -301,10 +308,12 @@ export class DqliteApp {
     this.refresh();
   }
 
-  /** Transfers leadership to voter `id`, or to the online voter with the lowest weight. */
+  /** Transfers leadership to voter `id`, or to the best voter: a fit one with the lowest weight, if there is one. */
   async transfer(id?: bigint, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, async (timeout) => {
-      const successor = await this.#request(timeout, (session) => findSuccessor(session, id));
+      const successor = await this.#request(timeout, (session) =>
+        findSuccessor(this.#context, session, id, timeout),
+      );
       if (successor !== undefined) await untilPromotionIsKnown(this.#context, successor, timeout);
       const resumeClients = await this.#context.holdClients(timeout);
       try {
@@ -377,7 +386,7 @@ export class DqliteApp {
 
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
-    await Promise.all([this.#witnessLoop.stop(), this.#loop.stop()]);
+    await Promise.all([this.#leadership.close(), this.#loop.stop()]);
     this.#context.search.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
     this.#replica.close();
@@ -438,7 +447,7 @@ export class DqliteApp {
 
   /** Pauses both loops that change the cluster, until the returned function is called. */
   async #pause(): Promise<() => void> {
-    const resumes = await Promise.all([this.#witnessLoop.pause(), this.#loop.pause()]);
+    const resumes = await Promise.all([this.#leadership.loop.pause(), this.#loop.pause()]);
     return () => resumes.forEach((resume) => resume());
   }
 

@@ -1,8 +1,8 @@
 /** Transfers this node's role and leadership to other members before it stops. */
 import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
+import { timeLimit } from '../time-limit.js';
 import { sleep } from '../timers.js';
-import { declareWeight } from './local-node.js';
 import { callLeader, type LeaderSession } from './leader-session.js';
 import { takeStep, type MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
@@ -123,12 +123,13 @@ async function refreshMembers({ store }: MemberContext, session: LeaderSession):
  * Best effort, because the weight is only a hint for other members, and an unresponsive node has nothing to hand over.
  */
 async function tryDeclareWeight(
-  { address, options: { host } }: MemberContext,
+  context: MemberContext,
   weight: bigint,
   signal?: AbortSignal,
 ): Promise<void> {
-  const wait = { signal, deadlineMs: WEIGHT_TIMEOUT_MS };
-  await declareWeight(host, address, weight, wait).catch(() => undefined);
+  await context.weight
+    .set(weight, anySignal(timeLimit(WEIGHT_TIMEOUT_MS), signal))
+    .catch(() => undefined);
 }
 
 async function retire(context: MemberContext, session: LeaderSession): Promise<void> {

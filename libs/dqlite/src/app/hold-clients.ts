@@ -1,11 +1,17 @@
 /** Pauses clients during a leadership transfer, so that no statement or transaction is in flight. */
+import { Deadline } from '../client/deadline.js';
 import type { DqliteClient } from '../client/index.js';
+import { leaderPool } from '../client/leader/leader-pool.js';
 
 /**
  * How long to wait for work in flight. A lower value makes slow queries fail, and a higher one blocks other callers
  * longer.
  */
 const HOLD_TIMEOUT_MS = 5000;
+/** The same before an optional transfer, which is postponed if the work takes longer. */
+const DRAIN_TIMEOUT_MS = 1500;
+
+type Resume = () => Promise<void>;
 
 /**
  * Blocks new calls on `clients`, and writers on all members, until the returned function is called. If a client's work
@@ -14,13 +20,42 @@ const HOLD_TIMEOUT_MS = 5000;
 export async function holdClients(
   clients: Iterable<DqliteClient>,
   signal: AbortSignal,
-): Promise<() => Promise<void>> {
-  // Hold only the clients that have connections, because holding an unused database would create it.
-  const used = [...clients].filter(
-    ({ stats }) => stats.idleConnections + stats.usedConnections > 0,
-  );
+): Promise<Resume> {
   const wait = { signal, deadlineMs: HOLD_TIMEOUT_MS };
-  const held = await Promise.allSettled(used.map((client) => client.hold(wait)));
+  return resumeOf(await Promise.allSettled(used(clients).map((client) => client.hold(wait))));
+}
+
+/** Like {@link holdClients}, but if work does not finish in time, it rejects and blocks nothing. */
+export function drainClients(clients: Iterable<DqliteClient>): Promise<Resume> {
+  return allOrNone([...clients].map((client) => client.hold({ deadlineMs: DRAIN_TIMEOUT_MS })));
+}
+
+/** Like {@link drainClients}, without the write lock, which the member that transfers leadership takes. */
+export function pauseReads(clients: Iterable<DqliteClient>): Promise<Resume> {
+  const deadline = new Deadline({ deadlineMs: DRAIN_TIMEOUT_MS });
+  return allOrNone([...clients].map((client) => leaderPool.of(client).reserve(deadline)));
+}
+
+/** Whether a call has already taken longer than a drain would wait. */
+export function hasLongCall(clients: Iterable<DqliteClient>): boolean {
+  return [...clients].some((client) => leaderPool.of(client).longestUseMs > DRAIN_TIMEOUT_MS);
+}
+
+/** The clients that have connections. Holding an unused database would create it. */
+function used(clients: Iterable<DqliteClient>): DqliteClient[] {
+  return [...clients].filter(({ stats }) => stats.idleConnections + stats.usedConnections > 0);
+}
+
+async function allOrNone(holds: readonly Promise<() => unknown>[]): Promise<Resume> {
+  const held = await Promise.allSettled(holds);
+  const resume = resumeOf(held);
+  const failed = held.find((one) => one.status === 'rejected');
+  if (failed === undefined) return resume;
+  await resume();
+  throw failed.reason;
+}
+
+function resumeOf(held: readonly PromiseSettledResult<() => unknown>[]): Resume {
   return async () => {
     for (const one of held) if (one.status === 'fulfilled') await one.value();
   };

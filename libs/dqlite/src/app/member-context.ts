@@ -1,9 +1,11 @@
 /** The dependencies that a member's cluster operations share. */
 import type { LeaderConnector } from '../client/index.js';
 import type { LeaderSearch } from '../client/leader/leader-search.js';
-import type { NodeInfo } from '../values.js';
+import type { Dial, NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
 import type { LeaderSession } from './leader-session.js';
+import type { DeclaredWeight } from './leadership/declared-weight.js';
+import type { LeadershipPolicy } from './leadership/policy.js';
 import type { MemberStore } from './member-store.js';
 import type { AppEvent, ResolvedOptions } from './options.js';
 import type { Prober } from './probe.js';
@@ -20,7 +22,11 @@ export interface MemberContext {
   readonly connector: LeaderConnector;
   /** The search of `connector`, which the member's clients share. */
   readonly search: LeaderSearch;
+  /** Reaches every node, including this one. */
+  readonly dial: Dial;
   readonly prober: Prober;
+  readonly weight: DeclaredWeight;
+  policy: LeadershipPolicy;
   readonly emit: (event: AppEvent) => void;
   /**
    * Blocks this app's clients, and writers on all members, until the returned function is called. It waits only a

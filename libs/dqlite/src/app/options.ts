@@ -59,7 +59,7 @@ export interface DqliteAppOptions {
    */
   readonly currentVoters?: (members: readonly NodeInfo[], signal: AbortSignal) => Promise<number>;
   /**
-   * Whether this node votes, but transfers leadership as soon as another voter has caught up. It ignores `weight`. In
+   * Whether this node votes, but transfers leadership as soon as a fit voter has caught up. It ignores `weight`. In
    * failure domain 0, it counts as a domain of its own, so that it gets a vote. Default `false`.
    */
   readonly witness?: boolean;
@@ -71,8 +71,8 @@ export interface DqliteAppOptions {
   /** Nodes in the same failure domain are expected to fail together. Default 0. */
   readonly failureDomain?: bigint;
   /**
-   * Nodes with a lower weight are preferred as voters. Default 0. The largest 64-bit value is reserved for a node that
-   * is stopping.
+   * Nodes with a lower weight are preferred as voters. Default 0. The three largest 64-bit values are reserved for a
+   * witness, a node that is unfit to lead, and a node that is stopping.
    */
   readonly weight?: bigint;
   /**

@@ -3,6 +3,7 @@ import { anySignal } from '../any-signal.js';
 import type { DqliteConnection, NodeMetadata, WaitOptions } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
 import { timingFor } from '../client/leader/poll-schedule.js';
+import type { FollowerProgress } from '../client/leader/replication.js';
 import { sleep } from '../timers.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { MemberState } from './roles/index.js';
@@ -72,6 +73,32 @@ export class Prober {
   membersKnownTo(address: string, signal: AbortSignal): Promise<NodeInfo[] | undefined> {
     const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
     return this.#request(address, timeout, (node, wait) => node.cluster(wait));
+  }
+
+  /** The leader that a node follows. `undefined` if it has none, or does not respond in time. */
+  leaderKnownTo(
+    address: string,
+    signal: AbortSignal,
+    connections: IdleConnections,
+  ): Promise<Pick<NodeInfo, 'id' | 'address'> | undefined> {
+    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
+    return this.#request(address, timeout, (node, wait) => node.leader(wait), connections);
+  }
+
+  /** The progress that a leader reports. Empty if it does not measure any, or does not respond in time. */
+  async progressKnownTo(
+    address: string,
+    signal: AbortSignal,
+    connections?: IdleConnections,
+  ): Promise<readonly FollowerProgress[]> {
+    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
+    const read = this.#request(
+      address,
+      timeout,
+      (node, wait) => node.replication(wait),
+      connections,
+    );
+    return (await read) ?? [];
   }
 
   async #probeWithRetry(

@@ -67,7 +67,7 @@ async function removalStep(
       await depart(context, session, step, reason);
       return false;
     case 'transfer':
-      if (await transferLeadership(context, session, step.candidates, signal)) return false;
+      if (await transferLeadership(context, session, signal)) return false;
       throw new DqliteError('REMOVAL_REFUSED', {
         id,
         reason: 'no other member could take over leadership',

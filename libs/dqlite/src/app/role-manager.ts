@@ -6,7 +6,6 @@ import { isSmallCluster } from '../cluster-size.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
 import { callLeader, type ClusterView, type LeaderSession } from './leader-session.js';
-import { declareWeight } from './local-node.js';
 import { takeStep, targetsFor, type MemberContext } from './member-context.js';
 import {
   awaitedStandBys,
@@ -64,7 +63,7 @@ export class RoleManager {
   /** Runs one round, and returns the milliseconds until the next. */
   async run(signal: AbortSignal): Promise<number> {
     const { context } = this.#options;
-    await this.#declareWeight(signal);
+    await context.weight.renew(signal);
     const view = await callLeader(context, signal, (session) =>
       this.#syncWithLeader(session, signal),
     );
@@ -244,14 +243,6 @@ export class RoleManager {
     const isDone = () => untilAbort(change, anySignal(signal, timeLimit(adjustIntervalMs)));
     while (!(await isDone()) && !signal.aborted) await this.#callHook(view, signal);
     await change;
-  }
-
-  /** The node loses its weight when it restarts, so every round sets it again. */
-  async #declareWeight(signal: AbortSignal): Promise<void> {
-    const { options, address } = this.#options.context;
-    if (options.weight === 0n) return;
-    const wait = { signal, deadlineMs: RETRY_MS * 5 };
-    await declareWeight(options.host, address, options.weight, wait);
   }
 
   /** Waits for the application's hook, until `signal` aborts. */

@@ -1,5 +1,6 @@
 /** Transfers leadership to another member while no client work is in flight. */
 import { anySignal } from '../any-signal.js';
+import { storesInTime, type FollowerProgress } from '../client/leader/replication.js';
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep } from '../timers.js';
@@ -7,7 +8,7 @@ import type { NodeInfo } from '../values.js';
 import { callLeader, type LeaderSession } from './leader-session.js';
 import type { MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
-import { decideTransfer, type MemberState } from './roles/index.js';
+import { rankSuccessors } from './roles/leader-rank.js';
 
 /** How long to wait for a promoted node to learn of its promotion, and the interval between polls. */
 const PROMOTION_WAIT_MS = 2_000;
@@ -21,34 +22,60 @@ export function stepDown(context: MemberContext, signal: AbortSignal): Promise<b
   return retryTransient(signal, () =>
     callLeader(context, signal, async (session) => {
       if (session.address !== context.address) return false;
-      const { members } = await session.states(({ role }) => role === 'voter');
-      const candidates = decideTransfer(members, context.id);
-      return !(await transferLeadership(context, session, candidates, signal));
+      return !(await transferLeadership(context, session, signal));
     }),
   );
 }
 
 /** The voter `id`, or without an id the best voter that is online. `undefined` if there is no such voter. */
 export async function findSuccessor(
+  context: MemberContext,
   session: LeaderSession,
   id: bigint | undefined,
+  signal: AbortSignal,
 ): Promise<NodeInfo | undefined> {
   if (id !== undefined) {
     return (await session.view())?.members.find((it) => it.id === id && it.role === 'voter');
   }
-  const { leader, members } = await session.states(
-    ({ role, address }) => role === 'voter' && address !== session.address,
-  );
-  return decideTransfer(members, leader.id)[0];
+  return (await findSuccessors(context, session, signal))[0];
 }
 
-/** Tries `candidates` in order, and returns whether one of them is now the leader. */
+/** The voters that could take over from the session's leader, best first. */
+export async function findSuccessors(
+  context: MemberContext,
+  session: LeaderSession,
+  signal: AbortSignal,
+): Promise<readonly NodeInfo[]> {
+  const isCandidate = ({ role, address }: NodeInfo): boolean =>
+    role === 'voter' && address !== session.address;
+  const voters = (await session.view())?.members.filter(isCandidate) ?? [];
+  if (voters.length === 0) return [];
+  const [{ leader, members }, progress, preferred] = await Promise.all([
+    session.states(isCandidate),
+    context.prober.progressKnownTo(session.address, signal),
+    context.policy.preference?.find(voters, signal),
+  ]);
+  const unfit = observedUnfit(context, voters, progress);
+  return rankSuccessors(members, leader.id, { unfit, preferred });
+}
+
+/** The addresses of the nodes that are unfit, whatever they declare. */
+export function observedUnfit(
+  { policy }: MemberContext,
+  voters: readonly NodeInfo[],
+  progress: readonly FollowerProgress[],
+): readonly string[] {
+  const lagging = progress.filter((it) => !storesInTime(it)).map(({ address }) => address);
+  return [...lagging, ...policy.unfitAmong(voters)];
+}
+
+/** Tries the other voters in the order of their ranks, and returns whether one of them is now the leader. */
 export async function transferLeadership(
   context: MemberContext,
   session: LeaderSession,
-  candidates: readonly MemberState[],
   signal: AbortSignal,
 ): Promise<boolean> {
+  const candidates = await findSuccessors(context, session, signal);
   const [first] = candidates;
   if (first === undefined) return false;
   await untilPromotionIsKnown(context, first, signal);

@@ -33,7 +33,7 @@ import { FifoLock } from './fifo-lock.js';
 import { CallRunner, type Call } from './leader/call-runner.js';
 import { LeaderConnector } from './leader/leader-connector.js';
 import { LeaderSearch } from './leader/leader-search.js';
-import { laneOf, LeaderPool } from './leader/leader-pool.js';
+import { laneOf, LeaderPool, leaderPool } from './leader/leader-pool.js';
 import { ReadBarrier } from './leader/read-barrier.js';
 import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
 import type { StatementOptions } from './leader/statement-options.js';
@@ -91,6 +91,7 @@ export class DqliteClient {
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
       },
     });
+    leaderPool.attach(this, this.#pool);
     this.#local = new LocalPool({
       replica,
       database: this.database,

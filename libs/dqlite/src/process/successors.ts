@@ -1,5 +1,5 @@
 /** Finds the voters to which a leader with a hung application can transfer leadership. */
-import { WITNESS_WEIGHT } from '../app/roles/cluster-state.js';
+import { RANK, rankOf } from '../app/roles/leader-rank.js';
 import { timeLimit } from '../time-limit.js';
 import type { PeerDial } from './raft-workarounds/peer-connection.js';
 import { NodeRequests, type RaftMember } from './node-requests.js';
@@ -8,8 +8,8 @@ import { NodeRequests, type RaftMember } from './node-requests.js';
 const PROBE_MS = 2_000;
 
 /**
- * Yields the voters that respond on a new connection, in the order in which they follow `leader` in the configuration. A
- * witness, or a voter that is about to stop, comes last.
+ * Yields the voters that respond on a new connection, in the order in which they follow `leader` in the configuration. Witnesses
+ * come after the fit machines, and unfit voters come last.
  *
  * In `tunnel` mode, a member with a hung application accepts no connection, so it is skipped. On the other transports it
  * responds, and then passes leadership on in the same direction. libdqlite's own choice always starts at the first
@@ -25,14 +25,14 @@ export async function* successorsOf(
   const probes = others
     .filter(({ isVoter }) => isVoter)
     .map((voter) => ({ voter, probe: weightOf(voter.address, dial) }));
-  const unsuited: RaftMember[] = [];
+  const unsuited: { voter: RaftMember; weight: bigint }[] = [];
   for (const { voter, probe } of probes) {
     const weight = await probe;
     if (weight === undefined) continue;
-    if (weight < WITNESS_WEIGHT) yield voter;
-    else unsuited.push(voter);
+    if (rankOf({ address: voter.address, weight }) === RANK.fit) yield voter;
+    else unsuited.push({ voter, weight });
   }
-  yield* unsuited;
+  yield* unsuited.toSorted((a, b) => Number(a.weight - b.weight)).map(({ voter }) => voter);
 }
 
 /** Returns `undefined` if the node does not respond. */

@@ -127,6 +127,8 @@ export const WARNING_EVENTS = {
     'Copies of the key pairs from before `microctl init` remain. When the member is healthy, delete `.found-keys` in the state directory.',
   'key-files-replaced':
     "The cluster's certificates replaced your files. The line names the directory that keeps them.",
+  'leader-not-pinned':
+    'The new leader was not told that an operator chose it. If leadership returns to the holder of the virtual address, transfer it again.',
   'leadership-kept-on-full-disk':
     "The leader's disk is full, and the leadership transfer failed. Free some space, and start more members.",
   'leftover-not-deleted':

@@ -42,8 +42,14 @@ export interface RoleStep {
  */
 export const LEAVING_WEIGHT = 2n ** 64n - 1n;
 
-/** The weight of a witness. Members of any release therefore transfer leadership to it last. */
-export const WITNESS_WEIGHT = LEAVING_WEIGHT - 1n;
+/**
+ * The weight of a node that should not lead. A witness of version 0.3 declares it too, and transfers leadership to no
+ * node that has it.
+ */
+export const UNFIT_WEIGHT = LEAVING_WEIGHT - 1n;
+
+/** The weight of a fit witness. Members of any release therefore choose it after a fit machine, and before an unfit one. */
+export const WITNESS_WEIGHT = UNFIT_WEIGHT - 1n;
 
 /** Whether a node is about to stop. */
 export function isLeaving({ weight }: MemberState): boolean {

@@ -2,6 +2,7 @@
 import { orderForPromotion, stepOf, voterCandidates } from './candidates.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
+import { rankSuccessors } from './leader-rank.js';
 import { demoteOfflineVoter } from './offline-voters.js';
 
 /**
@@ -36,8 +37,7 @@ export function decideTransfer(
   members: readonly MemberState[],
   selfId: bigint,
 ): readonly MemberState[] {
-  const candidates = promotable(members, 'voter').filter(({ id }) => id !== selfId);
-  return orderForPromotion(candidates, []);
+  return rankSuccessors(members, selfId);
 }
 
 /**

@@ -8,6 +8,7 @@ export {
   LEAVING_WEIGHT,
   quorumOf,
   SMALLEST_REPLICATED_CLUSTER,
+  UNFIT_WEIGHT,
   voterCountFor,
   WITNESS_WEIGHT,
   type MemberState,

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../any-signal.js';
 import { DqliteError } from '../../errors/index.js';
+import { InternalPart } from '../../internal-part.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
@@ -68,6 +69,9 @@ export interface LeaderPoolOptions {
   readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
 
+/** Of a `DqliteClient`. */
+export const leaderPool = new InternalPart<object, LeaderPool>();
+
 export class LeaderPool {
   readonly #connector: LeaderConnector;
   readonly #database: string;
@@ -84,6 +88,8 @@ export class LeaderPool {
   /** When each connection was last returned. */
   readonly #idleSince = new WeakMap<DqliteConnection, number>();
   readonly #inUse = new Set<DqliteConnection>();
+  /** When each connection was last checked out. */
+  readonly #usedSince = new WeakMap<DqliteConnection, number>();
   /** Connected, but still opening the database. */
   readonly #opening = new Set<DqliteConnection>();
   readonly #waiters = new ConnectionWaiters({
@@ -128,6 +134,12 @@ export class LeaderPool {
 
   get inUse(): number {
     return this.#inUse.size;
+  }
+
+  /** For how many milliseconds the oldest running call or lease has had its connection. */
+  get longestUseMs(): number {
+    const now = performance.now();
+    return Math.max(0, ...[...this.#inUse].map((it) => now - (this.#usedSince.get(it) ?? now)));
   }
 
   get waiting(): number {
@@ -300,6 +312,7 @@ export class LeaderPool {
   #checkOut(connection: DqliteConnection, firstSlot: FifoLock | undefined): PooledConnection {
     let slot = firstSlot;
     this.#inUse.add(connection);
+    this.#usedSince.set(connection, performance.now());
     this.#watch.wake();
     this.#snapshots.wake();
     const tryMarkSharing = (): boolean => {

@@ -43,10 +43,12 @@ export class Replica {
   #isReplicating = false;
   #isNodeUsable = true;
   #isSpare = false;
+  #isLeader = false;
   #ownReport: Promise<NodeReport | undefined> | undefined;
   #askedAt = -Infinity;
   /** Whether the last poll found a leader, or a node on another build, which cannot confirm one. */
   #mayHaveLeader = true;
+  #reachesQuorum = true;
   #failedAt = -Infinity;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
@@ -65,6 +67,16 @@ export class Replica {
   /** Whether the member's node, when it was last asked, lacked only a role in order to have a copy. */
   get isSpare(): boolean {
     return this.#isSpare;
+  }
+
+  /** Whether the member's node was the leader when it was last asked. False on other builds of libdqlite. */
+  get isLeader(): boolean {
+    return this.#isLeader;
+  }
+
+  /** Whether a majority of the voters responded to the last poll. True for a member that does not poll. */
+  get reachesQuorum(): boolean {
+    return this.#reachesQuorum || !this.hasCopy;
   }
 
   /** Updates {@link hasCopy} before the next refresh, because a cluster promotes a spare when it is losing voters. */
@@ -144,6 +156,7 @@ export class Replica {
       const replicates = own !== undefined && this.#replicates(own);
       if (this.#isSpare && replicates) this.#isReplicating = true;
       this.#isSpare = own?.position !== undefined && !replicates;
+      this.#isLeader = own?.position?.isLeader === true;
       return own;
     });
     return this.#ownReport;
@@ -166,6 +179,7 @@ export class Replica {
     this.#askedAt = startedAt;
     const reports = await this.#poll.askVoters(this.#candidates());
     const leader = confirmedLeader(reports);
+    this.#reachesQuorum = leader !== undefined || hasQuorum(reports, this.address);
     this.#mayHaveLeader =
       leader !== undefined || reports.some(({ position }) => position === undefined);
     if (leader?.position === undefined) {
@@ -187,6 +201,12 @@ export class Replica {
   #replicates({ members }: NodeReport): boolean {
     return members.some(({ address, role }) => address === this.address && role !== 'spare');
   }
+}
+
+/** Whether `reports` are from a majority of the voters that the node at `own` knows. */
+function hasQuorum(reports: readonly NodeReport[], own: string): boolean {
+  const voters = votersOf(reports.find(({ address }) => address === own)?.members ?? []);
+  return reports.filter(({ address }) => voters.includes(address)).length > voters.length / 2;
 }
 
 function untilDeadline(work: Promise<unknown>, { deadline }: LocalRead): Promise<unknown> {

@@ -1,4 +1,4 @@
-/** Compares this member's clock with the voters', and gives up leadership if it is wrong. See DESIGN.md. */
+/** Compares this member's clock with the voters', and tells which of them are wrong. See DESIGN.md. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
@@ -6,9 +6,9 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { NodeInfo } from '@microcluster/dqlite';
 import type { RuntimeRound, DatabaseRuntime } from '../../database/engine/database-runtime.js';
-import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
+import { isPlausibleTime } from '../../protocol/time.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -21,8 +21,6 @@ const TICK_MS = 1_000;
 const INTERVAL_MS = { agreeing: 60_000, overriding: 5_000 };
 /** If no peer responds for this long, the last result is discarded. */
 const MAX_AGE_MS = 5 * 60_000;
-/** The timeout of a transfer, and the pause before the next one. */
-const TRANSFER_MS = 10_000;
 /** Two peers can outvote the local clock. */
 const MIN_PEERS = 2;
 
@@ -33,10 +31,7 @@ export interface ClockWatchDeps {
   readonly peers: Pick<Peers, 'others' | 'readClock'>;
   readonly lifecycle: { onTransition(listener: (state: { readonly name: string }) => void): void };
   readonly runtime: {
-    readonly opened: Pick<
-      DatabaseRuntime,
-      'knownLeader' | 'layout' | 'members' | 'transferLeadership'
-    >;
+    readonly opened: Pick<DatabaseRuntime, 'members'>;
     onRound(listener: (round: RuntimeRound) => Promise<void>): void;
   };
   /** The timeout of each request, in milliseconds. */
@@ -48,7 +43,7 @@ export interface ClockWatchDeps {
 export class ClockWatch {
   private readonly loop = new BackgroundLoop({
     round: (signal) => this.round(signal),
-    onError: (error) => this.deps.logger.warn({ event: 'clock-transfer-failed', error }),
+    onError: (error) => this.deps.logger.log({ event: 'clocks-not-compared', error }),
   });
   private isActive = false;
   private nodes: readonly NodeInfo[] = [];
@@ -56,9 +51,9 @@ export class ClockWatch {
   private compared = { peers: '', own: Infinity, at: -Infinity };
   private intervalMs = 0;
   private respondedAt = -Infinity;
-  /** The peers with a right clock, while the local one is wrong. */
-  private correctPeers: readonly string[] | undefined;
-  private transferredAt = -Infinity;
+  /** How many comparisons in a row have found the local clock wrong. `undefined` before the first has ended. */
+  private timesWrong: number | undefined;
+  private wrongPeers: readonly string[] = [];
   private onResponse = (): void => undefined;
 
   constructor(private readonly deps: ClockWatchDeps) {
@@ -87,19 +82,30 @@ export class ClockWatch {
     await untilAbort(Promise.race([responded, this.loop.settled()]), signal);
   }
 
+  /** Whether the local clock is wrong. */
+  get isWrong(): boolean {
+    if (!isPlausibleTime(currentDate().getTime())) return this.timesWrong !== 0;
+    // Wait for a second comparison, because all clocks may have been stepped at almost the same time.
+    return (this.timesWrong ?? 0) > 1;
+  }
+
+  /** The `addresses` with a wrong clock. If there are any, the next comparison comes soon, to notice a correction. */
+  wrongAmong(addresses: readonly string[]): string[] {
+    const wrong = addresses.filter((it) => this.wrongPeers.some((peer) => sameAddress(peer, it)));
+    if (wrong.length > 0) this.intervalMs = Math.min(this.intervalMs, INTERVAL_MS.overriding);
+    return wrong;
+  }
+
   private async round(signal: AbortSignal): Promise<void> {
     if (!this.isActive) return;
     // Read the clock, because it notices a step only then.
     this.deps.clock.now();
-    const mayResign = await this.leadsWithWrongClock(signal);
     const peers = this.referencePeers();
     const hasChanged =
       peers.join() !== this.compared.peers || Math.abs(ownOffset() - this.compared.own) > TICK_MS;
     if (hasChanged) this.intervalMs = 0;
-    // Compare again before a transfer, because all clocks may have been stepped at almost the same time.
-    if (mayResign || performance.now() - this.compared.at >= this.intervalMs)
+    if (this.timesWrong === 1 || performance.now() - this.compared.at >= this.intervalMs)
       await this.compare(peers, signal);
-    if (mayResign) await this.resign(signal);
   }
 
   /** The addresses of the other voters. If they are too few, further members fill the list. */
@@ -132,7 +138,8 @@ export class ClockWatch {
       if (this.isActive) void majority.record(all(), peers);
     } else if (peers.length === 0 || performance.now() - this.respondedAt > MAX_AGE_MS) {
       clock.update(undefined);
-      this.correctPeers = undefined;
+      this.timesWrong = 0;
+      this.wrongPeers = [];
     }
     const isOverriding = Math.abs(clock.now().getTime() - currentDate().getTime()) > TICK_MS;
     const longestMs = INTERVAL_MS[isOverriding ? 'overriding' : 'agreeing'];
@@ -150,39 +157,15 @@ export class ClockWatch {
   ): void {
     const { clock, logger } = this.deps;
     clock.update(offset);
-    const wasWrong = this.correctPeers !== undefined;
+    const wasWrong = (this.timesWrong ?? 0) > 0;
     const isWrong = !agreesWith(own, offset);
-    const correct = [...readings].filter(([, reading]) => agreesWith(reading, offset));
-    this.correctPeers = isWrong ? correct.map(([address]) => address) : undefined;
+    const wrong = [...readings].filter(([, reading]) => !agreesWith(reading, offset));
+    this.wrongPeers = wrong.map(([address]) => address);
+    this.timesWrong = isWrong ? (this.timesWrong ?? 0) + 1 : 0;
     if (isWrong === wasWrong) return;
     const times = { local: currentDate().toISOString(), cluster: clock.now().toISOString() };
     if (isWrong) logger.warn({ event: 'clock-wrong', ...times });
     else logger.log({ event: 'clock-corrected', ...times });
-  }
-
-  private async leadsWithWrongClock(signal: AbortSignal): Promise<boolean> {
-    const { identity, runtime, probeMs } = this.deps;
-    if (this.successors().length === 0 || performance.now() - this.transferredAt < TRANSFER_MS)
-      return false;
-    const timeout = anySignal(signal, timeLimit(probeMs));
-    const leader = await runtime.opened.knownLeader(timeout).catch(() => undefined);
-    return sameAddress(leader ?? '', identity.address);
-  }
-
-  /** SQL reads the leader's clock, so the application's rows would get wrong times. */
-  private async resign(signal: AbortSignal): Promise<void> {
-    if (this.successors().length === 0) return;
-    this.transferredAt = performance.now();
-    const database = this.deps.runtime.opened;
-    const timeout = anySignal(signal, timeLimit(TRANSFER_MS));
-    // Skip a witness, because it would transfer leadership back.
-    const layout = await database.layout(timeout);
-    const successor = this.successors().find(({ address }) => !isWitnessAt(layout, address));
-    if (successor !== undefined) await database.transferLeadership(timeout, successor.id);
-  }
-
-  private successors(): NodeInfo[] {
-    return this.correctPeers?.flatMap((address) => this.voterAt(address) ?? []) ?? [];
   }
 
   private voterAt(address: string): NodeInfo | undefined {

@@ -21,6 +21,11 @@ it('chooses the named voter, or else one that is online', () => {
   expect(decideSuccessor(cluster(offline, { role: 'stand-by' }, {}), undefined).name).toBe('c4');
 });
 
+it('chooses the machine with the best rank if none is named', () => {
+  const ranking = [{ id: 4n }, { id: 3n }, { id: 2n }];
+  expect(decideSuccessor(cluster({}, {}, { isWitness: true }), undefined, ranking).name).toBe('c3');
+});
+
 it.each<[string | undefined, Candidate[], number, string]>([
   ['c9', cluster({}, {}), 404, 'There is no member "c9"; the members are c1, c2, c3'],
   ['', cluster({}, {}), 404, 'There is no member ""'],

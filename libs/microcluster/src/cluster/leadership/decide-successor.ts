@@ -17,13 +17,15 @@ export interface Candidate {
 }
 
 /**
- * Returns the member `name`, or the first voter that can take over.
+ * Returns the member `name`, or the best voter that can take over.
  *
+ * @param ranking the voters, best first
  * @throws MicroclusterError with the reason if that member cannot take over, or if no member can
  */
 export function decideSuccessor(
   members: readonly Candidate[],
   name: string | undefined,
+  ranking: readonly Pick<Candidate, 'id'>[] = [],
 ): Candidate {
   if (!members.some(({ isLeader }) => isLeader)) throw noLeader();
   const named = members.find((member) => member.name === name);
@@ -32,7 +34,8 @@ export function decideSuccessor(
     throw new MicroclusterError('MEMBER_UNKNOWN', { name: quoted(name), names });
   }
   const eligible = members.filter((member) => objectionTo(member) === undefined);
-  const successor = named ?? eligible[0];
+  const [best] = ranking.flatMap(({ id }) => eligible.filter((member) => member.id === id));
+  const successor = named ?? best ?? eligible[0];
   if (successor !== undefined && eligible.includes(successor)) return successor;
 
   const objection = named === undefined ? undefined : objectionTo(named);

@@ -12,18 +12,21 @@ import { decideSuccessor, type Candidate } from './decide-successor.js';
  * Asks the leader's database process directly. The transfer therefore also works if the leader's daemon is overloaded,
  * or is a Go member.
  *
- * @param name the successor. Default: any voter that is online.
- * @returns the name of the new leader
+ * @param name the successor. Default: the machine with the best rank.
+ * @returns the new leader
  */
 export async function transferLeadership(
   database: DatabaseRuntime,
   trusted: readonly TrustedMember[],
   name: string | undefined,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<Candidate> {
   if (database.name === 'sqlite') throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
-  const members = await candidatesOf(database, trusted, signal);
-  const successor = decideSuccessor(members, name);
+  const [members, ranking] = await Promise.all([
+    candidatesOf(database, trusted, signal),
+    name === undefined ? database.node?.leadership.successors(signal) : undefined,
+  ]);
+  const successor = decideSuccessor(members, name, ranking);
   const former = members.find(({ isLeader }) => isLeader)?.address ?? '';
   await database.transferLeadership(signal, successor.id).catch((cause: unknown) => {
     if (!isDqliteError(cause, 'MEMBERSHIP')) throw cause;
@@ -31,7 +34,7 @@ export async function transferLeadership(
   });
   const leader = await leaderAfter(former, (timeout) => database.leader(timeout), signal);
   // Verify the result, because a transfer is an election, which another voter can win.
-  if (sameAddress(leader, successor.address)) return successor.name;
+  if (sameAddress(leader, successor.address)) return successor;
   throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name });
 }
 

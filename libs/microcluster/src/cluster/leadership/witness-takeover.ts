@@ -7,11 +7,13 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
+import type { MemberLeadership } from './member-leadership.js';
 
 export interface WitnessTakeoverDeps {
   readonly args: Pick<ParsedDaemonArgs, 'witness' | 'timeouts' | 'logger'>;
   readonly daemon: Pick<Daemon, 'databaseStatus' | 'isShuttingDown' | 'signal'>;
   readonly runtime: Pick<MemberRuntime, 'onRound' | 'opened'>;
+  readonly leadership: Pick<MemberLeadership, 'isUnfit'>;
 }
 
 /**
@@ -27,12 +29,14 @@ export class WitnessTakeover {
   }
 
   private async check({ isLeader, leader, members }: RuntimeRound): Promise<void> {
-    const { args, daemon, runtime } = this.deps;
+    const { args, daemon, runtime, leadership } = this.deps;
     const self = members.find(({ address }) => !sameAddress(address, leader));
     if (self === undefined || members.length !== 2 || isLeader || args.witness) return;
     if (this.isRunning || !daemon.databaseStatus().open || daemon.isShuttingDown()) return;
     this.isRunning = true;
     try {
+      // An unfit machine ranks below the witness.
+      if (leadership.isUnfit(runtime.opened)) return;
       const signal = anySignal(daemon.signal, timeLimit(args.timeouts.ready));
       if (isWitnessAt(await runtime.opened.layout(signal), leader)) {
         await runtime.opened.transferLeadership(signal, self.id);

@@ -49,6 +49,7 @@ export class MemberRuntime {
   private database: DatabaseRuntime | undefined;
   private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
+  private readonly openListeners = new Set<(database: DatabaseRuntime) => void>();
   private readonly removalListeners = new Set<() => void>();
   private readonly damageListeners = new Set<(found: FoundDamage) => void>();
   private readonly roundListeners = new Set<(round: RuntimeRound) => Promise<void>>();
@@ -74,6 +75,11 @@ export class MemberRuntime {
   /** The engine whose transactions the metrics count. @throws MicroclusterError `NOT_INITIALISED` until it is ready */
   get observedSql(): SqlEngine {
     return this.deps.slot.current();
+  }
+
+  /** Calls `listener` when the database has started, before it is ready. */
+  onOpen(listener: (database: DatabaseRuntime) => void): void {
+    this.openListeners.add(listener);
   }
 
   /** Calls `listener` when the cluster has removed this member from the Raft configuration. */
@@ -147,6 +153,7 @@ export class MemberRuntime {
     );
     this.database = database;
     this.activeDomain = failureDomain;
+    for (const listener of this.openListeners) listener(database);
     database.onRemoved(() => {
       if (this.database !== database) return;
       for (const listener of this.removalListeners) listener();

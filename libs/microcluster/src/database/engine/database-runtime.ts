@@ -9,7 +9,7 @@ import type {
   StallReport,
   TunnelTrust,
 } from '@microcluster/dqlite';
-import type { FollowerProgress, NodeStorage } from '@microcluster/dqlite/internal';
+import type { FollowerProgress, Leadership, NodeStorage } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
@@ -49,9 +49,10 @@ export interface FoundDamage {
   readonly isReplaced: boolean;
 }
 
-/** The operations on a dqlite node that verifications and repairs need. */
+/** The operations on a dqlite node that verifications, repairs and the choice of the leader need. */
 export interface DatabaseNode {
   readonly storage: NodeStorage;
+  readonly leadership: Pick<Leadership, 'use' | 'pin' | 'successors' | 'isBusy' | 'pauseReads'>;
   /** Keeps this member from adjusting roles until the returned function is called. */
   pauseRoles(): Promise<() => void>;
   /** Stops the node, and starts the one that `switchFiles` leaves in the directory. If this rejects, close the engine. */

@@ -12,6 +12,7 @@ import {
   compactDatabase,
   dialPinned,
   LeaderConnector,
+  leadership,
   nodeReplacement,
   nodeStorage,
   readReplication,
@@ -118,6 +119,7 @@ export async function openDqlite(
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   layout = new SharedLayout({ args, app, sql });
   const { directory } = options;
+  guard.onLow(() => leadership.of(app).loop.wake());
   const fullDisk = handleFullDisk({
     directory,
     app,
@@ -151,6 +153,7 @@ export async function openDqlite(
     name: 'dqlite',
     node: {
       storage,
+      leadership: leadership.of(app),
       pauseRoles: nodeReplacement.of(app).pauseRounds,
       replace(switchFiles, caller) {
         const signal = anySignal(caller, closing.signal);

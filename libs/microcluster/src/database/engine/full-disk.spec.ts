@@ -20,7 +20,7 @@ let directory: string;
 let happened: string[];
 let members: NodeInfo[];
 let leader: NodeInfo | undefined;
-let emit: Record<'low' | 'exhausted' | 'regained', () => void>;
+let emit: Record<'exhausted' | 'regained', () => void>;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'full-disk-'));
@@ -28,7 +28,7 @@ beforeEach(() => {
   members = [node(1n), node(2n), node(3n)];
   leader = members[0];
   const nothing = (): void => undefined;
-  emit = { low: nothing, exhausted: nothing, regained: nothing };
+  emit = { exhausted: nothing, regained: nothing };
   const note = (what: string) => (): void => void happened.push(what);
   handleFullDisk({
     directory,
@@ -44,7 +44,6 @@ beforeEach(() => {
     },
     host: { suspend: note('suspend'), resume: note('resume') },
     guard: {
-      onLow: (listener) => void (emit.low = listener),
       onExhausted: (listener) => void (emit.exhausted = listener),
       onRegained: (listener) => void (emit.regained = listener),
     },
@@ -55,9 +54,7 @@ beforeEach(() => {
 });
 
 describe('a node whose disk fills up', () => {
-  it('transfers leadership when space is low, and stops following before it runs out', async () => {
-    emit.low();
-    await expect.poll(() => happened).toEqual(['transfer']);
+  it('transfers leadership before it stops following', async () => {
     emit.exhausted();
     await expect.poll(() => happened).toEqual(['transfer', 'suspend']);
   });
@@ -100,7 +97,6 @@ describe('a node whose disk fills up', () => {
     ['the only voter', () => [node(1n), node(2n, 'spare')]],
   ])('keeps running as %s, and is suspended once another node leads', async (_what, cluster) => {
     members = cluster();
-    emit.low();
     emit.exhausted();
     await new Promise((resolve) => setImmediate(resolve));
     expect(happened).toEqual([]);

@@ -1,5 +1,6 @@
 /**
- * Handles a disk that is filling up. Before a write can fail, the node transfers leadership, and then stops following.
+ * Stops the node before a write can fail on a full disk. Low space has already made it unfit to lead. If it still leads,
+ * it hands over to the best other voter, like any node that stops.
  *
  * After a failed write, a libdqlite follower continues with the next entry that fits. Its log then has a gap, and after
  * a restart it mistakes later entries for the missing ones. A stopped node merely lags behind.
@@ -15,7 +16,7 @@ export interface FullDiskDeps {
   readonly directory: string;
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
-  readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
+  readonly guard: Pick<SpaceGuard, 'onExhausted' | 'onRegained'>;
   readonly logger: Pick<EventLogger, 'log' | 'warn' | 'error'>;
   /** Timeout of a leadership transfer. */
   readonly handoverMs: number;
@@ -40,7 +41,6 @@ export function handleFullDisk(deps: FullDiskDeps): { isSuspended(): boolean } {
     // If that fails, the node's next start deletes the file.
     deletePartialSnapshot(deps.directory).catch(() => undefined);
   };
-  guard.onLow(() => void handOverLeadership(deps));
   guard.onExhausted(() => {
     isExhausted = true;
     if (isSuspended) return;

@@ -5,6 +5,8 @@ import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { HeartbeatScheduler } from '../../cluster/heartbeat/heartbeat-scheduler.js';
 import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
+import { ClockWatch } from '../../cluster/clock/clock-watch.js';
+import { MemberLeadership } from '../../cluster/leadership/member-leadership.js';
 import { WitnessTakeover } from '../../cluster/leadership/witness-takeover.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -103,5 +105,17 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
     observer: ClusterObserver,
     reaper: Reaper,
   }),
-  provide(WitnessTakeover, { args: DAEMON_ARGS, daemon: Daemon, runtime: MemberRuntime }),
+  provide(MemberLeadership, {
+    args: DAEMON_ARGS,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    clocks: ClockWatch,
+    peers: Peers,
+  }),
+  provide(WitnessTakeover, {
+    args: DAEMON_ARGS,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    leadership: MemberLeadership,
+  }),
 ];
