@@ -29,6 +29,11 @@ export const memberSummarySchema = z.object({
 });
 export type MemberSummary = z.output<typeof memberSummarySchema>;
 
+/** The summary without the sizes of the lags, which change all the time. */
+export function stableSummary(summary: MemberSummary | undefined): object | undefined {
+  return summary && { ...summary, lagging: summary.lagging?.map(({ address }) => address) };
+}
+
 /** @param timeoutMs how long to wait for the local database node */
 export async function localSummary(
   member: {

@@ -43,7 +43,7 @@ import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
 /** For this long after a probe has passed, a slow one indicates only a busy machine. */
-export const GRACE_MS = 10_000;
+export const GRACE_MS = 15_000;
 /** How long the report waits for local files: normally, and while the disk is known to fail. */
 const FILES_TIMEOUT_MS = { working: 10_000, failing: 500 };
 
@@ -121,7 +121,11 @@ export class ReportBuilder {
     const [files = UNREAD_FILES, { exposures, findings, ...database }, lostAddress, node, failed] =
       await Promise.all([
         this.files.resultOrPrevious(
-          timeLimit(FILES_TIMEOUT_MS[failure === undefined ? 'working' : 'failing']),
+          anySignal(
+            timeLimit(FILES_TIMEOUT_MS[failure === undefined ? 'working' : 'failing']),
+            // Prefer the previous result to a late report. Each file costs a busy daemon several turns of its event loop.
+            Number.isFinite(this.files.ageMs) ? signal : undefined,
+          ),
         ),
         this.clusterPart(signal),
         this.deps.addresses.check(),

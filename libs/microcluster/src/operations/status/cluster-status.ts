@@ -5,6 +5,7 @@ import { Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { nodesOf } from '../doctor/fact-queries.js';
 import type { Facts } from '../doctor/facts.js';
+import { stableSummary } from '../doctor/member-summary.js';
 import { releaseStateOf } from '../doctor/release-state.js';
 import { REQUEST_TIMEOUT_MS } from '../doctor/survey.js';
 import { EventLog } from '../events/event-log.js';
@@ -118,10 +119,7 @@ function signatureOf({ rows, members }: PresenceCheck): string {
     schemaInternal,
     schemaExternal,
   ]);
-  const states = members.map(({ summary, ...member }) => [
-    member,
-    summary && { ...summary, lagging: summary.lagging?.map(({ address }) => address) },
-  ]);
+  const states = members.map(({ summary, ...member }) => [member, stableSummary(summary)]);
   return JSON.stringify([table, states]);
 }
 

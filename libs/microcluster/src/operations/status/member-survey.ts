@@ -1,7 +1,7 @@
 /** Collects the doctor's facts inside a daemon: within a fixed time, and over the pooled connections to the members. */
 import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -37,6 +37,7 @@ import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
 import { VirtualAddress } from '../virtual-address/virtual-address.js';
 import { ENTRY_SIZED_HEADERS } from './link-probe.js';
+import { RecentReports } from './recent-reports.js';
 
 /** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
 const LIMITS = {
@@ -45,6 +46,8 @@ const LIMITS = {
   reportQueries: 0.5,
   report: 0.8,
   files: 0.2,
+  /** There is no previous result to use instead. */
+  firstFiles: 1,
   clock: 0.2,
   split: 0.2,
 };
@@ -68,6 +71,7 @@ export type CalledMember = Endpoint & { readonly summary?: MemberSummary };
 @Injectable()
 export class MemberSurvey {
   private readonly split: SplitProbe;
+  private readonly recent = new RecentReports();
   private readonly files = new SingleFlight(() =>
     readFileFacts({ stateDir: this.state.path, socketPath: this.state.controlSocketPath }),
   );
@@ -137,7 +141,9 @@ export class MemberSurvey {
   async collect(presence: PresenceCheck, timeoutMs?: number): Promise<Facts> {
     const { self, rows, isStale = false, members: called } = presence;
     const scale = Math.max(1, (timeoutMs ?? 0) / this.limitMs('report'));
-    const files = await this.readFiles(this.limit('files', scale));
+    const files = await this.readFiles(
+      this.limit(Number.isFinite(this.files.ageMs) ? 'files' : 'firstFiles', scale),
+    );
     const others = distinct([
       ...(self === undefined ? [] : [self, ...(rows ?? []), ...called]),
       ...(self === undefined ? [] : files.lastNodes.map(({ address }) => ({ name: '', address }))),
@@ -166,7 +172,10 @@ export class MemberSurvey {
     ]);
     const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
     const { members, unreachableFrom } = withTestimonies(
-      [...called.slice(0, 1).map((member) => ({ ...member, response: local })), ...responses],
+      [
+        ...called.slice(0, 1).map((member) => ({ ...member, response: local })),
+        ...(timeoutMs === undefined ? this.recent.fillIn(responses, performance.now()) : responses),
+      ],
       isForwarded ? report.name : undefined,
     );
     return {
