@@ -29,14 +29,16 @@ describe.skipIf(!canCreateHosts)('three running members', { timeout: 3 * TIMEOUT
     for (const member of [n2, n3]) await member.join(await n1.issueToken(member.name));
   });
 
-  beforeEach(async () => {
+  beforeEach(expectHealthy);
+
+  async function expectHealthy(): Promise<void> {
     await eventually('a healthy cluster that n1 leads', TIMEOUT_MS, async () => {
       const overview = await overviewOf(n1);
       if (overview.leader !== 'n1') await n1.control('cluster', 'transfer-leadership', 'n1');
       expect(overview).toMatchObject({ leader: 'n1', quorum: { tolerated: 1 } });
       expect(overview.members.map(({ detail }) => detail)).toEqual(['', '', '']);
     });
-  });
+  }
 
   afterAll(async () => {
     await Promise.all(members.map((member) => member.destroy()));

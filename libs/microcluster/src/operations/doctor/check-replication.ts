@@ -1,8 +1,9 @@
 /** Checks that the members store new entries in time, and that the voters reach each other. */
+import { describeLag } from '../../protocol/lagging-node.js';
 import { byName, isUp, nameAt } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
-import { describeLag, isLinkBroken, lagOf } from './member-results.js';
+import { isLinkBroken, lagOf } from './member-results.js';
 
 export function checkReplication(facts: Facts): Finding[] {
   return facts.members.flatMap((member): Finding[] => {

@@ -1,10 +1,9 @@
 /** Judges the members that run by their results: whether they store new entries in time, and whether they serve. Pure. */
 import { sameAddress } from '../../protocol/address.js';
+import type { LaggingNode } from '../../protocol/lagging-node.js';
 import { isReachedByOthers, memberAt, nodesOf, quorumStatus } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
-import type { FailedCheck, LaggingNode } from './report.js';
-
-const MIB = 2 ** 20;
+import type { FailedCheck } from './report.js';
 
 /** How far the member is behind, if a leader says that it does not store new entries in time. */
 export function lagOf(facts: Facts, { address }: MemberFacts): LaggingNode | undefined {
@@ -14,16 +13,6 @@ export function lagOf(facts: Facts, { address }: MemberFacts): LaggingNode | und
       return (hasResult ? response.report : summary)?.lagging ?? [];
     })
     .find((node) => sameAddress(node.address, address));
-}
-
-/** The rest of a sentence about the member, for example `is 12 s behind, with 3.5 MiB left`. */
-export function describeLag(lag: LaggingNode): string {
-  const { missing_bytes: bytes } = lag;
-  const size = bytes < MIB ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / MIB).toFixed(1)} MiB`;
-  const state = lag.loading_snapshot
-    ? 'is loading a snapshot'
-    : `is ${Math.ceil(lag.lag_ms / 1_000)} s behind`;
-  return bytes > 0 ? `${state}, with ${size} left` : state;
 }
 
 /** Whether the member responds to a small request, but has not delivered its report in time. */

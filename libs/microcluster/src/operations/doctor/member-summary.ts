@@ -9,7 +9,7 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { isClientError } from '../../errors/client-error.js';
 import { parseValue } from '../../protocol/parse-body.js';
-import { laggingNodeSchema, type LaggingNode } from './report.js';
+import { laggingNodeSchema, type LaggingNode } from '../../protocol/lagging-node.js';
 
 /** Go members and earlier releases respond with 404. */
 export const SUMMARY_PATH = '/core/internal/presence';

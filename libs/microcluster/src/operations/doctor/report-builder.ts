@@ -24,7 +24,6 @@ import type { BackupStatus } from '../../protocol/backup-status.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { ReadinessProbe } from '../health/readiness-probe.js';
 import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
 import {
@@ -81,7 +80,12 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
     findings(): Promise<ReportedFinding[]>;
     hasReadinessCheck(name: string): boolean;
   };
-  readonly readiness: Pick<ReadinessProbe, 'check'>;
+  readonly readiness: {
+    check(options: {
+      timeoutMs: number;
+      findLeader: (signal: AbortSignal) => Promise<string | undefined>;
+    }): Promise<readonly Record<'name' | 'status' | 'reason', string>[]>;
+  };
   readonly addresses: {
     readonly boundAddress: string | undefined;
     check(): Promise<string | undefined>;

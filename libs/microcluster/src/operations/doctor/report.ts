@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { backupStatusSchema } from '../../protocol/backup-status.js';
 import { goObject } from '../../protocol/go-object.js';
+import { laggingNodeSchema } from '../../protocol/lagging-node.js';
 import {
   addressSchema,
   countSchema,
@@ -76,16 +77,6 @@ export const reportedFindingSchema = z.object({
 export type ReportedFinding = z.output<typeof reportedFindingSchema>;
 
 const adviceSchema = reportedFindingSchema.omit({ check: true, scope: true, summary: true });
-
-/** A node that does not store the leader's new entries in time. */
-export const laggingNodeSchema = z.object({
-  address: z.string(),
-  role: z.string(),
-  lag_ms: z.number(),
-  missing_bytes: z.number(),
-  loading_snapshot: z.boolean(),
-});
-export type LaggingNode = z.output<typeof laggingNodeSchema>;
 
 const failedCheckSchema = z.object({
   name: z.string(),

@@ -1,8 +1,7 @@
 /** The liveness, readiness and rollout checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
 import { sameAddress } from '../../protocol/address.js';
-import { describeLag } from '../doctor/member-results.js';
-import type { LaggingNode } from '../doctor/report.js';
+import { describeLag, type LaggingNode } from '../../protocol/lagging-node.js';
 import type { HealthCheck } from './health-report.js';
 
 /** The result of one probe. */

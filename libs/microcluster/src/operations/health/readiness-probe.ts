@@ -7,7 +7,7 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { readRejectedBytes } from '../../database/engine/database-size.js';
 import { errorMessage } from '../../errors/causes.js';
-import type { LaggingNode } from '../doctor/report.js';
+import type { LaggingNode } from '../../protocol/lagging-node.js';
 import { decideReady, type Outcome } from './decide-health.js';
 import type { HealthCheck } from './health-report.js';
 

@@ -1,5 +1,6 @@
 /** Derives the overview from the doctor's facts. Pure. */
 import { sameAddress } from '../../protocol/address.js';
+import { describeLag } from '../../protocol/lagging-node.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
 import { isZeroTime } from '../../protocol/time.js';
 import { virtualAddressesOf } from '../doctor/check-virtual-address.js';
@@ -18,13 +19,7 @@ import {
   reportersOf,
 } from '../doctor/fact-queries.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
-import {
-  describeLag,
-  failedChecksOf,
-  isLate,
-  lagOf,
-  reliableVoters,
-} from '../doctor/member-results.js';
+import { failedChecksOf, isLate, lagOf, reliableVoters } from '../doctor/member-results.js';
 import { releaseStateOf } from '../doctor/release-state.js';
 import type { MemberReport } from '../doctor/report.js';
 import { activityIn, upgradeOf } from '../doctor/upgrade-state.js';
