@@ -42,7 +42,10 @@ it('closes while a system call hangs', async () => {
   execFileSync('mkfifo', [pipe]);
   // Each call blocks a thread of the pool until the pipe has a writer.
   const blocked = Array.from({ length: 64 }, () => open(pipe, 'r'));
-  const [onMeasured, onClosed] = [vi.fn(async () => undefined), vi.fn()];
+  const [onMeasured, onClosed] = [
+    vi.fn<() => Promise<void>>(async () => undefined),
+    vi.fn<() => void>(),
+  ];
   try {
     void new CapacityMeter(root, onMeasured).close().then(onClosed);
     await expect.poll(() => onClosed, { timeout: 5_000 }).toHaveBeenCalled();
