@@ -39,7 +39,11 @@ describe('the command line', () => {
   });
 
   it.each([
-    ['--layout witness --minutes 5', expect.arrayContaining(['partition-leader-witness', 'hang-disk']), true],
+    [
+      '--layout witness --minutes 5',
+      expect.arrayContaining(['partition-leader-witness', 'hang-disk']),
+      true,
+    ],
     ['--minutes 4', [], false],
     ['--throughout distance', [], false],
     ['--faults kill,hang-disk', ['hang-disk'], false],

@@ -81,7 +81,10 @@ describe('the checker of the doctor', () => {
       'a placeholder for such a member',
       finds({ member: 'c4', repair: 'Run: cluster remove NAME' }),
     ],
-    ['a name in a path', finds({ member: '', repair: '--state-dir /x/c2 cluster remove NAME' })],
+    [
+      'a name in a path',
+      finds({ member: '', problem: 'c4 is down', repair: '--state-dir /x/c2 cluster remove NAME' }),
+    ],
   ])('accepts %s', (_, change) => {
     expect(checkDoctor({ ...VALID, ...change }).violations).toEqual([]);
   });

@@ -206,14 +206,14 @@ export class FaultCluster implements AsyncDisposable {
 
   /** Waits until every overview tolerates the loss of a minority. A voter behind a slow link must first catch up. */
   async redundant(): Promise<void> {
-    await eventually('every overview to tolerate the loss of a minority', TIMEOUT_MS, async () => {
-      for (const member of this.members) {
+    for (const member of this.members) {
+      await eventually('the overview to tolerate the loss of a minority', TIMEOUT_MS, async () => {
         const { quorum, problems } = await member.overview();
-        if (quorum.tolerated >= quorumOf(this.options) - 1) continue;
+        if (quorum.tolerated >= quorumOf(this.options) - 1) return;
         const reasons = problems.map(({ problem }) => problem).join('; ');
         throw new Error(`${member.name} tolerates ${quorum.tolerated}: ${reasons}`);
-      }
-    });
+      });
+    }
   }
 
   /** Waits until every member's database responds and lists all members, with the layout's voters. */
