@@ -64,7 +64,9 @@ it('ignores the clock of one leader after another, which transfers leadership', 
     await setClocks(cluster, [leader], seconds);
     await Promise.all([addJob(leader, job, 100, true), addJob(leader, job + 1, HOUR_MS)]);
     await expect.poll(async () => (await cluster.leader()).name).not.toBe(leader.name);
-    await expect.poll(() => attemptsOf(cluster, job)).toBeGreaterThan(1);
+    // The first attempt may lose its lease before it starts, so look for a later one instead of counting.
+    const isRetry = (it) => it.kind === 'job-started' && it.job === job && it.attempt > 1;
+    await expect.poll(() => cluster.executions().some(isRetry)).toBe(true);
     await runsAt(cluster);
     await setClocks(cluster, [leader], 0);
     await expect.poll(() => leader.daemon.log(1_000)).toMatch(/clock-wrong[^]*clock-corrected/);

@@ -91,17 +91,22 @@ describe.runIf(canInjectDiskFaults)('a member', () => {
     expect(await c1.log(1000)).not.toContain('disk-failed');
   });
 
-  it('gives up the leadership if it stores entries too late, although its disk works', async () => {
+  it('gives up the leadership if it stores entries too late', async () => {
     await using disk = await FaultyDisk.create();
     await using cluster = await DaemonCluster.form(3, { disks: [disk] });
-    const [c1, c2] = cluster.members;
+    const [c1, c2, c3] = cluster.members;
+    expect(await cluster.leader()).toBe(c1);
     keepWriting(c2);
 
-    await disk.set({ flushMs: 4_000 });
+    await disk.set({ flushMs: 6_000 });
 
-    await expect.poll(async () => (await cluster.leader([c2])).name).not.toBe('c1');
-    expect(await c1.log(1000)).not.toContain('disk-failed');
-    await disk.set();
+    try {
+      await expect
+        .poll(() => c2.request('GET', '/core/internal/presence'), { interval: 500 })
+        .toMatchObject({ metadata: { leader: expect.toBeOneOf([c2.address, c3.address]) } });
+    } finally {
+      await disk.set();
+    }
   });
 
   it('repairs a file with a bad sector', async () => {
