@@ -122,7 +122,6 @@ it.each([
   ],
   ['a very large entry', appendEntries(17 * 1024 * 1024)],
 ])('disconnects the node after dropping %s', async (_what, message) => {
-  const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
   const closed = ended(local);

@@ -36,7 +36,8 @@ export class LinkProbe {
       .map(async ({ name, address }) => {
         const probe = this.probes.get(address) ?? new SingleFlight(() => this.send(address));
         this.probes.set(address, probe);
-        await probe.result(signal);
+        // Node warns about a signal with more than ten listeners.
+        await probe.result(anySignal(signal));
         return probe.ageMs > GRACE_MS ? [name] : [];
       });
     return (await Promise.all(broken)).flat();

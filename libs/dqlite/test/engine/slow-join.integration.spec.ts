@@ -1,11 +1,11 @@
 /** Tests the roles while a new member loads the log over a slow link. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Relay } from '../../test/faults/relay.fixture.js';
-import { findLibrary } from '../native/library.js';
-import { freeAddress } from '../native/node.fixture.js';
-import { DqliteProcess } from '../process/dqlite-process.js';
-import { timeLimit } from '../time-limit.js';
-import { rolesOf, TestCluster } from './app.fixture.js';
+import { Relay } from '../faults/relay.fixture.js';
+import { findLibrary } from '../../src/native/library.js';
+import { freeAddress } from '../../src/native/node.fixture.js';
+import { DqliteProcess } from '../../src/process/dqlite-process.js';
+import { timeLimit } from '../../src/time-limit.js';
+import { rolesOf, TestCluster } from '../../src/app/app.fixture.js';
 
 const MB = 1_000_000;
 const OPTIONS = { networkLatencyMs: 200 };

@@ -1,10 +1,10 @@
 /** Tests that a request which ends before the leader's last entry never confirms a former leader's entries. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { debian12LibraryFile, isDebian } from '../../../../test/support/debian-library.js';
-import { preamble } from '../../src/process/raft-workarounds/raft-messages.js';
-import { timeLimit } from '../../src/time-limit.js';
-import { leaderAmong, relayedVoters } from '../faults/relayed-voters.fixture.js';
-import { isPinned } from './nodes.fixture.js';
+import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { preamble } from '../../libs/dqlite/src/process/raft-workarounds/raft-messages.js';
+import { timeLimit } from '../../libs/dqlite/src/time-limit.js';
+import { leaderAmong, relayedVoters } from '../../libs/dqlite/test/faults/relayed-voters.fixture.js';
+import { isPinned } from '../../libs/dqlite/test/engine/nodes.fixture.js';
 
 /** A database has at most one uncommitted write. */
 const DATABASES = ['a', 'b', 'c', 'd', 'e', 'f'];
