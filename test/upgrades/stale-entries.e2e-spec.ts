@@ -3,7 +3,10 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { preamble } from '../../libs/dqlite/src/process/raft-workarounds/raft-messages.js';
 import { timeLimit } from '../../libs/dqlite/src/time-limit.js';
-import { leaderAmong, relayedVoters } from '../../libs/dqlite/test/faults/relayed-voters.fixture.js';
+import {
+  leaderAmong,
+  relayedVoters,
+} from '../../libs/dqlite/test/faults/relayed-voters.fixture.js';
 import { isPinned } from '../../libs/dqlite/test/engine/nodes.fixture.js';
 
 /** A database has at most one uncommitted write. */

@@ -131,7 +131,8 @@ export class ReportBuilder {
             Number.isFinite(this.files.ageMs) ? signal : undefined,
           ),
         ),
-        this.clusterPart(signal),
+        // Node warns about a signal with more than ten listeners.
+        this.clusterPart(anySignal(signal)),
         this.deps.addresses.check(),
         askLocalNode(this.deps.runtime, signal),
         this.failedChecks(signal),
