@@ -71,7 +71,11 @@ export class FaultCluster implements AsyncDisposable {
         engine: 'dqlite',
         heartbeat: options.heartbeat ?? '1000ms',
         prefix,
-        env: { ...env, ...clocks.env(host) },
+        env: {
+          ...env,
+          ...clocks.env(host),
+          SCHEDULE_SLOWDOWN: String(options.scheduleSlowdown ?? 1),
+        },
       });
     });
   }

@@ -19,6 +19,8 @@ const TTL_MS = 2_000;
 const SHUTDOWN_GRACE_MS = 1_000;
 /** Long enough to outlast the lease of a holder that has crashed. */
 const LOCK_WAIT_MS = 2 * TTL_MS;
+/** Multiplies the intervals of the scheduled jobs. */
+const SLOWDOWN = Number(process.env['SCHEDULE_SLOWDOWN'] ?? 1);
 
 class ScheduledJobs {
   /** @param {import('@microcluster/services/schedule').ScheduledRun} run */
@@ -129,11 +131,11 @@ export class ServicesController {
   }
 }
 
-decorate(ScheduledJobs, 'overlapping', Interval('overlapping', 500), OncePerCluster());
+decorate(ScheduledJobs, 'overlapping', Interval('overlapping', 500 * SLOWDOWN), OncePerCluster());
 decorate(
   ScheduledJobs,
   'exclusive',
-  Cron('*/2 * * * * *'),
+  Cron(`*/${2 * SLOWDOWN} * * * * *`),
   OncePerCluster({ name: 'exclusive', overlap: false }),
 );
 

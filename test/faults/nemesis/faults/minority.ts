@@ -29,9 +29,9 @@ function onMinority(
     isPossible: always,
     async begin(context) {
       const { cluster, taken, isPartitioned } = context;
+      if (context.isAlone) await cluster.redundant();
       // After a membership fault, a voter may still be waiting for its promotion.
       if (taken.size === 0 && !isPartitioned) await cluster.settled(LEADER_TIMEOUT_MS);
-      if (context.isAlone) await cluster.redundant();
       const minority = await choose(context);
       const heal = await strike(minority, context);
       context.survivors = cluster.serving.filter((member) => !minority.includes(member));
