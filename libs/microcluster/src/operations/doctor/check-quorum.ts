@@ -15,7 +15,7 @@ import {
   reportersOf,
   quorumStatus,
 } from './fact-queries.js';
-import { isLate, timelyVoters } from './member-results.js';
+import { isAbsenceUncertain, timelyVoters } from './member-results.js';
 
 export function checkQuorum(facts: Facts): Finding[] {
   // Advise no recovery on a machine that is merely disconnected, because that would split the cluster.
@@ -59,9 +59,8 @@ export function checkQuorum(facts: Facts): Finding[] {
       finding(
         'warning',
         `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`,
-        // A member whose report is late may reach them.
-        facts.members.some(isLate)
-          ? `Check the network, and whether the daemon runs on ${names}`
+        isAbsenceUncertain(facts)
+          ? `Check the network, and whether the daemon runs on ${names}; then run: ${microctl(facts, 'doctor')}`
           : `Start the daemon on ${names}, or remove a permanently lost member: ${microctl(facts, 'cluster remove NAME --force')}`,
       ),
     ];

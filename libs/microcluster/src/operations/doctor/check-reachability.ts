@@ -6,7 +6,7 @@ import { hasInvalidDates } from './check-certificates.js';
 import { hasWrongClock } from './check-clocks.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
-import { isLate } from './member-results.js';
+import { isAbsenceUncertain } from './member-results.js';
 import type { MemberReport } from './report.js';
 import { isBlockedByUpgrade } from './upgrade-state.js';
 import {
@@ -109,9 +109,8 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           check: 'daemon',
           member: knownName,
           problem: `${endpoint} does not respond: ${response.reason}`,
-          // A member whose report is late may reach this one.
           repair:
-            lacksQuorum(facts) || facts.members.some(isLate)
+            lacksQuorum(facts) || isAbsenceUncertain(facts)
               ? `Check the network between this machine and ${name}, and whether its daemon is running`
               : `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
         },

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
+import { isAbsenceUncertain } from './member-results.js';
 import { upgradeOf, type Release, type Upgrade, type UpgradeMember } from './upgrade-state.js';
 import { formatList, lacksQuorum, microctl } from './fact-queries.js';
 
@@ -53,9 +54,10 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
   const { name, release, activity } = member;
   const isOutage = behind.every((candidate) => candidate.activity === 'down');
   const install = `On ${name}, install the new release and`;
-  const ifLost = lacksQuorum(facts)
-    ? ''
-    : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
+  const ifLost =
+    lacksQuorum(facts) || isAbsenceUncertain(facts)
+      ? ''
+      : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
   return {
     severity: isOutage ? 'critical' : 'warning',
     check: 'versions',

@@ -25,6 +25,8 @@ export interface Facts {
   readonly table: readonly ClusterMember[] | undefined;
   /** Whether `table` has the rows that the daemon read last, because it cannot read them now. */
   readonly isTableStale?: boolean;
+  /** Whether a member has only missed the overview's short timeouts, which a slow link or a busy machine can cause. */
+  readonly hasBriefTimeout?: boolean;
   /**
    * The last Raft configuration that the local member stored, for use when there is no leader. Empty if unavailable.
    */

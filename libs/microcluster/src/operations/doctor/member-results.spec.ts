@@ -113,6 +113,12 @@ it('advises no removal while a member that may reach the silent one is late', ()
   expect(silent).toMatchObject({ member: 'c2', repair: expect.not.stringContaining('remove') });
 });
 
+it('advises no removal of a member that has only missed the timeouts of an overview', () => {
+  const facts = cluster(up(1), machine(2, unreachable), up(3));
+  expect(JSON.stringify(diagnose(facts))).toContain('cluster remove');
+  expect(JSON.stringify(diagnose({ ...facts, hasBriefTimeout: true }))).not.toContain('remove');
+});
+
 it('advises no removal of a member that a stale table lacks', () => {
   expect(found(healthy({ table: healthy().table?.slice(0, 2), isTableStale: true }))).toEqual([]);
 });

@@ -20,6 +20,11 @@ export function isLate({ response }: MemberFacts): boolean {
   return response.kind === 'no-report' && response.isLate === true;
 }
 
+/** Whether a member that seems offline may be running, because an observer had too little time to reach it or to report. */
+export function isAbsenceUncertain(facts: Facts): boolean {
+  return facts.hasBriefTimeout === true || facts.members.some(isLate);
+}
+
 /** The failing readiness checks of a member whose database is open. */
 export function failedChecksOf(facts: Facts, { response }: MemberFacts): readonly FailedCheck[] {
   if (response.kind !== 'report' || !response.report.database_open) return [];

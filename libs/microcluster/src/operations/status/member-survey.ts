@@ -53,6 +53,7 @@ const LIMITS = {
 };
 /** How many members of a large cluster are asked whether they reach a member that the local one does not. */
 const OBSERVERS = 3;
+const TIMED_OUT = 'The request timed out';
 
 /** The result of the first, cheap step. */
 export interface PresenceCheck {
@@ -178,6 +179,9 @@ export class MemberSurvey {
       ],
       isForwarded ? report.name : undefined,
     );
+    const hasTimeout = members.some(
+      ({ response }) => response.kind === 'unreachable' && response.reason === TIMED_OUT,
+    );
     return {
       ...files,
       now: currentDate(),
@@ -187,6 +191,7 @@ export class MemberSurvey {
       settings: report.settings,
       table: tableOf(rows, members),
       isTableStale: isStale,
+      ...(hasTimeout && timeoutMs === undefined && { hasBriefTimeout: true }),
       members,
       otherSide: await this.split.otherSide(members, this.limit('split', scale)),
       unreachableFrom,
@@ -283,7 +288,7 @@ function withoutReport({ summary }: CalledMember, error: unknown): MemberRespons
   if (status === 404) return { kind: 'no-report', version };
   if (isClientError(error, 'TIMEOUT')) {
     return summary === undefined
-      ? { kind: 'unreachable', reason: 'The request timed out' }
+      ? { kind: 'unreachable', reason: TIMED_OUT }
       : { kind: 'no-report', version, isLate: true };
   }
   // Drop the advice after the semicolon, which would repeat the finding's repair.
