@@ -63,6 +63,9 @@ const NAMES = [
   'faster-checksum',
   'follower-connection',
   'loop-thread',
+  'priority',
+  'read-threads',
+  'wal-limit',
 ];
 
 /** @type {(names: string[]) => Promise<readonly (Patch & {name: string})[]>} */

@@ -5,6 +5,7 @@
 #include "staging.h"
 #include "storage.h"
 #include "replication.h"
+#include "wal-limit.h"
 
 #define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
 
@@ -52,6 +53,11 @@ bool microcluster_endangers_process(int action, const char *third, const char *f
 
 /* read-only.inc.h */
 void microcluster_set_read_only(struct sqlite3 *conn, bool is_read_only);
+
+/* slow-reads.c */
+void microcluster_begin_work(bool is_limited);
+void microcluster_take_turn(void);
+void microcluster_end_work(void);
 
 /* unread-result.c */
 void microcluster_disconnect_if_blocking(struct conn *c);

@@ -56,14 +56,17 @@ static void check_waiter(struct raft_timer *timer)
 	}
 }
 
-/*
- * Returns RAFT_OK if `req` may wait in the queue. Our client does not let a statement wait that commits by itself,
- * because a timeout would leave its outcome unknown.
- */
-static int microcluster_start_waiting(struct exec *req)
+/* Our client does not let a write wait that commits by itself, because a timeout would leave its outcome unknown. */
+static bool may_wait(const struct exec *req)
 {
 	sqlite3 *conn = req->leader->conn;
-	if (microcluster_uses_extensions(conn) && sqlite3_get_autocommit(conn) && !is_begin(req)) {
+	return !microcluster_uses_extensions(conn) || !sqlite3_get_autocommit(conn) || is_begin(req);
+}
+
+/* Returns RAFT_OK if `req` may wait in the queue. */
+static int microcluster_start_waiting(struct exec *req)
+{
+	if (!may_wait(req)) {
 		return RAFT_BUSY;
 	}
 	req->has_waited = true;
