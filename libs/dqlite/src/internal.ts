@@ -61,6 +61,9 @@ export {
   storesInTime,
   type FollowerProgress,
 } from './client/leader/replication.js';
+export { withLabel } from './client/deadline.js';
+export type { Backlog } from './client/priority-lock.js';
+export { writeLoad, type WriteLoad, type Writer } from './client/write-load.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
 export { reuseWhile } from './client/connection/reuse.js';

@@ -21,7 +21,7 @@ import {
 import type { SqlSession } from './connection/sql-session.js';
 import type { ExecResult } from './connection/statement-runner.js';
 import { BEGIN_SHARED, EXCLUSIVE_GRANT, type Grant } from './connection/write-queue.js';
-import type { Deadline } from './deadline.js';
+import { Deadline } from './deadline.js';
 import type { FifoLock } from './fifo-lock.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
 import { classifyLostRead } from './leader/lost-reads.js';
@@ -41,7 +41,8 @@ export interface LeaseHost {
   /** The client's write lock for this database. */
   readonly writers: FifoLock;
   readonly barrier: ReadBarrier;
-  deadline(options: StatementOptions | undefined): Deadline;
+  /** The default timeout of a call, in milliseconds. */
+  readonly deadlineMs: number;
   retried(error: DqliteError): void;
   /** Called when an application transaction begins or ends. */
   transactionChanged(isOpen: boolean): void;
@@ -61,6 +62,7 @@ type Send<T> = (session: SqlSession) => Promise<T>;
  */
 export class ClientLease {
   readonly #host: LeaseHost;
+  readonly #acquisition: Deadline | undefined;
   #pooled: PooledConnection | undefined;
   readonly #writeLock: LeaseWriteLock;
   #isReleased = false;
@@ -83,8 +85,10 @@ export class ClientLease {
     pooled: PooledConnection | undefined,
     holdsWriteLock: boolean,
     isInternal = false,
+    acquisition?: Deadline,
   ) {
     this.#host = host;
+    this.#acquisition = acquisition;
     this.#isInternal = isInternal;
     this.#pooled = pooled;
     this.#writeLock = new LeaseWriteLock(host.writers, holdsWriteLock, () => this.#isReleased);
@@ -162,7 +166,7 @@ export class ClientLease {
     options?: StatementOptions,
   ): Promise<ExecResult> {
     const statement = classify(sql);
-    const deadline = this.#host.deadline(options);
+    const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
       session.exec(statement, parameters, deadline),
     );
@@ -175,7 +179,7 @@ export class ClientLease {
     options?: StatementOptions,
   ): Promise<QueryResult> {
     const statement = classify(sql);
-    const deadline = this.#host.deadline(options);
+    const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
       session.query(statement, parameters, deadline),
     );
@@ -214,7 +218,7 @@ export class ClientLease {
   }
 
   #sequence(steps: Sequence, options?: StatementOptions): Promise<StepResult[]> {
-    const deadline = this.#host.deadline(options);
+    const deadline = this.#deadline(options);
     return this.#runAnywhere(mainStatement(steps), deadline, options, (session) =>
       session.sequence(steps, deadline),
     );
@@ -240,7 +244,7 @@ export class ClientLease {
       yield await this.query(sql, parameters, options);
       return;
     }
-    const deadline = this.#host.deadline(options);
+    const deadline = this.#deadline(options);
     // The query can be retried until the first rows arrive, because the caller has not seen any yet.
     const send = async (session: SqlSession) => {
       const rows = session.stream(statement, parameters, deadline);
@@ -276,6 +280,10 @@ export class ClientLease {
     this.#releaseConnection();
     this.#reportTransaction();
     this.#writeLock.release();
+  }
+
+  #deadline(options: StatementOptions | undefined): Deadline {
+    return new Deadline(options, this.#host.deadlineMs, this.#acquisition);
   }
 
   get #status(): 'none' | 'open' | 'ended' {

@@ -13,8 +13,8 @@ export interface DqliteClientOptions extends Pick<
   /** 1 to 200 letters, digits, `_`, `.` or `-`. */
   readonly database: string;
   /**
-   * Maximum number of connections in use, without those of writers. Default 8. A smaller pool makes readers wait; a
-   * larger one uses more memory on the leader.
+   * Maximum number of connections in use, without those of writers. Calls with `priority` get as many again. Default 8.
+   * A smaller pool makes readers wait; a larger one uses more memory on the leader.
    */
   readonly poolSize?: number;
   /** Default timeout of a call, in milliseconds. Default 20,000. */

@@ -29,7 +29,6 @@ import {
 } from './connection/sequence.js';
 import type { ExecResult } from './connection/statement-runner.js';
 import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
-import { FifoLock } from './fifo-lock.js';
 import { CallRunner, type Call } from './leader/call-runner.js';
 import { LeaderConnector } from './leader/leader-connector.js';
 import { LeaderSearch } from './leader/leader-search.js';
@@ -40,7 +39,9 @@ import type { StatementOptions } from './leader/statement-options.js';
 import { LocalPool } from './local/local-pool.js';
 import { localRead } from './local/read-options.js';
 import type { Replica } from './local/replica.js';
+import { PriorityLock } from './priority-lock.js';
 import { classify, classifyAll, type Statement } from './sql/statement.js';
+import { writeLoad } from './write-load.js';
 
 /** How long running calls may continue after `close()`. */
 const CLOSE_GRACE_MS = 2000;
@@ -56,7 +57,7 @@ export class DqliteClient {
   /** Undefined if the client shares its member's search. */
   readonly #ownSearch: LeaderSearch | undefined;
   readonly #calls: CallRunner;
-  readonly #writers: FifoLock;
+  readonly #writers: PriorityLock;
   readonly #group: GroupCommit;
   readonly #usesGroupCommit: boolean;
   readonly #barrier: ReadBarrier;
@@ -86,6 +87,7 @@ export class DqliteClient {
       onAbandoned: (address) => this.#barrier.abandon(address),
       onConnected: (opened) =>
         replica && opened.enablePositions((position) => replica.observe(position)),
+      onWritten: (call, ms) => this.#writers.charge(call, ms),
       snapshots: {
         queryValue: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
@@ -105,7 +107,13 @@ export class DqliteClient {
       connector: this.#connector,
       barrier: this.#barrier,
     });
-    this.#writers = new FifoLock(`Waiting to write to the database '${this.database}'`);
+    this.#writers = new PriorityLock(`Waiting to write to the database '${this.database}'`);
+    writeLoad.attach(this, () => ({
+      backlog: this.#writers.backlog,
+      leaderConfirmedAt: search.confirmedAt,
+      leaderChangedAt: search.changedAt,
+      writers: () => this.#pool.writers(),
+    }));
     this.#usesGroupCommit = options.groupCommit === true;
     this.#group = new GroupCommit({
       writers: this.#writers,
@@ -119,7 +127,7 @@ export class DqliteClient {
       pool: this.#pool,
       writers: this.#writers,
       barrier: this.#barrier,
-      deadline: (given) => this.#deadline(given),
+      deadlineMs: this.deadlineMs,
       retried: (error) => this.#calls.countRetry(error),
       transactionChanged: (isOpen) => options.onTransaction?.(isOpen),
     };
@@ -259,14 +267,14 @@ export class DqliteClient {
     if (!write && options.consistency === 'local') {
       // Acquire no connection yet, because the lease may never need the leader.
       this.#checkOpen();
-      return new ClientLease(this.#host, undefined, false, options.internal);
+      return new ClientLease(this.#host, undefined, false, options.internal, deadline);
     }
     if (write) await this.#writers.acquire(deadline);
     try {
       const pooled = await this.#calls.attempts(deadline, options, () =>
         this.#pool.acquire(deadline, laneOf(write, options.internal)),
       );
-      return new ClientLease(this.#host, pooled, write, options.internal);
+      return new ClientLease(this.#host, pooled, write, options.internal, deadline);
     } catch (error) {
       if (write) this.#writers.release();
       throw error;
@@ -292,8 +300,8 @@ export class DqliteClient {
     return this.#calls.attempts(deadline, { ...options, mayRetry }, async () => {
       const rest = { signal: options.signal, deadlineMs: deadline.remainingMs };
       const write = options.mode !== 'deferred';
-      const { consistency, maxStalenessMs, sharedCommit, internal } = options;
-      const lease = await this.acquire({ ...rest, write, consistency, internal });
+      const { consistency, maxStalenessMs, sharedCommit, priority, internal } = options;
+      const lease = await this.acquire({ ...rest, write, consistency, priority, internal });
       try {
         await lease.begin(options.mode, { ...rest, consistency, maxStalenessMs, sharedCommit });
         isStarted = true;

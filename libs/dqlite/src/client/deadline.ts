@@ -12,6 +12,20 @@ export interface WaitOptions {
   readonly deadlineMs?: number | undefined;
 }
 
+const LABEL = Symbol('label');
+
+/** The options that decide how a call waits. */
+interface CallOptions extends WaitOptions {
+  readonly priority?: boolean | undefined;
+  readonly internal?: boolean | undefined;
+  readonly [LABEL]?: string | undefined;
+}
+
+/** Adds a name for the caller, such as its route, which `WriteLoad` reports while the call holds the write lock. */
+export function withLabel<Options extends WaitOptions>(options: Options, label: string): Options {
+  return { ...options, [LABEL]: label };
+}
+
 /**
  * The default timeout: enough for three elections at a latency of 200 ms. With a lower value, calls fail during
  * elections. With a higher value, callers hang longer when the cluster is down.
@@ -23,11 +37,27 @@ export class Deadline {
   readonly at: number;
   readonly ms: number;
   readonly signal: AbortSignal | undefined;
+  /** Whether the call overtakes other writers, and does not wait for the connections of other readers. */
+  readonly hasPriority: boolean;
+  readonly label: string | undefined;
 
-  constructor(options: WaitOptions = {}, defaultMs: number = DEFAULT_DEADLINE_MS) {
+  /** @param lease the deadline with which the call's connection was acquired. The call inherits its priority and label. */
+  constructor(
+    options: CallOptions = {},
+    defaultMs: number = DEFAULT_DEADLINE_MS,
+    lease?: Deadline,
+  ) {
     this.ms = timerMs(options.deadlineMs ?? defaultMs);
     this.at = performance.now() + this.ms;
     this.signal = options.signal;
+    this.hasPriority =
+      options.priority === true || options.internal === true || lease?.hasPriority === true;
+    this.label = options[LABEL] ?? lease?.label;
+  }
+
+  /** When the call began, on the `performance.now()` clock. */
+  get startedAt(): number {
+    return this.at - this.ms;
   }
 
   get remainingMs(): number {

@@ -15,6 +15,7 @@ export class FifoLock {
   readonly #what: string;
   readonly #slots: number;
   #taken = 0;
+  #holder: Deadline | undefined;
   #closed: DqliteError | undefined;
   readonly #waiters = new Set<Waiter>();
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
@@ -31,6 +32,11 @@ export class FifoLock {
   /** The number of holders. */
   get taken(): number {
     return this.#taken;
+  }
+
+  /** The deadline of the call that has last acquired the lock, until the next release. Not set by {@link tryAcquire}. */
+  get holder(): Deadline | undefined {
+    return this.#holder;
   }
 
   /** The number of waiters. */
@@ -72,6 +78,7 @@ export class FifoLock {
       return undefined;
     }
     if (this.tryAcquire()) {
+      this.#holder = deadline;
       granted();
       return undefined;
     }
@@ -83,6 +90,7 @@ export class FifoLock {
     };
     if (waiter.onAbort !== undefined) signal?.addEventListener('abort', waiter.onAbort);
     this.#waiters.add(waiter);
+    this.added?.(waiter);
     this.#watchdog.watch(deadline.at);
     return waiter;
   }
@@ -94,7 +102,9 @@ export class FifoLock {
 
   /** Hands the lock to the next waiter, or frees it. Only the holder may call this. */
   release(): void {
-    for (const waiter of this.#waiters) {
+    const waiter = this.next();
+    this.#holder = waiter?.deadline;
+    if (waiter !== undefined) {
       this.#remove(waiter);
       waiter.granted();
       return;
@@ -113,6 +123,14 @@ export class FifoLock {
     }
   }
 
+  /** Chooses the waiter that gets the lock. Called once for each release. */
+  protected next(): Waiter | undefined {
+    return this.#waiters.size === 0 ? undefined : this.#waiters.values().next().value;
+  }
+
+  protected added?(waiter: Waiter): void;
+  protected removed?(waiter: Waiter): void;
+
   #expireWaiter(waiter: Waiter): void {
     this.#remove(waiter);
     waiter.rejected(waiter.deadline.error(this.#what));
@@ -120,6 +138,7 @@ export class FifoLock {
 
   #remove(waiter: Waiter): void {
     this.#waiters.delete(waiter);
+    this.removed?.(waiter);
     if (waiter.onAbort !== undefined) {
       waiter.deadline.signal?.removeEventListener('abort', waiter.onAbort);
     }

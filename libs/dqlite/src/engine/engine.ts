@@ -27,8 +27,13 @@ export interface SqlCallOptions {
    */
   readonly asStored?: boolean;
   /**
-   * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
-   * after a few idle seconds. Default false.
+   * Whether the call overtakes other writers, for at most a quarter of the time, and does not wait for the connections of
+   * other readers. Use it only for short and rare work that must continue under overload. Default false.
+   */
+  readonly priority?: boolean;
+  /**
+   * For the daemon's own short operations. They have priority, use reserved connections, and the leader may abort their
+   * transaction after a few idle seconds. Default false.
    */
   readonly internal?: boolean;
   /**

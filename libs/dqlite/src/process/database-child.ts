@@ -60,9 +60,9 @@ const ALLOCATOR = {
 
 /**
  * The pinned engine runs statements and disk writes on libuv's pool, which has four threads by default. Four slow
- * statements would then stop the node.
+ * statements would then stop the node. The engine lets reads without priority use 32 threads (`read-threads.inc.h`).
  */
-const THREAD_POOL = { UV_THREADPOOL_SIZE: '32' };
+const THREAD_POOL = { UV_THREADPOOL_SIZE: '40' };
 
 /** A running database process and the IPC channel to it. */
 export class DatabaseChild {

@@ -131,8 +131,8 @@ export class DqliteDataSource extends SqliteDataSource {
    * Runs `fn`, and applies `options` to every statement that it issues through any repository, builder or transaction.
    *
    * @param options `signal` and `deadlineMs`, which counts from now, interrupt the running statement. `consistency`
-   * applies to statements outside a transaction, and to transactions that begin within `fn`. So do `maxStalenessMs`
-   * and `sharedCommit`.
+   * applies to statements outside a transaction, and to transactions that begin within `fn`. So do `maxStalenessMs`,
+   * `sharedCommit` and `priority`.
    */
   withOptions<T>(options: SqlCallOptions, fn: () => T): T {
     return withSqlOptions(options, fn);

@@ -14,6 +14,7 @@ interface Scope {
   readonly endsAt: number | undefined;
   readonly consistency: SqlCallOptions['consistency'];
   readonly maxStalenessMs: number | undefined;
+  readonly priority: boolean | undefined;
   readonly internal: boolean | undefined;
   readonly sharedCommit: boolean | undefined;
   readonly resolveOutcome: boolean | undefined;
@@ -38,6 +39,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
     deadlineMs,
     consistency,
     maxStalenessMs,
+    priority,
     internal,
     sharedCommit,
     resolveOutcome,
@@ -47,6 +49,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
       deadlineMs ??
       consistency ??
       maxStalenessMs ??
+      priority ??
       internal ??
       sharedCommit ??
       resolveOutcome) === undefined
@@ -63,6 +66,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
       ),
       consistency: consistency ?? outer?.consistency,
       maxStalenessMs: maxStalenessMs ?? outer?.maxStalenessMs,
+      priority: priority ?? outer?.priority,
       internal: internal ?? outer?.internal,
       sharedCommit: sharedCommit ?? outer?.sharedCommit,
       resolveOutcome: resolveOutcome ?? outer?.resolveOutcome,
@@ -75,13 +79,14 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency, maxStalenessMs, internal, sharedCommit, resolveOutcome } =
-    scope;
+  const { signal, endsAt, consistency, maxStalenessMs } = scope;
+  const { priority, internal, sharedCommit, resolveOutcome } = scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
     ...(consistency && { consistency }),
     ...(maxStalenessMs !== undefined && { maxStalenessMs }),
+    ...(priority && { priority }),
     ...(internal && { internal }),
     ...(sharedCommit !== undefined && { sharedCommit }),
     ...(resolveOutcome && { resolveOutcome }),

@@ -35,6 +35,9 @@ export const REQUEST_TYPE = {
 /** What the pinned engine reports in the upper 32 bits of the row count in its response to BEGIN. */
 export const BEGIN_FLAG = { shared: 1, provisional: 2, waited: 4 } as const;
 
+/** In the ID of a `client` request, it asks the pinned engine to give priority to the connection's statements. */
+export const PRIORITY_BIT = 1n << 63n;
+
 /** Marks a request as one of the pinned engine's requests for local reads. It is one word long. */
 export const LOCAL_MARKER = 'mc-local';
 

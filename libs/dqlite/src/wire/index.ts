@@ -3,6 +3,7 @@ export {
   BEGIN_FLAG,
   HEADER_BYTES,
   MAX_NARROW_PARAMETERS,
+  PRIORITY_BIT,
   PROTOCOL_VERSION,
   WORD,
 } from './constants.js';

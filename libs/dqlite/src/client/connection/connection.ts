@@ -6,6 +6,7 @@ import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
 import {
   encodePositionRequest,
   encodeRequest,
+  PRIORITY_BIT,
   type DumpedFile,
   type Position,
 } from '../../wire/index.js';
@@ -62,6 +63,8 @@ export class DqliteConnection {
   #isAbandoned = false;
   #hasPinnedEngine = false;
   #isLocal = false;
+  #clientId = 0n;
+  #hasPriority = false;
 
   private constructor(channel: Channel, options: ConnectOptions) {
     this.#channel = channel;
@@ -176,11 +179,37 @@ export class DqliteConnection {
    * @internal Enables the extensions of the pinned engine, if the server has them.
    *
    * @param clientId connections with the same id share their turns in the write queue
+   * @param maxRetainedPages how much a read may retain before the leader ends it, if that is more than the default
    */
-  async identifyEngine(options: WaitOptions, clientId?: bigint): Promise<void> {
-    this.#hasPinnedEngine = await this.session.enableExtensions(new Deadline(options));
-    if (this.#hasPinnedEngine && clientId !== undefined)
-      await this.#node.register(options, clientId);
+  async identifyEngine(
+    options: WaitOptions,
+    clientId?: bigint,
+    maxRetainedPages?: number,
+  ): Promise<void> {
+    const deadline = new Deadline(options);
+    this.#hasPinnedEngine = await this.session.enableExtensions(deadline, maxRetainedPages);
+    if (!this.#hasPinnedEngine || clientId === undefined) return;
+    await this.#node.register(options, clientId);
+    this.#clientId = clientId;
+    this.#hasPriority = false;
+  }
+
+  /** @internal Tells the pinned engine whether the following statements have priority. The connection must be idle. */
+  setPriority(hasPriority: boolean): void {
+    if (hasPriority === this.#hasPriority) return;
+    this.#hasPriority = hasPriority;
+    const id = hasPriority ? this.#clientId | PRIORITY_BIT : this.#clientId;
+    this.#channel.notify(encodeRequest({ type: 'client', id }));
+  }
+
+  /** @internal When the connection's last write transaction began, on the `performance.now()` clock. */
+  get lockedAt(): number {
+    return this.#session?.lockedAt ?? -Infinity;
+  }
+
+  /** @internal Whether the connection has the database's write lock, or waits for it on the leader. */
+  get writeLock(): 'held' | 'waiting' | undefined {
+    return this.closed ? undefined : this.#session?.writeLock;
   }
 
   /** @internal The node's position at its latest response, after {@link enablePositions} or {@link applyUpTo}. */

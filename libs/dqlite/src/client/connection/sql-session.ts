@@ -129,6 +129,17 @@ export class SqlSession {
     return outstanding?.effect === 'none' ? outstanding : undefined;
   }
 
+  get lockedAt(): number {
+    return this.#runner.lockedAt;
+  }
+
+  get writeLock(): 'held' | 'waiting' | undefined {
+    if (this.#transaction.status === 'open') return this.#transaction.isWriter ? 'held' : undefined;
+    const { outstanding } = this.#channel;
+    if (outstanding?.effect === 'durable') return 'held';
+    return outstanding !== undefined && this.#transaction.isWriter ? 'waiting' : undefined;
+  }
+
   /** Makes a fresh connection safe to use (dqlite-protocol.md, rule 3). */
   async warmUp(deadline: Deadline): Promise<void> {
     // Grows the server's write buffer once, so that wide rows cannot overflow it later.
@@ -141,8 +152,13 @@ export class SqlSession {
   }
 
   /** @returns whether the server is the pinned engine */
-  async enableExtensions(deadline: Deadline): Promise<boolean> {
+  async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<boolean> {
     this.#queue.isEnabled = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    if (this.#queue.isEnabled && maxRetainedPages !== undefined) {
+      const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
+      await this.#runner.command(pragma, [], deadline);
+      this.#runner.clearTaint();
+    }
     return this.#queue.isEnabled;
   }
 

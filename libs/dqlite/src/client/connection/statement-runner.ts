@@ -34,6 +34,8 @@ const ROLLBACK = classify('ROLLBACK');
 
 /** The caller must hold the session lock. */
 export class StatementRunner {
+  /** When the last write transaction began, on the `performance.now()` clock. */
+  lockedAt = -Infinity;
   readonly #channel: Channel;
   readonly #frames: StatementFrames;
   readonly #schema: SchemaGeneration;
@@ -110,6 +112,7 @@ export class StatementRunner {
     // The leader limits every pause in a brief transaction, so it needs no confirmation.
     if (!this.#transaction.isBrief) await this.#queue.confirm(rowsAffected, sentAt, deadline);
     this.#transaction.grant = grantOf(rowsAffected);
+    if (this.#transaction.isWriter) this.lockedAt = performance.now();
   }
 
   /** Runs a statement that may have rows. */

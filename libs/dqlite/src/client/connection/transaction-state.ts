@@ -14,6 +14,7 @@ export class TransactionState {
   /** Whether BEGIN opened the transaction. Otherwise the outermost savepoint did, and releasing it commits. */
   #begun = false;
   #wrote = false;
+  #isImmediate = false;
   #savepoints: string[] = [];
   #isBrief = false;
 
@@ -36,6 +37,11 @@ export class TransactionState {
   /** Whether the open transaction has written. */
   get hasWritten(): boolean {
     return this.#isBrief || (this.#status === 'open' && this.#wrote);
+  }
+
+  /** Whether the transaction that is open, or whose BEGIN has been sent, needs the write lock. */
+  get isWriter(): boolean {
+    return this.#isImmediate || this.hasWritten;
   }
 
   /**
@@ -70,6 +76,7 @@ export class TransactionState {
   /** Records that `statement` is being sent. A write may take effect even if no response arrives. */
   sending(statement: Statement): void {
     if (statement.writes && statement.kind !== 'commit') this.#wrote = true;
+    if (this.#status === 'none') this.#isImmediate = statement.kind === 'begin' && statement.writes;
   }
 
   /** Records the success of `statement`. */
@@ -135,6 +142,7 @@ export class TransactionState {
     this.grant = EXCLUSIVE_GRANT;
     this.#begun = false;
     this.#wrote = false;
+    this.#isImmediate = false;
     this.#savepoints = [];
   }
 }

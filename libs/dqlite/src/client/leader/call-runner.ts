@@ -83,8 +83,11 @@ export class CallRunner {
     const { pool, local, barrier } = this.#deps;
     const use = (pooled: PooledConnection): void => {
       const { connection } = pooled;
+      const acquiredAt = performance.now();
       const fail = (error: unknown): void => {
-        if (connection.closed) pool.evict(connection.address);
+        // A call that has spent its time in this client's queues says nothing about the leader when it times out.
+        const hadTime = !deadline.isOver || acquiredAt < deadline.at - deadline.ms / 2;
+        if (connection.closed && hadTime) pool.evict(connection.address);
         pooled.release();
         failed(error);
       };

@@ -7,6 +7,7 @@ import type { Deadline } from '../deadline.js';
 
 export interface ConnectionWaiter {
   readonly deadline: Deadline;
+  readonly mayTakeIdle: () => boolean;
   /** Receives the connection that was opened for this waiter. */
   readonly opened: (connection: DqliteConnection) => void;
   readonly failed: (error: unknown) => void;
@@ -49,8 +50,9 @@ export class ConnectionWaiters {
 
   /** Call this when a connection has become idle. */
   offer(): void {
-    const [first] = this.#waiters.keys();
-    if (first !== undefined) this.#retry(first);
+    for (const waiter of this.#waiters.keys()) {
+      if (waiter.mayTakeIdle()) return this.#retry(waiter);
+    }
   }
 
   /** Ends the attempt whose waiter has left. */

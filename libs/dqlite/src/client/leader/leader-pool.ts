@@ -7,6 +7,7 @@ import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
+import type { Writer } from '../write-load.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import type { LeaderConnector } from './leader-connector.js';
 import type { LeaderSearch } from './leader-search.js';
@@ -20,8 +21,16 @@ import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
  */
 const IDLE_CHECK_MS = 100;
 
+const WAITING_FOR_CONNECTION = 'Waiting for a free connection to the database';
+
 /** Connections reserved for internal calls, so that an application cannot starve the daemon. */
 export const INTERNAL_CONNECTIONS = 2;
+
+/**
+ * While reads wait for the pool, they leave this many idle connections to writers and to calls with priority. A read that
+ * times out closes its connection, and an overloaded leader can take seconds to accept another.
+ */
+const RESERVED_IDLE = 2;
 
 /**
  * Connections for transactions that share their commits. With fewer, writers wait for Raft when it is slow. With more, a
@@ -53,6 +62,12 @@ export interface PooledConnection {
   release(): void;
 }
 
+interface Checkout {
+  readonly since: number;
+  readonly call: Deadline;
+  readonly lane: Lane;
+}
+
 export interface LeaderPoolOptions {
   readonly connector: LeaderConnector;
   /** The search that `connector` uses. */
@@ -66,6 +81,8 @@ export interface LeaderPoolOptions {
   readonly onAbandoned: (address: string) => void;
   /** Called with each new connection, which still gets a response before its first use. */
   readonly onConnected: (connection: DqliteConnection) => void;
+  /** Called when a call returns its connection, with the milliseconds for which it has held the database's write lock. */
+  readonly onWritten: (call: Deadline, ms: number) => void;
   readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
 
@@ -78,6 +95,8 @@ export class LeaderPool {
   readonly #size: number;
   readonly #clientId = BigInt(randomInt(1, 2 ** 48 - 1));
   readonly #slots: FifoLock;
+  /** Calls with priority have their own slots, because each of the others may be taken by a long read. */
+  readonly #prioritySlots: FifoLock;
   readonly #internalSlots = new FifoLock(
     'Waiting for an internal connection to the database',
     INTERNAL_CONNECTIONS,
@@ -87,9 +106,7 @@ export class LeaderPool {
   readonly #idle: DqliteConnection[] = [];
   /** When each connection was last returned. */
   readonly #idleSince = new WeakMap<DqliteConnection, number>();
-  readonly #inUse = new Set<DqliteConnection>();
-  /** When each connection was last checked out. */
-  readonly #usedSince = new WeakMap<DqliteConnection, number>();
+  readonly #inUse = new Map<DqliteConnection, Checkout>();
   /** Connected, but still opening the database. */
   readonly #opening = new Set<DqliteConnection>();
   readonly #waiters = new ConnectionWaiters({
@@ -100,6 +117,7 @@ export class LeaderPool {
   readonly #snapshots: SnapshotWatch;
   readonly #onAbandoned: (address: string) => void;
   readonly #onConnected: LeaderPoolOptions['onConnected'];
+  readonly #onWritten: LeaderPoolOptions['onWritten'];
   #closed: DqliteError | undefined;
   #onDrained: (() => void) | undefined;
 
@@ -111,19 +129,22 @@ export class LeaderPool {
     silenceMs,
     onAbandoned,
     onConnected,
+    onWritten,
     snapshots,
   }: LeaderPoolOptions) {
     this.#connector = connector;
     this.#database = database;
     this.#size = size;
-    this.#slots = new FifoLock('Waiting for a free connection to the database', size);
+    this.#slots = new FifoLock(WAITING_FOR_CONNECTION, size);
+    this.#prioritySlots = new FifoLock(WAITING_FOR_CONNECTION, size);
     this.#onConnected = onConnected;
+    this.#onWritten = onWritten;
     this.#onAbandoned = onAbandoned;
-    this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse });
+    this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse.keys() });
     this.#watch = new LeaderWatch({
       search,
       silenceMs,
-      connections: () => [...this.#inUse, ...this.#opening],
+      connections: () => [...this.#inUse.keys(), ...this.#opening],
       onLeaderChanged: (leader, silent) => this.#abandon(leader, silent),
     });
   }
@@ -139,11 +160,19 @@ export class LeaderPool {
   /** For how many milliseconds the oldest running call or lease has had its connection. */
   get longestUseMs(): number {
     const now = performance.now();
-    return Math.max(0, ...[...this.#inUse].map((it) => now - (this.#usedSince.get(it) ?? now)));
+    return Math.max(0, ...[...this.#inUse.values()].map(({ since }) => now - since));
   }
 
   get waiting(): number {
     return this.#slots.waiting;
+  }
+
+  writers(): Writer[] {
+    return [...this.#inUse].flatMap(([{ writeLock }, { call }]) => {
+      const { label, hasPriority, startedAt: calledAt } = call;
+      const isWaiting = writeLock === 'waiting';
+      return writeLock === undefined ? [] : [{ label, hasPriority, calledAt, isWaiting }];
+    });
   }
 
   /** An idle connection, or a new one to the leader. */
@@ -159,10 +188,15 @@ export class LeaderPool {
     rejected: (error: unknown) => void,
   ): void {
     if (this.#closed !== undefined) return rejected(this.#closed);
+    const mayTakeIdle = (): boolean =>
+      lane !== 'shared' ||
+      deadline.hasPriority ||
+      this.#slots.waiting === 0 ||
+      this.#idle.length > RESERVED_IDLE;
     const proceed = (slot: FifoLock | undefined): void => {
-      const idle = this.#takeIdle();
+      const idle = mayTakeIdle() ? this.#takeIdle() : undefined;
       if (idle !== undefined) {
-        const pooled = this.#checkOut(idle, slot);
+        const pooled = this.#checkOut(idle, slot, deadline, lane);
         if (lane !== 'writer' || !this.#needsLeaderCheck(idle)) return onAcquired(pooled);
         return void this.#isLeader(idle, deadline).then((isAlive) => {
           if (isAlive) return onAcquired(pooled);
@@ -173,7 +207,8 @@ export class LeaderPool {
       }
       this.#waiters.add({
         deadline,
-        opened: (connection) => onAcquired(this.#checkOut(connection, slot)),
+        mayTakeIdle,
+        opened: (connection) => onAcquired(this.#checkOut(connection, slot, deadline, lane)),
         failed: (error) => {
           slot?.release();
           rejected(error);
@@ -181,7 +216,8 @@ export class LeaderPool {
         retry: () => proceed(slot),
       });
     };
-    const slots = lane === 'internal' ? this.#internalSlots : this.#slots;
+    const shared = deadline.hasPriority ? this.#prioritySlots : this.#slots;
+    const slots = lane === 'internal' ? this.#internalSlots : shared;
     if (lane === 'writer') proceed(slots.tryAcquire() ? slots : undefined);
     else slots.request(deadline, () => proceed(slots), rejected);
   }
@@ -202,6 +238,7 @@ export class LeaderPool {
     };
     const slots = await Promise.allSettled([
       ...Array.from({ length: this.#size }, () => take(this.#slots)),
+      ...Array.from({ length: this.#size }, () => take(this.#prioritySlots)),
       ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalSlots)),
       ...Array.from({ length: SHARING_CONNECTIONS }, () => take(this.#sharingSlots)),
     ]);
@@ -221,6 +258,7 @@ export class LeaderPool {
   close(error: DqliteError): void {
     this.#closed = error;
     this.#slots.close(error);
+    this.#prioritySlots.close(error);
     this.#internalSlots.close(error);
     this.#sharingSlots.close(error);
     this.#waiters.close();
@@ -240,7 +278,7 @@ export class LeaderPool {
         };
       });
     }
-    for (const connection of this.#inUse) connection.close();
+    for (const connection of this.#inUse.keys()) connection.close();
   }
 
   #needsLeaderCheck(connection: DqliteConnection): boolean {
@@ -269,21 +307,22 @@ export class LeaderPool {
   /** @param left ends the search for the leader, but not the opening of the database */
   async #connect(deadline: Deadline, left: AbortSignal): Promise<DqliteConnection> {
     const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-    const calledAt = deadline.at - deadline.ms;
     const signal = deadline.signal === undefined ? left : anySignal(deadline.signal, left);
     const connection = await this.#connector.connect({
       ...wait,
       signal,
       joinsSearch: true,
-      calledAt,
+      calledAt: deadline.startedAt,
     });
     this.#opening.add(connection);
     this.#watch.wake();
     try {
       if (this.#closed !== undefined) throw this.#closed;
+      // Open the database with priority, because other callers may be waiting for this attempt.
+      connection.setPriority(true);
       await connection.open(this.#database, wait);
       this.#onConnected(connection);
-      await connection.identifyEngine(wait, this.#clientId);
+      await connection.identifyEngine(wait, this.#clientId, this.#snapshots.raisedLimitPages);
       if (this.#closed !== undefined) throw this.#closed;
     } catch (error) {
       connection.close();
@@ -309,10 +348,15 @@ export class LeaderPool {
       this.#onAbandoned(address);
   }
 
-  #checkOut(connection: DqliteConnection, firstSlot: FifoLock | undefined): PooledConnection {
+  #checkOut(
+    connection: DqliteConnection,
+    firstSlot: FifoLock | undefined,
+    call: Deadline,
+    lane: Lane,
+  ): PooledConnection {
     let slot = firstSlot;
-    this.#inUse.add(connection);
-    this.#usedSince.set(connection, performance.now());
+    this.#inUse.set(connection, { since: performance.now(), call, lane });
+    if (connection.hasPinnedEngine) connection.setPriority(call.hasPriority);
     this.#watch.wake();
     this.#snapshots.wake();
     const tryMarkSharing = (): boolean => {
@@ -332,7 +376,13 @@ export class LeaderPool {
   }
 
   #release(connection: DqliteConnection, slot: FifoLock | undefined): void {
-    if (!this.#inUse.delete(connection)) return;
+    const checkout = this.#inUse.get(connection);
+    if (checkout === undefined) return;
+    this.#inUse.delete(connection);
+    const { since, call, lane } = checkout;
+    const { lockedAt } = connection;
+    if (lane === 'writer' || lockedAt > since)
+      this.#onWritten(call, performance.now() - Math.max(since, lockedAt));
     this.#keep(connection);
     slot?.release();
     if (this.#inUse.size === 0) this.#onDrained?.();

@@ -78,12 +78,24 @@ export class LeaderSearch {
   #failedRoundAt = -Infinity;
   #failure: Error | undefined;
   #keepsPolls: boolean;
+  #confirmed = { address: '', at: -Infinity };
+  #changedAt = -Infinity;
 
   /** @param keepsPolls whether connections and rounds may outlast their callers, which requires a call of {@link close} */
   constructor(options: LeaderSearchOptions, keepsPolls = true) {
     this.#keepsPolls = keepsPolls;
     this.#options = options;
     this.#maxBackoffMs = options.maxBackoffMs ?? MAX_BACKOFF_MS;
+  }
+
+  /** When the last search asked the node that it found, from `performance.now()`. `-Infinity` while there is no leader. */
+  get confirmedAt(): number {
+    return this.#failedRoundAt === -Infinity ? this.#confirmed.at : -Infinity;
+  }
+
+  /** When a search last found another leader, or found one after there had been none. */
+  get changedAt(): number {
+    return this.#changedAt;
   }
 
   /** The address of a node that reports itself as the leader. @throws DqliteError NO_LEADER or ABORTED */
@@ -232,6 +244,9 @@ export class LeaderSearch {
 
   /** One waiter gets the connection, if the confirmation is newer than its call. The others get the address. */
   #succeed({ connection, askedAt }: Confirmation, candidates: readonly Candidate[]): void {
+    if (this.confirmedAt === -Infinity || this.#confirmed.address !== connection.address)
+      this.#changedAt = performance.now();
+    this.#confirmed = { address: connection.address, at: askedAt };
     this.#lastLeader = connection.address;
     this.#failure = undefined;
     this.#failedRoundAt = -Infinity;

@@ -9,6 +9,9 @@ import type { DqliteConnection } from '../connection/connection.js';
 const PAGE_BYTES = 4096;
 const MIB = 2 ** 20;
 const CHECK_INTERVAL_MS = 500;
+/** A read of up to this duration is never ended. The leader waits for it instead (docs/internals/overload.md). */
+const LONG_READ_MS = 2_000;
+const MAX_PAGES = 2 ** 32 - 1;
 
 /**
  * The default limit, in bytes beyond the size of the database. Allowing for that size lets a large database be backed
@@ -32,6 +35,7 @@ export interface SnapshotWatchOptions {
 interface Observed {
   readonly snapshot: unknown;
   readonly progress: number;
+  readonly ageMs: number;
   readonly idleMs: number;
   /** What the leader retained when it was first measured during this snapshot. */
   firstRetainedBytes?: number | undefined;
@@ -45,6 +49,13 @@ export class SnapshotWatch {
 
   constructor(options: SnapshotWatchOptions) {
     this.#options = options;
+  }
+
+  /** The limit, if the leader has to be told. With its default, the leader would end reads before this watch does. */
+  get raisedLimitPages(): number | undefined {
+    const { maxRetainedBytes } = this.#options;
+    if (!(maxRetainedBytes > DEFAULT_RETAINED_BYTES)) return undefined;
+    return Math.min(Math.ceil(maxRetainedBytes / PAGE_BYTES), MAX_PAGES);
   }
 
   /** Starts watching until no connection is in use. Does nothing if the watch is running. */
@@ -81,11 +92,12 @@ export class SnapshotWatch {
       if (snapshot === undefined) continue;
       const before = previous.get(connection);
       if (before?.snapshot !== snapshot) {
-        this.#observed.set(connection, { snapshot, progress, idleMs: 0 });
+        this.#observed.set(connection, { snapshot, progress, ageMs: 0, idleMs: 0 });
         continue;
       }
       const isIdle = before.progress === progress && !connection.isAwaitingResponse;
-      const now = { ...before, progress, idleMs: isIdle ? before.idleMs + CHECK_INTERVAL_MS : 0 };
+      const idleMs = isIdle ? before.idleMs + CHECK_INTERVAL_MS : 0;
+      const now = { ...before, progress, ageMs: before.ageMs + CHECK_INTERVAL_MS, idleMs };
       this.#observed.set(connection, now);
       longLived.push([connection, now]);
     }
@@ -101,7 +113,8 @@ export class SnapshotWatch {
     if (!(retainedBytes > maxRetainedBytes)) return;
     const databaseBytes = Number(await queryValue('PRAGMA page_count')) * PAGE_BYTES;
     if (!(retainedBytes > databaseBytes + maxRetainedBytes)) return;
-    for (const [connection, { snapshot, firstRetainedBytes = Infinity }] of longLived) {
+    for (const [connection, { snapshot, ageMs, firstRetainedBytes = Infinity }] of longLived) {
+      if (ageMs < LONG_READ_MS) continue;
       // Spare a snapshot during which the retained size has not grown.
       if (connection.snapshot !== snapshot || retainedBytes <= firstRetainedBytes) continue;
       end(connection, `it made the leader retain ${Math.round(retainedBytes / MIB)} MiB of writes`);

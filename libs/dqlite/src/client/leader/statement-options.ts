@@ -22,8 +22,13 @@ export interface StatementOptions {
   /** Whether this member's later local reads must see everything that this read has seen. Default false. */
   readonly advancesLocalReads?: boolean | undefined;
   /**
-   * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
-   * after a few idle seconds. For a lease, set this when you acquire it. Default false.
+   * Whether the call overtakes other writers, for at most a quarter of the time, and does not wait for the connections
+   * of other readers. For a lease, set this when you acquire it. Default false.
+   */
+  readonly priority?: boolean | undefined;
+  /**
+   * For the daemon's own short operations. They have priority, use reserved connections, and the leader may abort
+   * their transaction after a few idle seconds. For a lease, set this when you acquire it. Default false.
    */
   readonly internal?: boolean | undefined;
   /**

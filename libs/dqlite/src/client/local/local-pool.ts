@@ -58,7 +58,14 @@ export class LocalPool {
     const { replica } = this.#options;
     if (replica?.isSpare === true) await replica.checkPromotion(read);
     const needed = replica?.positionFor(read) ?? (await replica?.confirmFor(read));
-    if (replica?.hasCopy === true && needed !== undefined && read.attempts < MAX_ATTEMPTS) {
+    // A read with priority goes to the leader instead of waiting behind other local reads.
+    const wouldWait = read.deadline.hasPriority && this.#slots.waiting > 0;
+    if (
+      replica?.hasCopy === true &&
+      needed !== undefined &&
+      read.attempts < MAX_ATTEMPTS &&
+      !wouldWait
+    ) {
       const freeSlots = await this.#takeSlots(replica, read.deadline);
       const connection = await this.#connectionAt(replica, needed, read.deadline);
       if (connection instanceof DqliteConnection) {

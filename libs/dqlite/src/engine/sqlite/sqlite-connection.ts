@@ -32,6 +32,8 @@ import type { SqliteHandle } from './sqlite-handle.js';
 /** A handle that is checked out of the engine's pool. */
 export interface SqliteLease {
   readonly handle: SqliteHandle;
+  /** The deadline of the call that acquired the handle. */
+  readonly acquisition: Deadline;
   /** The database's write lock. */
   readonly writeLock: FifoLock;
   /** Whether the write lock is held for the whole lease. */
@@ -208,7 +210,7 @@ export class SqliteConnection implements SqlConnection {
   }
 
   private deadlineOf(options: SqlCallOptions): Deadline {
-    return new Deadline(options, this.lease.handle.deadlineMs);
+    return new Deadline(options, this.lease.handle.deadlineMs, this.lease.acquisition);
   }
 
   private async runNow<T>(

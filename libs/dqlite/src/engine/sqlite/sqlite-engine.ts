@@ -5,8 +5,11 @@ import { dirname, join } from 'node:path';
 import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
 import { INTERNAL_CONNECTIONS } from '../../client/leader/leader-pool.js';
+import { NO_BACKLOG, PriorityLock } from '../../client/priority-lock.js';
 import { classify } from '../../client/sql/statement.js';
+import { writeLoad, type Writer } from '../../client/write-load.js';
 import { DqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
 import type { SqlParameter } from '../../values.js';
 import type {
   SqlAcquireOptions,
@@ -33,15 +36,18 @@ export interface SqliteEngineOptions {
   readonly deadlineMs?: number;
 }
 
+const WAITING_FOR_CONNECTION = 'Waiting for a database connection';
+
 /** The state of an open database. */
 interface OpenDatabase {
   readonly binding: Sqlite3Binding;
   readonly file: string;
   readonly temporary: string | undefined;
   readonly slots: FifoLock;
+  readonly prioritySlots: FifoLock;
   /** Reserved for calls that are `internal`. */
   readonly internalSlots: FifoLock;
-  readonly writeLock: FifoLock;
+  readonly writeLock: PriorityLock;
   /** All connections that are not closed yet. */
   readonly handles: Set<SqliteHandle>;
   readonly idle: SqliteHandle[];
@@ -69,6 +75,12 @@ export class SqliteEngine implements SqlEngine {
     this.file = file;
     this.poolSize = poolSize;
     this.deadlineMs = deadlineMs;
+    writeLoad.attach(this, () => ({
+      backlog: this.database?.writeLock.backlog ?? NO_BACKLOG,
+      leaderConfirmedAt: Infinity,
+      leaderChangedAt: -Infinity,
+      writers: () => writersOf(this.database?.writeLock.holder),
+    }));
   }
 
   get isOpen(): boolean {
@@ -131,9 +143,12 @@ export class SqliteEngine implements SqlEngine {
     const database = this.opened();
     const { writeLock } = database;
     const isWriter = Boolean(options.write);
-    const slots = options.internal ? database.internalSlots : database.slots;
+    const shared = options.priority ? database.prioritySlots : database.slots;
+    const slots = options.internal ? database.internalSlots : shared;
     const lock = isWriter ? writeLock : slots;
-    await lock.acquire(new Deadline(options, this.deadlineMs));
+    const acquisition = new Deadline(options, this.deadlineMs);
+    await lock.acquire(acquisition);
+    const acquiredAt = performance.now();
     try {
       const handle = isWriter
         ? (database.writer ??= await this.openHandle(database))
@@ -141,6 +156,7 @@ export class SqliteEngine implements SqlEngine {
       database.inUse.add(handle);
       return new SqliteConnection({
         handle,
+        acquisition,
         writeLock,
         holdsWriteLock: isWriter,
         returnToPool: async (broken) => {
@@ -149,6 +165,7 @@ export class SqliteEngine implements SqlEngine {
             if (isWriter) database.writer = undefined;
             await closeHandle(database, handle);
           } else if (!isWriter) database.idle.push(handle);
+          if (isWriter) writeLock.charge(acquisition, performance.now() - acquiredAt);
           lock.release();
         },
       });
@@ -166,6 +183,7 @@ export class SqliteEngine implements SqlEngine {
     database.isClosed = true;
     const closed = new DqliteError('CLOSED', { what: 'The database' });
     database.slots.close(closed);
+    database.prioritySlots.close(closed);
     database.internalSlots.close(closed);
     database.writeLock.close(closed);
     await Promise.all([...database.inUse].map((handle) => handle.abort()));
@@ -202,12 +220,13 @@ export class SqliteEngine implements SqlEngine {
       binding,
       file,
       temporary,
-      slots: new FifoLock('Waiting for a database connection', this.poolSize),
+      slots: new FifoLock(WAITING_FOR_CONNECTION, this.poolSize),
+      prioritySlots: new FifoLock(WAITING_FOR_CONNECTION, this.poolSize),
       internalSlots: new FifoLock(
         'Waiting for an internal database connection',
         INTERNAL_CONNECTIONS,
       ),
-      writeLock: new FifoLock('Waiting for other writers'),
+      writeLock: new PriorityLock('Waiting for other writers'),
       handles: new Set(),
       idle: [],
       inUse: new Set(),
@@ -230,6 +249,12 @@ export class SqliteEngine implements SqlEngine {
     if (!this.database) throw new DqliteError('NOT_OPEN', { what: 'The database' });
     return this.database;
   }
+}
+
+function writersOf(holder: Deadline | undefined): Writer[] {
+  if (holder === undefined) return [];
+  const { label, hasPriority, startedAt: calledAt } = holder;
+  return [{ label, hasPriority, calledAt, isWaiting: false }];
 }
 
 /**
