@@ -107,6 +107,7 @@ export const GROUPS = {
       'test/lifecycle/',
       'test/management/',
       'test/openapi/',
+      'test/overload/',
       'test/servers/',
       'test/wrong-input/',
     ],

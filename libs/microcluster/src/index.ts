@@ -2,6 +2,7 @@
 export { AccessHandler, type AccessCheck } from './http/access/access-handler.js';
 export {
   AllowedBeforeInit,
+  AllowedDuringOverload,
   AllowedDuringShutdown,
   AllowUntrusted,
   CoreApi,

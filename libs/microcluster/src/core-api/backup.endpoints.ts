@@ -7,6 +7,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
+import { withPriority } from '../database/engine/priority-engine.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
@@ -137,7 +138,7 @@ export class BackupEndpoints {
   })
   preview(request: CoreRequest) {
     return this.withUpload(request, async (file, signal) => {
-      const { sql } = this.runtime.opened;
+      const sql = withPriority(this.runtime.opened.sql);
       const backup = await inspectBackup(file, 'The backup', sql.name, signal);
       const plan = await previewRestore(sql, backup, this.versions(), signal);
       const orphanedRows = await previewOrphanedRows(sql, file, backup, plan, signal);

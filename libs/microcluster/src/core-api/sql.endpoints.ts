@@ -7,6 +7,7 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../database/tables/cluster-tables.js';
 import { dumpDatabase } from '../database/copy/sql-dump.js';
+import { withPriority } from '../database/engine/priority-engine.js';
 import { runSqlBatch } from '../database/sql/sql-batch.js';
 import { previewSqlBatch } from '../database/sql/sql-preview.js';
 import { summarizeWrites } from '../database/sql/sql-summary.js';
@@ -76,7 +77,7 @@ export class SqlEndpoints {
   }
 
   private async dump({ query, signal }: CoreRequest) {
-    const text = await dumpDatabase(this.runtime.opened.sql, {
+    const text = await dumpDatabase(withPriority(this.runtime.opened.sql), {
       schemaOnly: query.get('schema') === '1',
       signal: this.withTimeout(signal),
     });

@@ -176,6 +176,8 @@ export const WARNING_EVENTS = {
     'This member cannot replace its damaged database yet, and keeps retrying. Follow the advice in `reason`.',
   'repair-failed':
     'A repair of the database could not be completed or recorded. Check the disk and its free space. If the daemon exits, its next start continues the repair.',
+  'requests-rejected':
+    'A public server has rejected `count` requests with 503, because [writers are waiting](../how-to/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
   'rollback-failed':
     'A failed bootstrap or join was not fully rolled back. Restart the daemon to finish.',
   'scheduled-backup-failed':

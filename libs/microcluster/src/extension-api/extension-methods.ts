@@ -1,4 +1,5 @@
 /** Finds the decorated methods of the application's providers and controllers. */
+import { withSqlOptions } from '@microcluster/dqlite';
 import { Injectable } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { ActiveProviders } from '../cluster/hooks/active-providers.js';
@@ -22,6 +23,32 @@ const FOR_OPERATORS = new Set<Extension['kind']>([
   'management-route',
   'management-files',
 ]);
+
+/** Operators and probes must get a response under overload, so the statements of these methods have priority. */
+const WITH_PRIORITY = new Set<Extension['kind']>([
+  'command',
+  'management-route',
+  'authenticator',
+  'doctor',
+  'readiness',
+]);
+/** Further concurrent calls of a method have none, so that a flood of them cannot starve heartbeats and leases. */
+const MAX_PRIORITY_CALLS = 8;
+
+type Call = ExtensionMethod<Extension['kind']>['call'];
+
+function withPriority(call: Call): Call {
+  let running = 0;
+  return async (...args) => {
+    if (running >= MAX_PRIORITY_CALLS) return call(...args);
+    running += 1;
+    try {
+      return await withSqlOptions({ priority: true }, () => call(...args));
+    } finally {
+      running -= 1;
+    }
+  };
+}
 
 @Injectable()
 export class ExtensionMethods {
@@ -61,10 +88,11 @@ export class ExtensionMethods {
     return [...instances].flatMap((instance) =>
       extensionsOf(instance).flatMap(({ key, ...extension }) => {
         const isOffered = isActive(instance) || FOR_OPERATORS.has(extension.kind);
-        const call = async (...args: unknown[]): Promise<unknown> => {
+        const invoke = async (...args: unknown[]): Promise<unknown> => {
           if (!isOffered) throw witnessRejection();
           return Reflect.apply(Reflect.get(instance, key), instance, args);
         };
+        const call = WITH_PRIORITY.has(extension.kind) ? withPriority(invoke) : invoke;
         // A member route stays, so that its caller learns the reason.
         return isOffered || extension.kind === 'route' ? { ...extension, instance, call } : [];
       }),

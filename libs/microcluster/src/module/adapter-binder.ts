@@ -13,12 +13,15 @@ import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EVENTS_PATH, EventsEndpoints } from '../core-api/events.endpoints.js';
 import { metricsRoute } from '../core-api/metrics.endpoints.js';
 import { TargetProxy } from '../core-api/target-proxy.js';
+import { WriteLabels } from '../database/application/write-labels.js';
 import { acceptTunnel } from '../database/engine/accept-tunnel.js';
 import type { Tunnel } from '../http/listeners/tunnel.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';
 import { Metrics } from '../operations/metrics/metrics.js';
+import { LoadShedder } from '../operations/overload/load-shedder.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
+import { controllersIn } from './application-classes.js';
 import { ExtensionBinder } from './extension-binder.js';
 import { ManagementBinder } from './management-binder.js';
 import { forwardTargets } from './target-forwarding.js';
@@ -40,6 +43,8 @@ export class AdapterBinder {
     private readonly application: ApplicationConfig,
     private readonly extensions: ExtensionBinder,
     private readonly management: ManagementBinder,
+    private readonly labels: WriteLabels,
+    private readonly shedder: LoadShedder,
   ) {}
 
   /**
@@ -55,6 +60,11 @@ export class AdapterBinder {
     }
     adapter.addCoreRoute(metricsRoute(this.metrics, this.args.metrics));
     adapter.observeRequests(this.metrics.observeRequest);
+    adapter.handleOverload(this.labels, {
+      limits: this.declared.writeWaitLimits,
+      controllers: controllersIn(this.discovery),
+      check: (...request) => this.shedder.check(...request),
+    });
     const events = this.modules.get(EventsEndpoints);
     adapter.serveCoreUpgrade(EVENTS_PATH, (upgrade) => events.upgrade(upgrade));
     this.extensions.bind(adapter);

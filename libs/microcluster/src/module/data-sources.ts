@@ -11,6 +11,7 @@ import {
   type DataSourceSettings,
 } from '../database/application/application-data-source.js';
 import { GatedEngine } from '../database/application/gated-engine.js';
+import type { WriteLabels } from '../database/application/write-labels.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
 import { InternalDataSource } from '../database/sql/internal-data-source.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
@@ -32,16 +33,24 @@ export interface DataSourceDeps {
 export async function createInternalDataSource(deps: DataSourceDeps): Promise<DqliteDataSource> {
   const settings = settingsOf(deps);
   if (settings.entities?.length !== 0) rejectSecondDatabase(deps.modules);
-  return new InternalDataSource({ ...settings, engine: deps.slot.current }).buildMetadatasEarly();
+  return new InternalDataSource({
+    ...settings,
+    engine: deps.slot.withPriority,
+  }).buildMetadatasEarly();
 }
 
 /** Creates the application's data source, whose queries are gated until the database is open. */
 export async function createApplicationDataSource(
-  deps: DataSourceDeps & { readonly hookGate: LifecycleHookGate; readonly lifecycle: DaemonState },
+  deps: DataSourceDeps & {
+    readonly hookGate: LifecycleHookGate;
+    readonly lifecycle: DaemonState;
+    readonly labels: WriteLabels;
+  },
 ): Promise<ApplicationDataSource> {
-  const { slot, hookGate, lifecycle } = deps;
+  const { slot, hookGate, lifecycle, labels } = deps;
   const gate = new GatedEngine({
     engine: slot.current,
+    labels,
     admits: (signal) => hookGate.admits(signal),
     waitInBackground: (reason, signal) => hookGate.waitInBackground(reason, signal),
     reason: () => (hookGate.beforeHooks ? TOO_EARLY : lifecycle.databaseStatus().text),

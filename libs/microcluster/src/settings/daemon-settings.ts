@@ -38,6 +38,12 @@ export interface ServerSettings {
    * are aborted immediately. Default: 30,000 for a public server, otherwise 0.
    */
   readonly drainConnectionsTimeout?: number;
+  /**
+   * While a new writer would wait longer than this for the write lock, a public server rejects the excess of requests
+   * with 503, in milliseconds, 100 to 3,600,000. `GET`, `HEAD`, `OPTIONS` and routes with `@AllowedDuringOverload()` are
+   * exempt. Default: none, so requests wait until their statements time out.
+   */
+  readonly maxWriteWaitMs?: number;
 }
 
 /** One entry of {@link DaemonArgs.servers}: a group of controllers and the listeners that serve them. */

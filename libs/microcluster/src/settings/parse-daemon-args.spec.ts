@@ -118,6 +118,8 @@ describe('the options of a daemon', () => {
     [{ failureDomain: -1 }, /^failureDomain must be a whole number from 0$/],
     [{ failureDomain: -0.5 }, /^failureDomain must be a whole number from 0$/],
     [{ drainConnectionsTimeout: -1 }, /^drainConnectionsTimeout must be at least 0 ms$/],
+    [{ servers: { web: { maxWriteWaitMs: 2 } } }, /maxWriteWaitMs must be a whole number from 100/],
+    [{ servers: { web: { maxWriteWaitMs: '2s' } } }, /maxWriteWaitMs must be a whole number/],
     [{ maxUntrustedConnections: 15 }, /^maxUntrustedConnections must be a whole number from 16/],
     [{ maxUntrustedConnections: 1_000_001 }, /^maxUntrustedConnections must be a whole number/],
     [{ maxUntrustedConnections: 99.5 }, /^maxUntrustedConnections must be a whole number from/],

@@ -23,7 +23,7 @@ import {
 import { parseMemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
 import { readSettings, schemasOf, type Settings } from './read-settings.js';
-import { literalAddress } from './setting-types.js';
+import { literalAddress, wholeNumber } from './setting-types.js';
 import { typeormOptions } from './typeorm-options.js';
 import { parseVirtualAddress, rejectSharedAddress } from './virtual-address-settings.js';
 
@@ -89,6 +89,7 @@ const schema = z.object({
           )
           .optional(),
         drainConnectionsTimeout: schemasOf('').drainConnectionsTimeout,
+        maxWriteWaitMs: wholeNumber(100, 3_600_000).schema(z).optional(),
         coreApi: flag.optional(),
         preInit: flag.optional(),
         serveUnix: flag.optional(),

@@ -72,9 +72,13 @@ export class MemberRuntime {
     return this.database;
   }
 
-  /** The engine whose transactions the metrics count. @throws MicroclusterError `NOT_INITIALISED` until it is ready */
+  /**
+   * The engine for operators' commands. Its calls have priority, and the metrics count them.
+   *
+   * @throws MicroclusterError `NOT_INITIALISED` until it is ready
+   */
   get observedSql(): SqlEngine {
-    return this.deps.slot.current();
+    return this.deps.slot.withPriority();
   }
 
   /** Calls `listener` when the database has started, before it is ready. */

@@ -19,11 +19,13 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
+import type { WriteLabels } from './write-labels.js';
 
 /** The engine behind the gate, and the callbacks that decide which callers may pass. */
 export interface GatedEngineDeps {
   /** The engine that the daemon has opened. */
   readonly engine: () => SqlEngine;
+  readonly labels: Pick<WriteLabels, 'addTo'>;
   /** Whether the caller may pass an unlocked gate. For a Nest lifecycle hook, it waits until the hook may pass. */
   readonly admits: (signal?: AbortSignal) => Promise<boolean>;
   /**
@@ -94,7 +96,9 @@ export class GatedEngine implements SqlEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    return this.enter(options, (engine, remaining) => engine.run(sql, parameters, remaining));
+    return this.enter(this.deps.labels.addTo(options), (engine, remaining) =>
+      engine.run(sql, parameters, remaining),
+    );
   }
 
   async *stream(
@@ -108,7 +112,9 @@ export class GatedEngine implements SqlEngine {
   }
 
   acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return this.enter(options, (engine, remaining) => engine.acquire(remaining));
+    return this.enter(this.deps.labels.addTo(options), (engine, remaining) =>
+      engine.acquire(remaining),
+    );
   }
 
   /** Does nothing, because the daemon opens and closes the inner engine. */

@@ -9,7 +9,12 @@ import type {
   StallReport,
   TunnelTrust,
 } from '@microcluster/dqlite';
-import type { FollowerProgress, Leadership, NodeStorage } from '@microcluster/dqlite/internal';
+import type {
+  FollowerProgress,
+  Leadership,
+  NodeStorage,
+  WriteLoad,
+} from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
@@ -95,6 +100,7 @@ export interface DatabaseRuntime {
   readonly node?: DatabaseNode;
   /** The SQL engine for the data sources. */
   readonly sql: SqlEngine;
+  readonly writeLoad: () => WriteLoad;
   /** Whether this member's disk has room for writes. */
   readonly space: WriteGuard;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */

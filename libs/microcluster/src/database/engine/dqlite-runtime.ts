@@ -18,6 +18,7 @@ import {
   readReplication,
   routeTo,
   watchLostPeer,
+  writeLoad,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -30,6 +31,7 @@ import { guardedEngine } from './guarded-engine.js';
 import { trustWhileHung } from './hung-disk.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
+import { withPriority } from './priority-engine.js';
 import { SharedLayout } from './shared-layout.js';
 import { readSpace, type SpaceGuard } from './space-guard.js';
 import { announceCompaction, SpareRefresh } from './spare-refresh.js';
@@ -183,13 +185,14 @@ export async function openDqlite(
       capacity,
       survivesFullDisk: () => host.library?.managesSpace === true,
     }),
+    writeLoad: writeLoad.of(client),
     space: guard,
     capacity,
     async compact(signal) {
       const connector = new LeaderConnector({ dial, servers: () => app.knownMembers });
       const wait = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
       const index = await compactDatabase(connector, DATABASE_NAME, wait);
-      await announceCompaction({ sql, logger }, index, signal);
+      await announceCompaction({ sql: withPriority(sql), logger }, index, signal);
       return index;
     },
     async ready(signal) {

@@ -87,7 +87,11 @@ export class MemoryGuard {
     // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
     this.spareBytes = reachable - used * MEMORY_FACTOR;
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
-    const size = await readDatabaseSize(sql, { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
+    const size = await readDatabaseSize(sql, {
+      signal,
+      deadlineMs: STATEMENT_TIMEOUT_MS,
+      priority: true,
+    });
     return { reachable, database: size.total, reusable: size.free };
   }
 

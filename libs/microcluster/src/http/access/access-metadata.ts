@@ -25,6 +25,7 @@ export interface AccessFlags {
   readonly allowUntrusted?: boolean;
   readonly allowedBeforeInit?: boolean;
   readonly allowedDuringShutdown?: boolean;
+  readonly allowedDuringOverload?: boolean;
   readonly proxyTarget?: boolean;
   readonly rawResponse?: boolean;
 }

@@ -83,6 +83,21 @@ export function AllowedDuringShutdown(): ClassDecorator & MethodDecorator {
 }
 
 /**
+ * Exempts the method, or all methods of the class, from the `maxWriteWaitMs` of a public server. Use it for a route that
+ * does not write, such as a search that uses POST, or for one that must not be rejected.
+ *
+ * @example
+ * \@Post('search')
+ * \@AllowedDuringOverload()
+ * search() {
+ *   return this.devices.find();
+ * }
+ */
+export function AllowedDuringOverload(): ClassDecorator & MethodDecorator {
+  return flag({ allowedDuringOverload: true });
+}
+
+/**
  * Forwards a trusted request with `?target=<member>` to the same path on that member's Core API listener (protocol.md,
  * "Forwarding"). The controller's guards run on this member before forwarding. Its pipes and handler run on the target.
  * On a gateway, the whole connection is forwarded.

@@ -56,6 +56,15 @@ export class Connections {
     return this.all.size;
   }
 
+  /** The requests whose responses are not complete. */
+  requests(): RoutedRequest[] {
+    const requests: RoutedRequest[] = [];
+    for (const { responses } of this.all.values()) {
+      for (const { req } of responses) if (req instanceof RoutedRequest) requests.push(req);
+    }
+    return requests;
+  }
+
   /** Tracks an accepted socket. */
   add(raw: Socket): void {
     const connection: Connection = {

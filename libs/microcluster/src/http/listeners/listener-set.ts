@@ -18,6 +18,7 @@ import { DEFAULT_LISTENER_LIMITS, type ListenerLimits } from './listener-limits.
 import { Listener, type ListenerSettings } from './listener.js';
 import type { ListenerKeyPair } from './tls-terminator.js';
 import { groupId, openSocket } from './unix-socket.js';
+import type { RoutedRequest } from './request-observer.js';
 
 /** The names of the control socket and the management server among inherited sockets. */
 const CONTROL = 'control';
@@ -249,6 +250,11 @@ export class ListenerSet {
     if (listener === undefined) return 0;
     this.open.delete(name);
     return listener.close(options.drainMs);
+  }
+
+  /** The requests that are in flight on all listeners. */
+  requests(): RoutedRequest[] {
+    return [...this.open.values()].flatMap((listener) => listener.requests());
   }
 
   /**

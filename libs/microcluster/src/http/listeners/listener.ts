@@ -19,6 +19,7 @@ import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';
 import { createPublicHttpServer } from './public-http-server.js';
 import { TlsTerminator, type ListenerKeyPair, type TlsHandlers } from './tls-terminator.js';
+import type { RoutedRequest } from './request-observer.js';
 import { UntrustedConnections } from './untrusted-connections.js';
 
 /** Without the initial delay, the system would send the first keep-alive probe only after two hours. */
@@ -160,6 +161,10 @@ export class Listener {
       this.closing = this.drainAndClose(drainMs ?? this.settings.drainTimeoutMs);
     } else if (drainMs !== undefined) this.connections.shortenDrain(drainMs);
     return this.closing;
+  }
+
+  requests(): RoutedRequest[] {
+    return this.connections.requests();
   }
 
   /** See {@link ListenerSet.waitForRequests}. */

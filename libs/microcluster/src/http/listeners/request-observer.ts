@@ -7,6 +7,8 @@ import { ListenerRequest } from './listener-identity.js';
 export class RoutedRequest extends ListenerRequest {
   /** The route pattern. */
   route: string | undefined;
+  /** On the `performance.now()` clock. */
+  startedAt = Infinity;
   /** The route's cached settings. Fastify would rebuild them on each access. */
   routeSettings: object | undefined;
   /**
@@ -45,13 +47,29 @@ export function observeRequest(
     observer({
       listener,
       method: request.method ?? '',
-      route: (request instanceof RoutedRequest ? request.route : undefined) ?? NO_ROUTE,
+      route: routeOf(request),
       status: response.writableFinished ? response.statusCode : undefined,
       durationMs: performance.now() - startedAt,
     });
   };
-  if (request instanceof RoutedRequest) request.onComplete = report;
-  else response.on('close', report);
+  if (request instanceof RoutedRequest) {
+    request.startedAt = startedAt;
+    request.onComplete = report;
+  } else response.on('close', report);
+}
+
+/** Such as `POST /orders/:id`. It contains no text of the client, because Node accepts only known methods. */
+export function routeLabel(request: IncomingMessage): string {
+  return `${request.method} ${routeOf(request)}`;
+}
+
+/** Whether requests with this method are meant only to read (RFC 9110, 9.2.1). */
+export function isSafeMethod(method: string | undefined): boolean {
+  return method === 'GET' || method === 'HEAD' || method === 'OPTIONS';
+}
+
+function routeOf(request: IncomingMessage): string {
+  return (request instanceof RoutedRequest ? request.route : undefined) ?? NO_ROUTE;
 }
 
 /** Records the route pattern that a request matched. */

@@ -11,6 +11,7 @@ import { BaseExceptionFilter } from '@nestjs/core';
 import type { FastifyRequest } from 'fastify';
 import { stackOf, errorMessage } from '../../errors/causes.js';
 import { describeUncaught, type UncaughtErrorReport } from '../../errors/uncaught-error.js';
+import { LogSummaries } from '../../logging/log-summaries.js';
 import { requestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
@@ -24,6 +25,10 @@ interface ErrorBody {
 
 /** Logs under the same name as Nest's built-in filter. */
 const logger = new Logger('ExceptionsHandler');
+
+const SUMMARY_SECONDS = 10;
+/** For each application, the outages that its requests have reported lately. */
+const outages = new WeakMap<HttpServer, LogSummaries>();
 
 /**
  * Extends Nest's built-in filter with the framework's errors. For example, a temporary cluster failure becomes a 503.
@@ -57,7 +62,7 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     const [path] = (adapter.getRequestUrl?.(request) ?? '').split('?', 1);
     const what = `${adapter.getRequestMethod?.(request)} ${path}`;
     if (known === undefined || known.status === 500) logDefect(what, exception);
-    else if (known.text !== body.message) logHiddenDetails(what, known);
+    else if (known.text !== body.message) logHiddenDetails(what, known, adapter);
     if (adapter.isHeadersSent(response)) adapter.end(response);
     else adapter.reply(response, body, body.statusCode);
   }
@@ -118,7 +123,27 @@ function logDefect(what: string, exception: unknown): void {
   logger.error(`${what} failed: ${reason}`, stackOf(exception));
 }
 
-/** Logs the details of an error for which the client received only the generic status text. */
-function logHiddenDetails(what: string, { status, text }: UncaughtErrorReport): void {
+/**
+ * Logs the details of an error for which the client received only the generic status text. An overload or a lost quorum
+ * fails all requests in the same way and without an effect, so only the first of them gets its own line.
+ */
+function logHiddenDetails(
+  what: string,
+  { status, text, code }: UncaughtErrorReport,
+  adapter: HttpServer,
+): void {
+  const summaries = outages.get(adapter) ?? new LogSummaries(SUMMARY_SECONDS * 1_000);
+  outages.set(adapter, summaries);
+  const kind = status === 503 ? code : undefined;
+  if (kind !== undefined && summaries.has(kind)) {
+    summaries.add(kind, (count) => {
+      const requests = count === 1 ? '1 more request' : `${count} more requests`;
+      logger.warn(
+        `${requests} failed with status ${status} within ${SUMMARY_SECONDS} s. The last was ${what}: ${text}`,
+      );
+    });
+    return;
+  }
   logger.warn(`${what} failed with status ${status}: ${text}`);
+  if (kind !== undefined) summaries.begin(kind);
 }

@@ -36,9 +36,10 @@ import { jsonRoute, registryEntryOf, type JsonRoute } from './json-route.js';
 import { ManagementDispatch, type ManagementSite } from './management-dispatch.js';
 import { isFastifyReply, rawErrorBody, replyStatus, withoutImpliedCreated } from './nest-reply.js';
 import { rejectMalformedUrl } from './public-responses.js';
+import { rejectOverload, type OverloadPolicy } from './reject-overload.js';
 import { RequestDispatch } from './request-dispatch.js';
 import { publicServerOf, ruleOfRequest } from './route-access.js';
-import { RouteGate } from './route-gate.js';
+import { RouteGate, type RouteLabels } from './route-gate.js';
 import type { ServedRoutes } from './route-registry.js';
 import type { ResolvedPlacement, ServerDefinition } from './server-placements.js';
 import { TestRequests } from './test-requests.js';
@@ -78,6 +79,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
   private readonly management = new ManagementDispatch(this.core);
   private readonly gateways = new Gateways();
   private readonly placements = new ControllerPlacements();
+  private readonly gate: RouteGate;
   private readonly router: ApplicationRouter;
   private readonly upgrades: UpgradeDispatch;
   private readonly requests: RequestDispatch;
@@ -121,6 +123,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
     });
     connectFastify(instance, { requests, testRequests, router, placements, gate });
 
+    this.gate = gate;
     this.router = router;
     this.upgrades = upgrades;
     this.requests = requests;
@@ -222,6 +225,17 @@ export class MicroclusterAdapter extends FastifyAdapter {
    */
   observeRequests(observer: RequestObserver): void {
     this.requests.observer = observer;
+  }
+
+  /**
+   * Labels the statements of the application's routes, and applies each server's `maxWriteWaitMs`. Call it before
+   * `app.init()`.
+   *
+   * @internal
+   */
+  handleOverload(labels: RouteLabels, policy: OverloadPolicy): void {
+    this.gate.labels = labels;
+    rejectOverload(this.instance, policy);
   }
 
   /**

@@ -6,13 +6,22 @@ import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
 import { requestContext } from '../access/request-context.js';
+import { routeLabel } from '../listeners/request-observer.js';
 import { requestTarget } from '../listeners/request-target.js';
 import type { ControllerPlacements } from './controller-placements.js';
 import { replyWithReport } from './envelope-reply.js';
 import { UNAVAILABLE } from './public-responses.js';
 import { recordMatchedRoute, publicServerOf } from './route-access.js';
 
+/** Gives the statements of a request a label. */
+export interface RouteLabels {
+  readonly isTracking: boolean;
+  run(label: string, handle: () => void): void;
+}
+
 export class RouteGate {
+  labels: RouteLabels | undefined;
+
   constructor(
     private readonly placements: ControllerPlacements,
     private readonly view: () => DaemonView,
@@ -52,8 +61,11 @@ export class RouteGate {
 
   private admit(reply: FastifyReply, done: () => void): void {
     const view = this.view();
-    if (view.runRequest === undefined) done();
-    else view.runRequest(reply.raw, done);
+    const { labels } = this;
+    const handle =
+      labels?.isTracking === true ? () => labels.run(routeLabel(reply.request.raw), done) : done;
+    if (view.runRequest === undefined) handle();
+    else view.runRequest(reply.raw, handle);
   }
 
   /** @param routeRule the rule of the request's route, or `undefined` if it matched none */

@@ -44,6 +44,7 @@ describe('declareServers', () => {
     ['Cannot use the reserved server name "pre-init"', { 'pre-init': { resources } }],
     ['Cannot use the reserved server name "cluster"', { cluster: { resources } }],
     ['Server must have defined resources', { a: { resources: [] } }],
+    ['Only a public server rejects requests', { a: { maxWriteWaitMs: 2_000, resources } }],
     [
       'Cannot serve non-core API resources over the core unix socket',
       { a: { serveUnix: true, resources } },

@@ -77,6 +77,13 @@ function declare(name: string, server: ServerArgs, controllers: readonly Type[])
   if (isOnSocket && server.tls === true) {
     reject('A unix socket is served without TLS; drop "tls: true"', name);
   }
+  const { maxWriteWaitMs } = server;
+  if (!isPublic && maxWriteWaitMs !== undefined) {
+    reject(
+      'Only a public server rejects requests under overload; add "public: true", or drop "maxWriteWaitMs"',
+      name,
+    );
+  }
   for (const controller of resources) requireEndpoints(name, controller, controllers);
   return {
     name,
@@ -86,6 +93,7 @@ function declare(name: string, server: ServerArgs, controllers: readonly Type[])
     isPublic,
     isTls: server.tls !== false,
     address,
+    maxWriteWaitMs,
     resources,
     preInit:
       server.preInit === true ||

@@ -20,6 +20,7 @@ export interface DeclaredServer {
   readonly dedicatedCertificate: boolean;
   /** In milliseconds. */
   readonly drainTimeoutMs: number;
+  readonly maxWriteWaitMs?: number | undefined;
   /** The controllers listed in the map. Controllers that name the server with `@Server()` are not included. */
   readonly resources: readonly Type[];
 }
@@ -31,6 +32,15 @@ export class DeclaredServers {
   /** The servers that have a separate listener. */
   get additional(): readonly DeclaredServer[] {
     return this.all.filter((server) => !server.coreApi);
+  }
+
+  /** The `maxWriteWaitMs` of each server that has one, by its name. */
+  get writeWaitLimits(): ReadonlyMap<string, number> {
+    return new Map(
+      this.all.flatMap(({ name, maxWriteWaitMs }) =>
+        maxWriteWaitMs === undefined ? [] : [[name, maxWriteWaitMs] as const],
+      ),
+    );
   }
 
   /** The additional server of that name. */

@@ -10,6 +10,7 @@ import { CoreTables } from '../../cluster/records/core-tables.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
+import { WriteLabels } from '../../database/application/write-labels.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { EventLog } from '../../operations/events/event-log.js';
@@ -24,6 +25,7 @@ import { INTERNAL_DATA_SOURCE } from './tokens.js';
 
 export const DATABASE_PROVIDERS: Provider[] = [
   EngineSlot,
+  WriteLabels,
   UpgradeNotices,
   provide(Features, { modules: ModulesContainer }, ({ modules }) => declaredFeatures(modules)),
   provide(DaemonState, { args: DAEMON_ARGS }, ({ args }) => new DaemonState(args.logger)),
@@ -45,6 +47,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
       modules: ModulesContainer,
       hookGate: LifecycleHookGate,
       lifecycle: DaemonState,
+      labels: WriteLabels,
       // Unused, but must be created first: TypeORM binds Active Record entities to the last data source created.
       internal: INTERNAL_DATA_SOURCE,
     },

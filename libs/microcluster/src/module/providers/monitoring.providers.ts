@@ -9,6 +9,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
+import { WriteLabels } from '../../database/application/write-labels.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
@@ -27,6 +28,8 @@ import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.j
 import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
+import { LoadShedder } from '../../operations/overload/load-shedder.js';
+import { WriteMonitor } from '../../operations/overload/write-monitor.js';
 import { HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
 import { RANK_CHECKS } from '../../operations/virtual-address/rank.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
@@ -34,7 +37,7 @@ import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { provide } from './provide.js';
-import { HEALTH_DEPS } from './tokens.js';
+import { HEALTH_DEPS, LOGGER } from './tokens.js';
 
 export const MONITORING_PROVIDERS: Provider[] = [
   LeadershipTracker,
@@ -121,6 +124,13 @@ export const MONITORING_PROVIDERS: Provider[] = [
       return metrics;
     },
   ),
+  provide(LoadShedder, { runtime: MemberRuntime, logger: LOGGER }),
+  provide(WriteMonitor, {
+    runtime: MemberRuntime,
+    labels: WriteLabels,
+    listeners: ListenerSet,
+    shedder: LoadShedder,
+  }),
   provide(VirtualAddress, {
     args: DAEMON_ARGS,
     daemon: Daemon,

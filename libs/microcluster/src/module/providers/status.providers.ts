@@ -13,6 +13,7 @@ import { ReportBuilder } from '../../operations/doctor/report-builder.js';
 import { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import { ReadinessProbe } from '../../operations/health/readiness-probe.js';
+import { WriteMonitor } from '../../operations/overload/write-monitor.js';
 import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
 import { ClusterStatus } from '../../operations/status/cluster-status.js';
 import { CollectorElection } from '../../operations/status/collector-election.js';
@@ -45,6 +46,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     addresses: AddressMonitor,
     formation: FormationStatus,
     backups: ScheduledBackups,
+    writes: WriteMonitor,
     management: ManagementServer,
     entities: EntityCheck,
     virtualAddress: VirtualAddress,

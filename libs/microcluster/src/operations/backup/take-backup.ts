@@ -8,6 +8,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { CapacityGuard } from '../../database/engine/capacity-guard.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
+import { withPriority } from '../../database/engine/priority-engine.js';
 import type { ContentsRecord } from '../../database/copy/contents.js';
 import { readContents } from '../../database/copy/read-contents.js';
 import { TABLE_REGISTRY, type TableRegistry } from '../../database/tables/table-registry.js';
@@ -59,7 +60,7 @@ export function sourceOf({
   readonly runtime: Pick<MemberRuntime, 'opened'>;
 }): BackupSource {
   return {
-    sql: runtime.opened.sql,
+    sql: withPriority(runtime.opened.sql),
     capacity: runtime.opened.capacity,
     application: args.version,
     member: identity.name,

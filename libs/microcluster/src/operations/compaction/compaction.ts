@@ -51,10 +51,10 @@ export async function compact(deps: CompactionDeps, signal: AbortSignal): Promis
     throw cannotCompact('this member uses the embedded engine; move it to dqlite first');
   }
   const members = await survey(deps, signal);
-  const before = await readDatabaseSize(database.sql, { signal });
+  const before = await readDatabaseSize(database.sql, { signal, priority: true });
   requireCompactable(before.total - before.free, members);
   const index = await database.compact(signal);
-  const after = await readDatabaseSize(database.sql, { signal });
+  const after = await readDatabaseSize(database.sql, { signal, priority: true });
   const timeout = timeLimit(RELEASE_TIMEOUT_MS);
   const released = await Promise.all(
     members.map((member) => hasReleased(deps, member, index, signal, timeout)),

@@ -12,6 +12,7 @@ import { checkLayout } from './check-layout.js';
 import { checkFreePages, checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkOnlineUpgrade } from './check-online-upgrade.js';
+import { checkOverload } from './check-overload.js';
 import { checkQuorum } from './check-quorum.js';
 import {
   checkInitialized,
@@ -46,6 +47,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkStalls,
   checkReplication,
   checkQuorum,
+  checkOverload,
   checkLayout,
   checkUpgrade,
   checkOnlineUpgrade,

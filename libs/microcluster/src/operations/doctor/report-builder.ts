@@ -21,6 +21,7 @@ import { libraryLabel } from '../../database/engine/library-label.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
+import type { WriteLoadReport } from '../../protocol/write-load.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -92,6 +93,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   };
   readonly formation: Pick<FormationStatus, 'findings'>;
   readonly backups: { readonly status: BackupStatus[] };
+  readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
   readonly virtualAddress: Pick<VirtualAddress, 'status'>;
@@ -156,6 +158,7 @@ export class ReportBuilder {
     const { listenAddress } = this;
     const { url } = this.deps.management;
     const virtualAddress = this.deps.virtualAddress.status;
+    const writeLoad = this.deps.writes.report;
     return {
       name: this.deps.identity.name,
       address: this.deps.identity.address,
@@ -172,6 +175,7 @@ export class ReportBuilder {
       node_responds: node.node_responds,
       ...(node.lagging && { lagging: node.lagging }),
       ...(status.open && failed && { failed_checks: failed }),
+      ...(writeLoad && { write_load: writeLoad }),
       schema_internal_version: this.deps.schema.versions.internal,
       schema_external_version: this.deps.schema.versions.external,
       extensions: [...this.deps.schema.extensions],

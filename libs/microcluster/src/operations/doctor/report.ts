@@ -11,6 +11,7 @@ import {
   textSchema,
   timeSchema,
 } from '../../protocol/scalars.js';
+import { writeLoadSchema } from '../../protocol/write-load.js';
 import { upgradeReportSchema } from './upgrade-report.js';
 
 /** The report's endpoint. Go members respond with 404. */
@@ -123,6 +124,8 @@ export const memberReportSchema = goObject({
   lagging: z.array(laggingNodeSchema).optional(),
   /** The failing checks of `readyz`. Absent if the database is closed or they took too long, and in the reports of earlier releases. */
   failed_checks: z.array(failedCheckSchema).optional(),
+  /** Absent if the member has not used the write lock lately, and in the reports of earlier releases. */
+  write_load: writeLoadSchema.optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,

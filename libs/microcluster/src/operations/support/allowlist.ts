@@ -55,6 +55,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'reached',
   'broken_links',
   'lagging',
+  'write_load',
 ];
 
 const WITHHELD_ERROR = 'The error is withheld, because it may contain application data';

@@ -45,6 +45,11 @@ export function describeSettings(args: ParsedDaemonArgs): MemberDetails['setting
     ...(args.poolSize !== undefined && { poolSize: args.poolSize }),
     ...(args.listenAddress !== undefined && { listenAddress: args.listenAddress }),
     ...Object.fromEntries(Object.entries(timeouts).map(([name, ms]) => [`timeouts.${name}`, ms])),
+    ...Object.fromEntries(
+      Object.entries(args.servers).flatMap(([name, { maxWriteWaitMs }]) =>
+        maxWriteWaitMs === undefined ? [] : [[`servers.${name}.maxWriteWaitMs`, maxWriteWaitMs]],
+      ),
+    ),
     ...(backups !== undefined && {
       'backups.intervalMs': backups.intervalMs,
       'backups.keep': backups.keep,

@@ -1,0 +1,39 @@
+/** An engine whose calls overtake the application's (docs/internals/overload.md). */
+import type {
+  SqlAcquireOptions,
+  SqlCallOptions,
+  SqlConnection,
+  SqlEngine,
+  SqlParameter,
+  SqlResult,
+  SqlRow,
+  SqlRunOptions,
+} from '@microcluster/dqlite';
+import { ForwardingEngine } from '@microcluster/dqlite/internal';
+
+export function withPriority(engine: SqlEngine): SqlEngine {
+  return new PriorityEngine(engine);
+}
+
+class PriorityEngine extends ForwardingEngine {
+  override run(
+    sql: string,
+    parameters?: readonly SqlParameter[],
+    options?: SqlRunOptions,
+  ): Promise<SqlResult> {
+    return super.run(sql, parameters, { ...options, priority: true });
+  }
+
+  override stream(
+    sql: string,
+    parameters?: readonly SqlParameter[],
+    options?: SqlCallOptions,
+  ): AsyncIterable<SqlRow> {
+    return super.stream(sql, parameters, { ...options, priority: true });
+  }
+
+  /** The statements on a connection inherit its priority. */
+  override acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
+    return super.acquire({ ...options, priority: true });
+  }
+}
