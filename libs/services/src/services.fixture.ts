@@ -63,6 +63,7 @@ export function accessTo(get) {
   return {
     get,
     admin,
+    request,
     get db() {
       return get(DqliteDataSource);
     },

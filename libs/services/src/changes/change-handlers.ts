@@ -1,6 +1,6 @@
 /** Runs the `@OnChange()` methods of this member. */
 import { DqliteDataSource } from '@microcluster/dqlite';
-import { ClusterState, OnDatabaseOpen, type HookContext } from '@microcluster/nest';
+import { ClusterState, LocalWrites, OnDatabaseOpen, type HookContext } from '@microcluster/nest';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import type { Counter } from 'prom-client';
@@ -52,6 +52,7 @@ export class ChangeHandlers implements OnModuleInit {
     private readonly loops: BackgroundLoops,
     private readonly runtime: ServiceRuntime,
     private readonly cluster: ClusterState,
+    private readonly writes: LocalWrites,
     notices: ChangeNotices,
     metrics: ServiceMetrics,
   ) {
@@ -123,7 +124,10 @@ export class ChangeHandlers implements OnModuleInit {
       },
       call: (timeout) =>
         this.tasks.run([timeout], (signal) =>
-          this.dataSource.withOptions({ maxStalenessMs: 0 }, () => call({ signal })),
+          // Give the method priority, because the member's readiness depends on it. It runs one call at a time.
+          this.dataSource.withOptions({ maxStalenessMs: 0, priority: true }, () =>
+            this.writes.label(`${label}()`, () => call({ signal })),
+          ),
         ),
       isStopping: () => this.runtime.session === undefined,
       onSuccess: () => this.runs.inc({ handler: label, outcome: 'succeeded' }),

@@ -129,9 +129,14 @@ export class ServiceDatabase implements OnApplicationShutdown {
     return this.dataSource.withOptions({ resolveOutcome: true }, work);
   }
 
-  /** Gives background work a deadline, and ends it at shutdown. */
+  /** Lets the statements of `work` overtake the application's, so that they continue under overload. */
+  withPriority<T>(work: () => Promise<T>): Promise<T> {
+    return this.dataSource.withOptions({ priority: true }, work);
+  }
+
+  /** Gives background work a deadline and priority, and ends it at shutdown. */
   bounded<T>(work: () => Promise<T>, signal = this.closed, deadlineMs = DEADLINE_MS): Promise<T> {
-    return this.dataSource.withOptions({ signal, deadlineMs }, work);
+    return this.dataSource.withOptions({ signal, deadlineMs, priority: true }, work);
   }
 
   onApplicationShutdown(): void {

@@ -72,7 +72,7 @@ export class LeaseTable {
 
   /** @returns how many of the leases still exist */
   async renew(tokens: readonly number[], manager?: EntityManager): Promise<number> {
-    const { affected } = await this.database.execute(
+    const { affected } = await this.maintain(
       'UPDATE cluster_leases SET renewals = renewals + 1 WHERE token IN (SELECT value FROM json_each(?))',
       [JSON.stringify(tokens)],
       manager,
@@ -85,7 +85,7 @@ export class LeaseTable {
     owner,
     ttlMs,
   }: Pick<LeaseRequest, 'key' | 'owner' | 'ttlMs'>): Promise<boolean> {
-    const { affected } = await this.database.execute(
+    const { affected } = await this.maintain(
       'UPDATE cluster_leases SET renewals = renewals + 1, ttl_ms = ? WHERE key = ? AND owner = ?',
       [ttlMs, key, owner],
     );
@@ -120,10 +120,17 @@ export class LeaseTable {
     condition: string,
     ...parameters: (string | number)[]
   ): Promise<boolean> {
-    const { affected } = await this.database.execute(
+    const { affected } = await this.maintain(
       `DELETE FROM cluster_leases WHERE ${condition}`,
       parameters,
     );
     return affected > 0;
+  }
+
+  /** An existing lease has priority. Acquiring one has not, because each request of an overload may do that. */
+  private maintain(
+    ...write: Parameters<ServiceDatabase['execute']>
+  ): ReturnType<ServiceDatabase['execute']> {
+    return this.database.withPriority(() => this.database.execute(...write));
   }
 }

@@ -21,6 +21,8 @@ const TAKEN = 'has expired or was broken, so another member may have taken over'
 
 @Injectable()
 export class Leases implements OnApplicationShutdown {
+  /** The keys of singletons. The members compete for them with priority, so that an overload does not delay a takeover. */
+  readonly priorityKeys = new Set<string>();
   /** Random, because names and process ids are reused. */
   private readonly process = randomUUID();
   private readonly held = new Set<Lease>();

@@ -233,6 +233,9 @@ export class Locks {
     ttlMs: number,
     signal: AbortSignal,
   ): Promise<Lease | undefined> {
+    const hasPriority = this.leases.priorityKeys.has(key);
+    const run = <T>(work: () => Promise<T>): Promise<T> =>
+      hasPriority ? this.database.withPriority(work) : work();
     let released = new AbortController();
     const unsubscribe = this.notices.onEnded((notice) => {
       if ((notice.key ?? key) === key) released.abort(null);
@@ -241,9 +244,11 @@ export class Locks {
       for (;;) {
         signal.throwIfAborted();
         released = new AbortController();
-        const lease = await this.leases.tryAcquire(key, ttlMs, signal);
+        const lease = await run(() => this.leases.tryAcquire(key, ttlMs, signal));
         if (lease !== undefined || performance.now() >= deadline) return lease;
-        const nextCheckMs = await this.database.idempotent(() => this.expiry.check(), { signal });
+        const nextCheckMs = await run(() =>
+          this.database.idempotent(() => this.expiry.check(), { signal }),
+        );
         await pause(Math.min(nextCheckMs, deadline - performance.now()), released.signal, signal);
         await pause(Math.random() * MAX_JITTER_MS, signal);
       }

@@ -1,5 +1,5 @@
 /** Long tasks that run on one member at a time. */
-import { ClusterEvents, ClusterState } from '@microcluster/nest';
+import { ClusterEvents, ClusterState, LocalWrites } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
@@ -13,7 +13,8 @@ import { describeFailure, stackOf } from '../common/service-error.js';
 import { ServiceRuntime, type Session } from '../common/service-runtime.js';
 import { aborted, pause } from '../common/signals.js';
 import { parse } from '../common/validation.js';
-import { lockNameSchema, lockOptionsSchema } from './lock-options.js';
+import { Leases } from '../leases/leases.js';
+import { lockKey, lockNameSchema, lockOptionsSchema } from './lock-options.js';
 import { Locks, type HeldLock } from './locks.js';
 
 const FIRST_RESTART_MS = 1_000;
@@ -63,6 +64,8 @@ export class Singletons implements OnModuleInit {
     private readonly locks: Locks,
     private readonly discovery: DiscoveryService,
     private readonly events: ClusterEvents,
+    private readonly leases: Leases,
+    private readonly writes: LocalWrites,
     runtime: ServiceRuntime,
     cluster: ClusterState,
   ) {
@@ -75,6 +78,7 @@ export class Singletons implements OnModuleInit {
 
   onModuleInit(): void {
     this.tasks = SINGLETONS.find(this.discovery, ({ options, label }) => options.name ?? label);
+    for (const name of this.tasks.keys()) this.leases.priorityKeys.add(lockKey(name));
   }
 
   private async supervise(
@@ -99,7 +103,7 @@ export class Singletons implements OnModuleInit {
   private async run(name: string, call: Task['call'], lock: HeldLock): Promise<number | undefined> {
     const startedAt = performance.now();
     try {
-      await call(lock);
+      await this.writes.label(`the singleton "${name}"`, () => call(lock));
       await aborted(lock.signal);
     } catch (error) {
       if (lock.signal.aborted) return undefined;

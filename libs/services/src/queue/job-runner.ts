@@ -1,5 +1,5 @@
 /** Calls the handler for one attempt, and decides how the attempt has ended. */
-import { ClusterState } from '@microcluster/nest';
+import { ClusterState, LocalWrites } from '@microcluster/nest';
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { Inject, Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
@@ -45,6 +45,7 @@ export class JobRunner implements OnModuleInit {
     private readonly claims: JobClaims,
     private readonly runtime: ServiceRuntime,
     private readonly cluster: ClusterState,
+    private readonly writes: LocalWrites,
   ) {}
 
   /** The handlers that this member runs. */
@@ -99,7 +100,7 @@ export class JobRunner implements OnModuleInit {
    * returned, so that the job's unique key keeps the runs for one row apart.
    */
   private call(
-    { call, options: { timeoutMs, attempts } }: Handler,
+    { call, options: { name, timeoutMs, attempts } }: Handler,
     attempt: Attempt,
     onReturn: () => void,
   ): Promise<unknown> {
@@ -118,7 +119,8 @@ export class JobRunner implements OnModuleInit {
       };
       const timer = timeoutMs === undefined ? undefined : setTimeout(timeOut, timeoutMs);
       attempt.isHandlerRunning = true;
-      void call(job)
+      void this.writes
+        .label(`the job "${name}"`, () => call(job))
         .finally(() => {
           if (timeout) throw timeout;
         })

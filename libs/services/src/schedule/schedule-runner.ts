@@ -1,5 +1,5 @@
 /** Claims a planned time, runs the method, and records the outcome. */
-import { ClusterEvents, ClusterState } from '@microcluster/nest';
+import { ClusterEvents, ClusterState, LocalWrites } from '@microcluster/nest';
 import { inRootContext } from '@microcluster/nest/timers';
 import { Inject, Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
@@ -33,6 +33,7 @@ export class ScheduleRunner {
     private readonly cluster: ClusterState,
     private readonly events: ClusterEvents,
     private readonly loops: BackgroundLoops,
+    private readonly writes: LocalWrites,
     metrics: ServiceMetrics,
   ) {
     this.runs = metrics.counter({
@@ -153,12 +154,14 @@ export class ScheduleRunner {
   ): Promise<[RunOutcome, string | null]> {
     try {
       signal.throwIfAborted();
-      await call({
-        scheduledFor: new Date(time),
-        signal,
-        fencingToken: lease.token,
-        assertHeld: (manager) => this.leases.assertHeld(lease, manager),
-      });
+      await this.writes.label(`the scheduled job "${name}"`, () =>
+        call({
+          scheduledFor: new Date(time),
+          signal,
+          fencingToken: lease.token,
+          assertHeld: (manager) => this.leases.assertHeld(lease, manager),
+        }),
+      );
       // A run whose lease was lost is counted by the member that finds it.
       if (lease.isHeld) this.runs.inc({ name, outcome: 'finished' });
       return ['finished', null];
