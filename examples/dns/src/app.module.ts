@@ -21,6 +21,7 @@ import { ZonesModule } from './zones/zones.module.js';
       servers: {
         api: {
           public: true,
+          maxWriteWaitMs: 2_000,
           serverConfig: { address: process.env['DNS_API_ADDRESS'] || '0.0.0.0:443' },
         },
       },

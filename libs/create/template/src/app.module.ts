@@ -18,6 +18,8 @@ const daemonArgs: DaemonArgs = {
     web: {
       public: true,
       tls: false,
+      // Under overload, reject the requests whose writes would wait longer, and serve the others.
+      maxWriteWaitMs: 2_000,
       serverConfig: { address: process.env['HTTP_ADDRESS'] || '0.0.0.0:3000' },
     },
   },
