@@ -2,16 +2,18 @@
  * Measures the cluster against other programs, and against itself: `npm run bench`.
  *
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
- *                     shop, save, items, http, large-results, queue, watches, reconciler, backups, large-database,
- *                     verification, cluster-size, layouts, virtual-address, heartbeats, tcp, tunnel, data-source, go
- *   --duration 3      seconds per measurement
+ *                     shop, overload, save, items, http, large-results, queue, watches, reconciler, backups,
+ *                     large-database, verification, cluster-size, layouts, virtual-address, heartbeats, tcp, tunnel,
+ *                     data-source, go
+ *   --duration 3      seconds per measurement; each load of overload lasts ten times as long
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
  *   --connections 20  for http: the number of concurrent clients
  *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
  *   --rows NAME,...   for shop: read, local, save, batch, transaction, lone
  *   --networks ...    for shop: loopback, 1ms
- *   --warm-up 5       for shop, items and virtual-address: seconds of load before a route is measured
+ *   --warm-up 5       for shop, items and virtual-address: seconds of load before a route is measured; for overload,
+ *                     ten times as long
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -27,7 +29,14 @@ import { root, setUp } from './setup.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';
-import { memoryLine, queueLines, shopLines, sizeLines, table } from './bench/report.mjs';
+import {
+  memoryLine,
+  overloadTable,
+  queueLines,
+  shopLines,
+  sizeLines,
+  table,
+} from './bench/report.mjs';
 import { measureInRounds } from './bench/rounds.mjs';
 import { ROW_NAMES } from './bench/shop-rows.mjs';
 
@@ -46,7 +55,14 @@ const OWN_CLUSTERS = {
   'virtual-address': ['address-cases', 'measureAddress'],
 };
 const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'go', 'save', 'items'];
-const CASES = [...Object.keys(OWN_CLUSTERS), 'queue', 'shop', 'cluster-size', ...DATABASE_CASES];
+const CASES = [
+  ...Object.keys(OWN_CLUSTERS),
+  'queue',
+  'shop',
+  'overload',
+  'cluster-size',
+  ...DATABASE_CASES,
+];
 const flags = optionsOf(import.meta.filename, {
   duration: { type: 'string', default: '3' },
   rounds: { type: 'string', default: '3' },
@@ -99,6 +115,7 @@ const results = [];
 let memory;
 let queue;
 let shop;
+let overload;
 let bySize;
 
 for (const [name, [file, measureCase]] of Object.entries(OWN_CLUSTERS)) {
@@ -120,6 +137,10 @@ if (cases.has('shop')) {
   results.push(...measured.results);
   shop = measured.networks;
 }
+if (cases.has('overload')) {
+  const { measureOverload } = await import('./bench/overload-cases.mjs');
+  overload = await measureOverload(directory, { durationMs, warmUpMs, log });
+}
 if (cases.has('cluster-size')) {
   const { measureSizes } = await import('./bench/size-cases.mjs');
   bySize = await measureSizes(directory, { sizes, log });
@@ -130,9 +151,21 @@ if (results.length > 0) console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
 if (queue !== undefined) console.log(queueLines(queue));
 if (shop !== undefined) console.log(shopLines(shop));
+if (overload !== undefined) console.log(overloadTable(overload));
 if (bySize !== undefined) console.log(sizeLines(bySize));
 const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-const report = { machine, library, durationMs, rounds, memory, queue, shop, bySize, results };
+const report = {
+  machine,
+  library,
+  durationMs,
+  rounds,
+  memory,
+  queue,
+  shop,
+  overload,
+  bySize,
+  results,
+};
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 
 /** Parses an option that takes a list of names. Exits if one is unknown. */

@@ -55,7 +55,7 @@ export async function underRequests(
 }
 
 /** Returns a function that builds the raw request: a constant GET, or a POST with a new body each time. */
-function requestsOf({ path, body }) {
+export function requestsOf({ path, body }) {
   const head = `${path} HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\n`;
   if (body === undefined) return () => `GET ${head}\r\n`;
   return () => {
@@ -76,7 +76,7 @@ async function open(at) {
   return socket;
 }
 
-function isComplete(reply) {
+export function isComplete(reply) {
   const head = reply.indexOf('\r\n\r\n');
   if (head < 0) return false;
   const length = /^content-length: (\d+)/im.exec(reply)?.[1];

@@ -36,7 +36,43 @@ export function table(results) {
     ratios?.cpuMicros?.toFixed(2) ?? '',
     figures.memoryMiB?.toFixed(0) ?? '',
   ]);
-  const widths = COLUMNS.map((title, at) =>
+  return aligned(COLUMNS, rows);
+}
+
+/** @param rows the result of `measureOverload()` */
+export function overloadTable(rows) {
+  const columns = [
+    'case',
+    'op',
+    'capacity/s',
+    'offered',
+    'succeeded',
+    'p99 ms',
+    'rejected',
+    'timed out',
+    'failed',
+    'latency afterward',
+    'MiB halfway, at end',
+    'lost leases',
+    'leader changes',
+  ];
+  const cells = rows.map(({ name, operation, factor, capacity, figures, ...row }) => [
+    name,
+    operation,
+    capacity.toFixed(0),
+    String(factor),
+    (figures.perSecond / capacity).toFixed(2),
+    figures.p99?.toFixed(0) ?? '',
+    ...[figures.rejected, figures.timedOut, figures.failed].map(String),
+    row.recovery.toFixed(2),
+    row.memoryMiB?.join(', ') ?? '',
+    ...[row.lostLeases, row.leaderChanges].map((count) => String(count ?? '')),
+  ]);
+  return `\n${aligned(columns, cells)}`;
+}
+
+function aligned(columns, rows) {
+  const widths = columns.map((title, at) =>
     Math.max(title.length, ...rows.map((row) => row[at].length)),
   );
   const line = (cells) =>
@@ -44,7 +80,7 @@ export function table(results) {
       .map((cell, at) => cell.padEnd(widths[at]))
       .join('  ')
       .trimEnd();
-  return [line(COLUMNS), line(widths.map((width) => '-'.repeat(width))), ...rows.map(line)].join(
+  return [line(columns), line(widths.map((width) => '-'.repeat(width))), ...rows.map(line)].join(
     '\n',
   );
 }

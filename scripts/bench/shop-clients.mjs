@@ -1,11 +1,13 @@
 /** The shop's HTTP clients. They have their own process, so that they can run in a network namespace. */
 import { startCountingWithChildren } from './cpu-time.mjs';
 import { underRequests } from './http-load.mjs';
+import { offerRequests } from './offered-load.mjs';
 import { serveCalls } from './remote-calls.mjs';
 
+const subjectOf = ({ isPost, ...target }) => ({ ...target, body: isPost ? () => ({}) : undefined });
+
 serveCalls({
-  load({ isPost, ...target }, load) {
-    const body = isPost ? () => ({}) : undefined;
-    return underRequests({ ...target, body }, { ...load, countCpu: startCountingWithChildren });
-  },
+  load: (target, load) =>
+    underRequests(subjectOf(target), { ...load, countCpu: startCountingWithChildren }),
+  offer: (target, load) => offerRequests(subjectOf(target), load),
 });

@@ -1,4 +1,5 @@
 /** One process of the shop: a member if the settings have `stateDir`, and otherwise plain Nest on PostgreSQL. */
+import { once } from 'node:events';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
@@ -21,6 +22,9 @@ const { host, port, stateDir, options } = JSON.parse(process.argv[2]);
 const migrations = [CreateShop1700000000000];
 const logger = ['error'];
 
+let application;
+let lostLeases;
+
 const dataSource = stateDir === undefined ? await startOnPostgres() : await startMember();
 serveCalls({
   fill: () => fill(dataSource),
@@ -32,27 +36,53 @@ serveCalls({
       await dataSource.withOptions({ maxStalenessMs: 0 }, () => totalsOf(dataSource));
   },
   stats: () => dataSource.driver.engine.stats,
+  disruptions,
   // V8 writes the profile of `node --cpu-prof` only if the process exits by itself.
   exit: () => process.exit(),
 });
 
 async function startMember() {
   const { MicroclusterModule, runDaemon } = await import('@microcluster/nest');
+  const { maxWriteWaitMs, ...others } = options;
+  const serverConfig = { address: `${host}:${port}` };
   const cluster = MicroclusterModule.forRoot({
-    ...options,
+    ...others,
     stateDir,
     version: '1.0.0',
     entities,
     extensionsSchema: migrations,
     typeorm: { sharedCommit: true },
-    servers: { web: { public: true, tls: false, serverConfig: { address: `${host}:${port}` } } },
+    servers: { web: { public: true, tls: false, serverConfig, maxWriteWaitMs } },
   });
-  let source;
-  await runDaemon(moduleWith([cluster], ClusterShopController), {
+  const imports = [cluster];
+  if (maxWriteWaitMs !== undefined) {
+    const { ClusterLocksModule } = await import('@microcluster/services/locks');
+    imports.push(ClusterLocksModule.forRoot());
+  }
+  await runDaemon(moduleWith(imports, ClusterShopController), {
     logger,
-    configure: (app) => void (source = app.get(DataSource)),
+    configure: (app) => void (application = app),
   });
-  return source;
+  return application.get(DataSource);
+}
+
+/** Counts since the first call, from which on this member holds a lock. */
+async function disruptions() {
+  const { Metrics } = await import('@microcluster/nest');
+  if (lostLeases === undefined) {
+    lostLeases = 0;
+    void holdLock();
+  }
+  const metrics = await application.get(Metrics).text();
+  const [, leaderChanges] = /^microcluster_leader_changes_total (\d+)/m.exec(metrics);
+  return { lostLeases, leaderChanges: Number(leaderChanges) };
+}
+
+async function holdLock() {
+  const { Locks } = await import('@microcluster/services/locks');
+  for (; ; lostLeases += 1) {
+    await application.get(Locks).withLock(String(port), ({ signal }) => once(signal, 'abort'));
+  }
 }
 
 async function startOnPostgres() {

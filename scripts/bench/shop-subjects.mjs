@@ -26,9 +26,11 @@ const { execArgv } = process;
  *
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
- * @param {{heartbeatIntervalMs?: number, env?: NodeJS.ProcessEnv}} [options] for the members
+ * @param {{heartbeatIntervalMs?: number, maxWriteWaitMs?: number, env?: NodeJS.ProcessEnv}} [options] for the members.
+ *   With `maxWriteWaitMs`, each also holds a lock, and `disruptions()` counts the lost ones and the leader changes.
  * @returns {Promise<Shop & {members: Member[], setConsistency: (level?: string) => Promise<unknown>,
- *   localReads: () => Promise<{answered: number, fallbacks: number}>}>}
+ *   localReads: () => Promise<{answered: number, fallbacks: number}>,
+ *   disruptions: () => Promise<{lostLeases: number, leaderChanges: number}>}>}
  */
 export async function startClusterShop(directory, machines, { env: settings, ...options } = {}) {
   const folder = await mkdtemp(join(directory, 'shop-'));
@@ -63,6 +65,7 @@ export async function startClusterShop(directory, machines, { env: settings, ...
       call: children[0].call,
       setConsistency,
       localReads,
+      disruptions: () => countDisruptions(children),
       close,
     };
   } catch (error) {
@@ -104,6 +107,14 @@ async function countLocalReads(members) {
   const stats = await Promise.all(members.map(({ call }) => call('stats')));
   const sum = (name) => stats.reduce((total, counts) => total + counts[name], 0);
   return { answered: sum('localReads'), fallbacks: sum('localReadFallbacks') };
+}
+
+async function countDisruptions(members) {
+  const all = await Promise.all(members.map(({ call }) => call('disruptions')));
+  return {
+    lostLeases: all.reduce((total, { lostLeases }) => total + lostLeases, 0),
+    leaderChanges: Math.max(...all.map(({ leaderChanges }) => leaderChanges)),
+  };
 }
 
 async function freePorts(count) {
