@@ -92,7 +92,7 @@ it('the alerts use metrics and labels that exist', async () => {
     Object.values(METRICS).map((metric) => [metric.name, metric]),
   );
   for (const { alert, expr } of alerts) {
-    const used = [...expr.matchAll(/(microcluster_\w+?)(?:_bucket)?\b(?:\{(\w+)=)?/g)];
+    const used = [...expr.matchAll(/(microcluster_\w+?)(?:_bucket|_count)?\b(?:\{(\w+)=)?/g)];
     expect({ alert, used: used.length }).not.toEqual({ alert, used: 0 });
     for (const [, name = '', label] of used) {
       const labels = known.get(name)?.labels;
