@@ -15,7 +15,7 @@ const TTL_MS = 4_000;
 /** Longer than any test, so that no backlog ends by a timeout. */
 const FOREVER = { deadlineMs: 3_600_000 };
 
-function application() {
+function application(ttlMs = TTL_MS) {
   const seen = { ticks: 0, heartbeats: 0, jobs: 0, singletons: [], longJobs: [] };
   @Injectable()
   class Work {
@@ -65,9 +65,9 @@ function application() {
     }
   }
   const imports = [
-    ClusterScheduleModule.forRoot({ leaseTtlMs: TTL_MS }),
-    ClusterLocksModule.forRoot({ ttlMs: TTL_MS }),
-    ClusterQueueModule.forRoot({ leaseTtlMs: TTL_MS, shutdownGraceMs: 10 }),
+    ClusterScheduleModule.forRoot({ leaseTtlMs: ttlMs }),
+    ClusterLocksModule.forRoot({ ttlMs }),
+    ClusterQueueModule.forRoot({ leaseTtlMs: ttlMs, shutdownGraceMs: 10 }),
   ];
   return { metadata: { imports, providers: [Work] }, seen };
 }
@@ -165,7 +165,8 @@ it("keeps the order of the application's writes, including those of a job", asyn
 
 it('names the job that holds the lock', async () => {
   captureLog();
-  const { metadata } = application();
+  // A renewal waits for the job's own transaction, so a short lease would expire and end the job.
+  const { metadata } = application(60_000);
   const members = (await startCluster(metadata)).members.map(of);
   await members[0].get(JobQueue).add('import', null);
 
