@@ -7,6 +7,9 @@
 
 enum { IS_LOADING_SNAPSHOT = 1, HAS_STORED = 2 };
 
+/* A shorter silence is ordinary on a slow link, and is too short to make a healthy node look slow. */
+enum { AWAY_MS = 2000 };
+
 static bool is_replicated(struct raft *r, unsigned i)
 {
 	const struct raft_server *server = &r->configuration.servers[i];
@@ -31,7 +34,7 @@ static void time_node(struct raft *r, unsigned i, raft_time now)
 		f->awaited.since = now;
 		f->awaited.was_interrupted = false;
 	}
-	f->awaited.was_interrupted |= f->stored.at == 0 || silence(r, i, now) > 0;
+	f->awaited.was_interrupted |= f->stored.at == 0 || silence(r, i, now) > AWAY_MS;
 	if (f->awaited.since != 0 && p->match_index >= f->awaited.index) {
 		/* Once a node has all entries, the time that it was away says nothing about the next one. */
 		bool has_returned = f->awaited.was_interrupted && p->match_index == last_index;

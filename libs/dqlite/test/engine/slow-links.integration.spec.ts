@@ -88,7 +88,8 @@ describe.runIf(isPinned)('a follower on a slow link', () => {
     await admin.assign(remote.id, 'voter');
     await untilCaughtUp();
     const { term } = await readVote(leader.directory);
-    relay.link = SLOW_LINK;
+    // The sudden delay makes a heartbeat overdue, which must not hide how long the entry takes.
+    relay.link = { ...SLOW_LINK, delayMs: 1_000 };
 
     await insert(1, 4 * MB);
 
