@@ -48,7 +48,7 @@ export class BackupEndpoints {
     private readonly runtime: MemberRuntime,
     private readonly daemon: Daemon,
     private readonly identity: MemberIdentity,
-    private readonly schema: UpgradeCoordinator,
+    private readonly upgrades: UpgradeCoordinator,
     private readonly state: StateDirectory,
     private readonly scheduled: ScheduledBackups,
     private readonly features: Features,
@@ -147,7 +147,7 @@ export class BackupEndpoints {
   }
 
   private versions(): ReleaseVersions {
-    return { ...this.schema.versions, features: this.schema.featureVersions };
+    return { ...this.upgrades.versions, features: this.upgrades.featureVersions };
   }
 
   private async withUpload<T>(
@@ -172,13 +172,13 @@ export class BackupEndpoints {
   }
 
   private async restoreFile(file: string, signal: AbortSignal) {
-    const { schema } = this;
+    const { upgrades } = this;
     const { header, tables, rows, droppedTables, orphanedRows } = await restoreBackup(
       this.runtime.observedSql,
       file,
       'The backup',
       this.versions(),
-      (engine, targets) => schema.applyOn(engine, signal, { upTo: () => targets }),
+      (engine, targets) => upgrades.applyOn(engine, signal, { upTo: () => targets }),
       signal,
       this.features.all,
     );

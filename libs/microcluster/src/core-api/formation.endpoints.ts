@@ -22,7 +22,7 @@ import { parseValue } from '../protocol/parse-body.js';
 export class FormationEndpoints {
   constructor(
     @Inject(FORMATION) private readonly formation: Formation | null,
-    private readonly records: CoreTables,
+    private readonly coreTables: CoreTables,
   ) {}
 
   /** The shared secret authenticates the caller, whose certificate is unknown. */
@@ -53,7 +53,7 @@ export class FormationEndpoints {
   })
   async admissions({ signal }: CoreRequest): Promise<AdmissionsReply> {
     if (this.formation === null) return { removed: [] };
-    const { removed } = await this.records.read(readRoster, { signal });
+    const { removed } = await this.coreTables.read(readRoster, { signal });
     return { removed };
   }
 

@@ -25,7 +25,7 @@ export class RemovalEvidenceEndpoints {
   constructor(
     private readonly state: StateDirectory,
     private readonly trust: TrustStore,
-    private readonly records: CoreTables,
+    private readonly coreTables: CoreTables,
     private readonly proofs: KeyProofs,
   ) {}
 
@@ -59,7 +59,7 @@ export class RemovalEvidenceEndpoints {
 
   /** The members' fingerprints, and the IDs of the cluster keys that removed members have held. */
   private readTables(): Promise<{ members: string[]; removedKeys: string[] }> {
-    return this.records.read(
+    return this.coreTables.read(
       async ({ members, exposedKeys }) => ({
         members: (await members.list()).map(({ certificate }) => fingerprintOf(certificate)),
         removedKeys: (await exposedKeys.list()).flatMap(({ key, how }) =>

@@ -32,7 +32,7 @@ export class ReportEndpoints {
     private readonly reports: ReportBuilder,
     private readonly survey: MemberSurvey,
     private readonly links: LinkProbe,
-    private readonly memory: ProblemHistory,
+    private readonly history: ProblemHistory,
     private readonly election: CollectorElection,
   ) {}
 
@@ -61,7 +61,7 @@ export class ReportEndpoints {
       names && this.survey.reach(names, { signal, timeoutMs }),
       voters && this.links.findBroken(voters, limit),
     ]);
-    const ages = this.memory.problemAgesAt(report.time);
+    const ages = this.history.problemAgesAt(report.time);
     return encodeValue(memberReportSchema, {
       ...report,
       ...(ages && { problem_ages_ms: ages }),

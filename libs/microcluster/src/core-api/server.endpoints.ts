@@ -19,7 +19,7 @@ export class ServerEndpoints {
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly daemon: Daemon,
     private readonly identity: MemberIdentity,
-    private readonly schema: UpgradeCoordinator,
+    private readonly upgrades: UpgradeCoordinator,
     private readonly formation: FormationStatus,
   ) {}
 
@@ -39,7 +39,7 @@ export class ServerEndpoints {
       address: this.identity.address,
       version: this.args.version,
       ready: this.daemon.databaseStatus().open,
-      extensions: [...this.schema.extensions],
+      extensions: [...this.upgrades.extensions],
     });
   }
 

@@ -28,7 +28,7 @@ export interface TargetedRequest {
 
 export interface TargetProxyDeps {
   readonly identity: Pick<MemberIdentity, 'name'>;
-  readonly records: Pick<CoreTables, 'read'>;
+  readonly coreTables: Pick<CoreTables, 'read'>;
   readonly peers: Pick<Peers, 'with' | 'connect'>;
   /** Called before this member acknowledges a request that may have written on the target. */
   readonly onForwardedWrite?: () => void;
@@ -97,11 +97,11 @@ export class TargetProxy {
   }
 
   private async addressOf(target: string): Promise<string> {
-    const { records } = this.deps;
+    const { coreTables } = this.deps;
     const lookup = `Failed to get cluster member for request target name "${target}"`;
     let row;
     try {
-      row = await records.read(({ members }) => members.byName(target));
+      row = await coreTables.read(({ members }) => members.byName(target));
     } catch (cause) {
       const reason = errorMessage(cause);
       throw badRequest(`${lookup}: ${reason}`, { cause });

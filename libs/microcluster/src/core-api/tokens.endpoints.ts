@@ -30,7 +30,7 @@ const REVOKE = {
 @Injectable()
 export class TokensEndpoints {
   constructor(
-    private readonly records: CoreTables,
+    private readonly coreTables: CoreTables,
     private readonly identity: MemberIdentity,
     private readonly trust: TrustStore,
     private readonly runtime: MemberRuntime,
@@ -53,7 +53,7 @@ export class TokensEndpoints {
     await this.consistency.require(signal);
     const now = this.clock.now();
     const secret = generateTokenSecret();
-    await this.records.write(({ tokens }) =>
+    await this.coreTables.write(({ tokens }) =>
       tokens.issue(
         {
           name,
@@ -72,7 +72,7 @@ export class TokensEndpoints {
     doc: { summary: 'List the join tokens', reply: tokenRecordsSchema },
   })
   async list() {
-    const stored = await this.records.read(({ tokens }) => tokens.list(this.clock.now()));
+    const stored = await this.coreTables.read(({ tokens }) => tokens.list(this.clock.now()));
     return encodeValue(
       tokenRecordsSchema,
       stored.map(({ name, secret, expiresAt, anyName }) => ({
@@ -87,7 +87,7 @@ export class TokensEndpoints {
   @CoreRoute('DELETE', '/core/control/tokens/{name}', REVOKE)
   @CoreRoute('DELETE', '/core/1.0/tokens/{name}', { ...REVOKE, listeners: CLUSTER_LISTENERS })
   async revoke({ params }: CoreRequest): Promise<void> {
-    await this.records.write(({ tokens }) => tokens.revoke(params['name'] ?? ''));
+    await this.coreTables.write(({ tokens }) => tokens.revoke(params['name'] ?? ''));
   }
 
   private tokenFor(secret: string): string {

@@ -68,7 +68,7 @@ async function clientOf(listener: RequestListener): Promise<MicroclusterClient> 
 function forward(client: MicroclusterClient, method: string, signal: AbortSignal) {
   const proxy = new TargetProxy({
     identity: { name: 'c1' },
-    records: { read: async () => ({ address: '127.0.0.1:1' }) as never },
+    coreTables: { read: async () => ({ address: '127.0.0.1:1' }) as never },
     peers: { with: (_address, use) => use(client), connect: () => Promise.reject(aborted) },
   });
   const request = { method, path: '/1.0/notes', query: '', headers: {}, body: Buffer.alloc(0) };

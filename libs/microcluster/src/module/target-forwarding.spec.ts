@@ -61,7 +61,7 @@ class Items {
 const unused = () => Promise.reject(new Error('the cluster is not used in this test'));
 const proxy = new TargetProxy({
   identity: { name: 'c1' },
-  records: { read: unused },
+  coreTables: { read: unused },
   peers: { with: unused, connect: unused },
 });
 

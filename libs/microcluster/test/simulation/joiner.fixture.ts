@@ -59,10 +59,10 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
       async run() {
         member.isJournaled = false;
         const { certificate } = member.identity.server;
-        const records: Pick<CoreTables, 'writeEarly'> = {
+        const coreTables: Pick<CoreTables, 'writeEarly'> = {
           writeEarly: (work) => member.write(work),
         };
-        await completeJoin(records, certificate, RELEASE, new Date(world.now()));
+        await completeJoin(coreTables, certificate, RELEASE, new Date(world.now()));
       },
     },
   ];

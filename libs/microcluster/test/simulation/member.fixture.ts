@@ -206,7 +206,7 @@ export class SimulatedMember {
     const queue = new MembershipQueue(64);
     const failpoints = new Failpoints();
     const hooks = { run: () => Promise.resolve() };
-    const records = {
+    const coreTables = {
       read: <T>(work: (tables: Tables) => Promise<T>) => this.write(work),
       write: <T>(work: (tables: Tables) => Promise<T>) => this.write(work),
     };
@@ -220,13 +220,13 @@ export class SimulatedMember {
       hooks,
       isOpen: () => true,
     };
-    const effects = new RemovalCalls({ ...common, applications: common.peers });
-    const shared = { ...common, effects, records, queue, failpoints, logger: silentLogger };
-    const schema = RELEASE;
+    const calls = new RemovalCalls({ ...common, applications: common.peers });
+    const shared = { ...common, calls, coreTables, queue, failpoints, logger: silentLogger };
+    const upgrades = RELEASE;
     const admission = {
       ...shared,
       trust,
-      schema,
+      upgrades,
       consistency,
       additionalKeyPairs: async () => new Map(),
     };
@@ -239,7 +239,7 @@ export class SimulatedMember {
         trust,
         consistency,
         responses: new PendingResponses(),
-        schema: { blockers: () => [] },
+        upgrades: { blockers: () => [] },
         notices: new UpgradeNotices(),
         daemon: { signal: new AbortController().signal, databaseStatus: () => OPEN },
       }),
@@ -247,7 +247,7 @@ export class SimulatedMember {
       heartbeats: new HeartbeatService({
         intervalMs: INTERVAL,
         self: () => ({ name: this.name, address: this.address }),
-        records,
+        coreTables,
         trust,
         leader: async () => world.replication.leader(),
         send: (address, info, signal) =>

@@ -41,8 +41,8 @@ interface Entry {
 }
 
 /**
- * Without a key, it clears the namespace, or else the whole cache. Without a digest, it deletes the key. Release
- * 28e2d7c2 ignores the namespace, and can send the TTL as text.
+ * Without a key, it clears the namespace, or else the whole cache. Without a digest, it deletes the key. Version
+ * 0.1 ignores the namespace, and can send the TTL as text.
  */
 interface Change {
   readonly namespace?: string;

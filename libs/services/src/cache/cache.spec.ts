@@ -136,7 +136,7 @@ it('keeps a custom serializer, and leaves a Keyv on another store unchanged', as
   }
 });
 
-it('applies the invalidations of this release and of 28e2d7c2', async () => {
+it('applies the invalidations of this release and of version 0.1', async () => {
   const users = new Keyv({ store, namespace: 'users' });
   const cases = [
     [{}, [false, false]],

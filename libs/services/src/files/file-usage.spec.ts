@@ -8,7 +8,7 @@ import { ClusterFilesModule, FileStore } from './index.js';
 
 const start = () => startMember({ imports: [ClusterFilesModule.forRoot()] });
 
-/** The statements of release 28e2d7c2, which does not know the totals. */
+/** The statements of version 0.1, which does not know the totals. */
 async function putAsOlderRelease({ sql }, key, size) {
   await sql('DELETE FROM cluster_files WHERE key = ?', [key]);
   await sql(

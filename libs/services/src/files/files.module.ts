@@ -19,7 +19,7 @@ export class ClusterFilesModule {
       imports: [
         ServicesCommonModule,
         MicroclusterModule.forFeature({ name: 'files', migrations: [createFiles] }),
-        // Use a feature of its own. A second migration of `files` would make an upgraded member wait for release 28e2d7c2.
+        // Use a feature of its own. A second migration of `files` would make an upgraded member wait for version 0.1.
         MicroclusterModule.forFeature({
           name: 'files-usage',
           migrations: [expand(createFileUsage)],

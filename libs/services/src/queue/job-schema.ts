@@ -71,7 +71,7 @@ const addDelayStart: SchemaUpdate = async (sql) => {
 /**
  * Jobs are restored, because they were committed together with the application's rows.
  *
- * A second migration of `queue` would make upgraded members wait for every member of release 28e2d7c2, whereas a new
+ * A second migration of `queue` would make upgraded members wait for every member of version 0.1, whereas a new
  * feature does not. Features migrate in the order of their names, so append further migrations to the second one.
  */
 export const QUEUE_FEATURES: readonly FeatureOptions[] = [

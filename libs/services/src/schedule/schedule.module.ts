@@ -34,7 +34,7 @@ export class ClusterScheduleModule {
           // Exempt the tables, because jobs that free memory must still run.
           exemptFromMemoryLimit: ['cluster_schedules', 'cluster_schedule_runs'],
         }),
-        // A feature of its own, because members of release 28e2d7c2 would block a second migration of `schedule`.
+        // A feature of its own, because members of version 0.1 would block a second migration of `schedule`.
         MicroclusterModule.forFeature({
           name: 'schedule-periods',
           migrations: [expand(createPeriods)],

@@ -94,7 +94,7 @@ describe('planned times', () => {
     [berlin('2026-08-01T12:00:00'), '08-01T10:00'],
     [berlin('2026-08-01T12:00:00Z'), '08-01T12:00'],
     [{ ...berlin('0 12 * * *'), utcOffset: 60 }, '07-01T09:00'],
-  ])('exist for %j, which Nest rejects and release 28e2d7c2 accepts', (options, expected) => {
+  ])('exist for %j, which Nest rejects and version 0.1 accepts', (options, expected) => {
     expect(times(options, '2026-07-01T00:00Z', 1)).toEqual([expected]);
   });
 

@@ -1,4 +1,4 @@
-/** The format of release 28e2d7c2: the envelope itself is the data of a bus message. */
+/** The format of version 0.1: the envelope itself is the data of a bus message. */
 import type { Envelope } from './message-codec.js';
 
 export interface LegacyEnvelope extends Envelope {

@@ -114,7 +114,7 @@ it('serves the last disconnect listener of a removed namespace', async () => {
   expect(await server(2).of('/removed').fetchSockets()).toHaveLength(2);
 });
 
-it('exchanges messages in the format of release 28e2d7c2', async () => {
+it('exchanges messages in the format of version 0.1', async () => {
   const nsp = server(1).of('/old');
   const client = await connect(`${addresses[0]}/old`);
   nsp.sockets.get(client.id).data = { at: new Date(1), roles: new Set(), id: 1n };

@@ -71,7 +71,7 @@ it.each([1, 3])(
 it.each([
   ['short', 'a', 'default\na'],
   ['long', LONG_KEY, createHash('sha256').update(`default\n${LONG_KEY}`).digest('base64')],
-])('exchanges the hits of a %s key with release 28e2d7c2', async (_, key, id) => {
+])('exchanges the hits of a %s key with version 0.1', async (_, key, id) => {
   const [network, sent] = [new EventEmitter(), []];
   const storage = join(network);
   const hit = () => storage.increment(key, 1_000, 5, 9_000, 'default');

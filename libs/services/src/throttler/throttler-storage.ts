@@ -18,14 +18,14 @@ export interface ClusterThrottlerOptions {
 export const THROTTLER_SETTINGS = Symbol('throttler settings');
 
 const HITS = 'services.throttler-hits';
-/** Rejected requests that have started a period. Release 28e2d7c2 would count them if they were among the hits. */
+/** Rejected requests that have started a period. Version 0.1 would count them if they were among the hits. */
 const PERIODS = 'services.throttler-periods';
 /** Keeps a message well below the size limit of the bus. */
 const MAX_BATCH = 1_000;
 /** Longer keys are hashed, because a custom `generateKey` may include text from the client. */
 const MAX_KEY_LENGTH = 200;
 
-/** `id` identifies the throttler and the key. Release 28e2d7c2 sends and reads only the first three values. */
+/** `id` identifies the throttler and the key. Version 0.1 sends and reads only the first three values. */
 type Hit = readonly [id: string, ttlMs: number, blockMs: number, key?: string];
 
 @Injectable()

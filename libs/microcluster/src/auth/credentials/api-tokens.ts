@@ -23,7 +23,7 @@ const LAST_USED_INTERVAL_MS = 3_600_000;
 const STATUS = 'status';
 
 export interface ApiTokensDeps {
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly store: Pick<CredentialStore, 'apiTokens'>;
   readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent' | 'announceChange'>;
   readonly scopes: ScopeCatalog;
@@ -60,7 +60,7 @@ export class ApiTokens {
       last_used_at: null,
       owner: issuer.owner?.id,
     };
-    await this.deps.records.write(
+    await this.deps.coreTables.write(
       async ({ credentials, users }) => {
         const all = await credentials.apiTokens();
         // Stop if an earlier attempt has committed.
@@ -89,16 +89,16 @@ export class ApiTokens {
   }
 
   async list(signal: AbortSignal): Promise<ApiToken[]> {
-    const { records } = this.deps;
-    return (await records.read(({ credentials }) => credentials.apiTokens(), { signal })).map(
+    const { coreTables } = this.deps;
+    return (await coreTables.read(({ credentials }) => credentials.apiTokens(), { signal })).map(
       describe,
     );
   }
 
   /** @throws MicroclusterError `RECORD_NOT_FOUND` */
   async revoke(name: string): Promise<void> {
-    const { records, sync } = this.deps;
-    if (!(await records.write(({ credentials }) => credentials.removeApiToken(name)))) {
+    const { coreTables, sync } = this.deps;
+    if (!(await coreTables.write(({ credentials }) => credentials.removeApiToken(name)))) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `API token ${quoted(name)}` });
     }
     await sync.announceChange();
@@ -146,7 +146,7 @@ export class ApiTokens {
     for (const [other, time] of this.recorded) if (!isRecent(time)) this.recorded.delete(other);
     this.recorded.set(id, now);
     inRootContext(() =>
-      this.deps.records.write(
+      this.deps.coreTables.write(
         ({ credentials }) => credentials.recordUse(id, now, LAST_USED_INTERVAL_MS),
         {
           idempotent: true,

@@ -18,7 +18,7 @@ const DATABASE_TIMEOUT_MS = 5_000;
 
 export interface CredentialSyncDeps {
   readonly store: CredentialStore;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly peers: Pick<CredentialPeers, 'notify' | 'spread'>;
   readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   /** Whether this member accepts credentials. If not, nothing runs in the background. */
@@ -119,7 +119,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   private async read(): Promise<boolean> {
-    const tables = await this.deps.records
+    const tables = await this.deps.coreTables
       .read(
         async ({ credentials, users }) => ({
           revocations: await credentials.revocations(),
@@ -138,7 +138,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
 
   private write(revocations: readonly Revocation[]): Promise<boolean> {
     const obsolete = this.obsoleteIds();
-    return this.deps.records
+    return this.deps.coreTables
       .write(({ credentials }) => credentials.updateRevocations(revocations, obsolete), {
         idempotent: true,
         signal: this.deadline(),

@@ -20,13 +20,13 @@ import { Sessions } from './sessions.js';
 
 export async function openMember({ isEnabled = true } = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'credentials-'));
-  const { tables, records: real, close } = await openTables();
+  const { tables, coreTables: real, close } = await openTables();
   const database = { isAvailable: true, writes: 0 };
   // The fixture has one connection.
   const connection = new SerialQueue();
   const use = <T>(work: () => Promise<T>) =>
     database.isAvailable ? connection.run(work) : Promise.reject(new Error('No leader'));
-  const records: typeof real = {
+  const coreTables: typeof real = {
     read: (work) => use(() => real.read(work)),
     write: (work) => {
       database.writes += 1;
@@ -46,7 +46,7 @@ export async function openMember({ isEnabled = true } = {}) {
   const clock = new ClusterClock();
   const reopen = () => CredentialStore.open({ directory, lifecycle, clock, isEnabled, logger });
   const store = await reopen();
-  const sync = new CredentialSync({ store, records, peers, lifecycle, isEnabled });
+  const sync = new CredentialSync({ store, coreTables, peers, lifecycle, isEnabled });
   const scopes = new ScopeCatalog();
   const trusted = new Map<string, TrustEntry>();
   const sessions = new Sessions({
@@ -76,6 +76,6 @@ export async function openMember({ isEnabled = true } = {}) {
     scopes,
     actors: new SessionActors({ store, sync, scopes }),
     sessionTransfers: new SessionTransfers({ sessions, store, peers }),
-    apiTokens: new ApiTokens({ records, store, sync, scopes, identity, clock }),
+    apiTokens: new ApiTokens({ coreTables, store, sync, scopes, identity, clock }),
   };
 }

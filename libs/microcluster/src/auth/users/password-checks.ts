@@ -14,7 +14,7 @@ const MAX_PENDING = 16;
 const DATABASE_TIMEOUT_MS = 5_000;
 
 export interface PasswordChecksDeps {
-  readonly records: Pick<CoreTables, 'read'>;
+  readonly coreTables: Pick<CoreTables, 'read'>;
   readonly hasher: Pick<PasswordHasher, 'verify'>;
   readonly limits: Pick<LoginLimits, 'reserve'>;
 }
@@ -53,7 +53,7 @@ export class PasswordChecks {
   private async find(name: string, signal?: AbortSignal): Promise<UserRecord | undefined> {
     const deadline = anySignal(signal, timeLimit(DATABASE_TIMEOUT_MS));
     try {
-      const all = await this.deps.records.read(({ users }) => users.all(), { signal: deadline });
+      const all = await this.deps.coreTables.read(({ users }) => users.all(), { signal: deadline });
       return userNamed(all, name);
     } catch {
       // Leave out the cause, because it can name members and the client is not authenticated.

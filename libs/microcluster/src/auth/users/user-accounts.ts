@@ -20,7 +20,7 @@ export const MAX_USERS = 1000;
 type StoredPassword = Pick<UserRecord, 'password_hash' | 'password_id' | 'changed_in_session'>;
 
 export interface UserAccountsDeps {
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly sync: Pick<CredentialSync, 'announceChange'>;
   readonly hasher: Pick<PasswordHasher, 'hash'>;
   readonly scopes: ScopeCatalog;
@@ -31,7 +31,7 @@ export class UserAccounts {
   constructor(private readonly deps: UserAccountsDeps) {}
 
   async list(signal: AbortSignal): Promise<User[]> {
-    return (await this.deps.records.read(({ users }) => users.all(), { signal })).map(describe);
+    return (await this.deps.coreTables.read(({ users }) => users.all(), { signal })).map(describe);
   }
 
   /** @throws MicroclusterError `CONFLICT` if the name is taken, and `FORBIDDEN` if the user would exceed `actor` */
@@ -149,7 +149,7 @@ export class UserAccounts {
     options: { readonly idempotent: boolean },
     work: (tables: Tables) => Promise<T>,
   ): Promise<T> {
-    const result = await this.deps.records.write(work, options);
+    const result = await this.deps.coreTables.write(work, options);
     await this.deps.sync.announceChange();
     return result;
   }

@@ -15,7 +15,7 @@ import { objectionOf, wait, type Objection } from './objections.js';
 export interface CoordinatorDeps extends CheckDeps {
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
   readonly trust: Pick<TrustStore, 'list'>;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly queue: MembershipQueue;
   readonly failpoints: Pick<Failpoints, 'reach'>;
   readonly logger: Pick<EventLogger, 'log'>;
@@ -73,8 +73,8 @@ export class MoveCoordinator {
   }
 
   private async readRecords(signal: AbortSignal) {
-    const { records, runtime } = this.deps;
-    const rows = await records.read(({ members }) => members.list(), { signal });
+    const { coreTables, runtime } = this.deps;
+    const rows = await coreTables.read(({ members }) => members.list(), { signal });
     return { rows, nodes: await runtime.opened.members(signal) };
   }
 
@@ -95,14 +95,14 @@ export class MoveCoordinator {
   }
 
   private async take(step: MoveStep, moves: readonly Move[], signal: AbortSignal): Promise<void> {
-    const { runtime, records, failpoints, logger } = this.deps;
+    const { runtime, coreTables, failpoints, logger } = this.deps;
     signal.throwIfAborted();
     switch (step.kind) {
       case 'vacate':
         await runtime.opened.removeMember(step.node, signal);
         return failpoints.reach('move:vacated');
       case 'record':
-        await records.write(
+        await coreTables.write(
           async ({ members }) => {
             for (const { name, address } of moves) await members.updateAddress(name, address);
           },

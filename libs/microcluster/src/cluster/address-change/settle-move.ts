@@ -9,7 +9,7 @@ import { moveJournal } from './move-journal.js';
 import type { MoveDeps } from './move-member.js';
 
 export interface SettleDeps extends MoveDeps {
-  readonly records: Pick<CoreTables, 'writeEarly'>;
+  readonly coreTables: Pick<CoreTables, 'writeEarly'>;
 }
 
 /**
@@ -18,10 +18,10 @@ export interface SettleDeps extends MoveDeps {
  *
  * @returns `false` if no move is pending, in which case it changes nothing
  */
-export async function claimAddress({ state, identity, records }: SettleDeps): Promise<boolean> {
+export async function claimAddress({ state, identity, coreTables }: SettleDeps): Promise<boolean> {
   if ((await moveJournal.pending(state.path)) === undefined) return false;
   const { name, address } = identity;
-  await records.writeEarly(
+  await coreTables.writeEarly(
     async ({ members }) => {
       const owner = await members.byAddress(address);
       if (owner !== undefined && owner.name !== name) throw memberExists('address');

@@ -26,7 +26,7 @@ export interface IdentityRotationDeps extends SettleIdentityDeps {
   readonly state: StateDirectory;
   readonly trust: TrustStore;
   readonly peers: Peers;
-  readonly records: CoreTables;
+  readonly coreTables: CoreTables;
   /** Makes the database process dial with the identity's current certificate. */
   readonly refreshTrust: () => Promise<void>;
 }
@@ -67,7 +67,7 @@ export class IdentityRotation {
   }
 
   private async run(wire: WireKeyPair | undefined): Promise<void> {
-    const { identity, records, state, failpoints } = this.deps;
+    const { identity, coreTables, state, failpoints } = this.deps;
     await this.settle();
     const pair = await this.pairFor(wire);
     await this.announce(pair.certificate);
@@ -75,7 +75,7 @@ export class IdentityRotation {
     await pendingIdentityFile.write(state.path, pair);
     await failpoints.reach('identity:pair-kept');
     try {
-      await records.write(async ({ members }) => {
+      await coreTables.write(async ({ members }) => {
         const row = await members.byName(identity.name);
         if (row === undefined) throw new MicroclusterError('MEMBER_REMOVED', identity);
         await members.replaceCertificate(row.id, pair.certificate);
@@ -137,8 +137,8 @@ export class IdentityRotation {
 
   /** Completes or discards a pending rotation. @returns whether this member now uses a different certificate */
   private async settle(): Promise<boolean> {
-    const { identity, records, trust } = this.deps;
-    const row = await records.read(({ members }) => members.byName(identity.name));
+    const { identity, coreTables, trust } = this.deps;
+    const row = await coreTables.read(({ members }) => members.byName(identity.name));
     if (!(await settleIdentity(this.deps, row?.certificate))) return false;
     const { name, address, server } = identity;
     const others = trust.list().filter((member) => member.name !== name);

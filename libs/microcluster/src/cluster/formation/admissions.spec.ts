@@ -16,7 +16,7 @@ beforeEach(async () => {
   ({ tables } = fixture);
   abandoned = [];
   admissions = new Admissions({
-    records: fixture.records,
+    coreTables: fixture.coreTables,
     reaper,
     clock,
     tokenFor: (secret) => secret,
@@ -84,7 +84,7 @@ describe('a member', () => {
   it('asks the machine to wait while there is no leader', async () => {
     const fail = () => Promise.reject(noLeader());
     const leaderless = new Admissions({
-      records: { read: fail, write: fail },
+      coreTables: { read: fail, write: fail },
       reaper,
       clock,
       tokenFor: String,

@@ -21,7 +21,7 @@ const INVITATION_MS = 30_000;
 const READ_TIMEOUT_MS = 3_000;
 
 export interface AdmissionsDeps {
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly reaper: Pick<Reaper, 'reportAbandoned'>;
   readonly clock: Pick<ClusterClock, 'now'>;
   /** Encodes the join token that has this secret. @throws if this member cannot have peers */
@@ -33,15 +33,15 @@ export class Admissions {
 
   /** Decides about the machine `name`, which has proved that it knows the secret. Never rejects. */
   async request(name: string): Promise<Admission> {
-    const { records, reaper } = this.deps;
+    const { coreTables, reaper } = this.deps;
     try {
       // Check with a read first, because a rejected machine asks again every second, which must not cause a write.
-      const roster = await records.read(readRoster, { deadlineMs: READ_TIMEOUT_MS });
+      const roster = await coreTables.read(readRoster, { deadlineMs: READ_TIMEOUT_MS });
       // Report a join that the machine could not withdraw, for example because all machines lost power together.
       if (roster.joining.includes(name)) reaper.reportAbandoned(name);
       return (
         decideRefusal(name, roster) ??
-        (await records.write((tables) => this.issue(tables, name), { idempotent: true }))
+        (await coreTables.write((tables) => this.issue(tables, name), { idempotent: true }))
       );
     } catch (error) {
       const isUnavailable = [503, 504].includes(statusOf(error));
@@ -52,7 +52,7 @@ export class Admissions {
 
   /** The members' releases with which a machine can join during an online upgrade. Empty without a leader. */
   async joinableReleases(): Promise<string[]> {
-    const state = await this.deps.records
+    const state = await this.deps.coreTables
       .read(({ schemaState }) => schemaState(), { deadlineMs: READ_TIMEOUT_MS })
       .catch(() => undefined);
     if (state === undefined) return [];
@@ -75,7 +75,7 @@ export class Admissions {
    * @throws MicroclusterError 409 if `name` is a member, or was not removed
    */
   async readmit(name: string): Promise<void> {
-    await this.deps.records.write(async (tables) => {
+    await this.deps.coreTables.write(async (tables) => {
       const { members, removed } = await readRoster(tables);
       if (removed.some((other) => isSameName(other, name))) {
         return tables.formation.forgetMember(name);

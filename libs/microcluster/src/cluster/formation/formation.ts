@@ -48,7 +48,7 @@ export interface FormationDeps extends Omit<AdmissionsDeps, 'tokenFor'> {
   readonly lifecycle: DaemonState;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
-  readonly schema: UpgradeCoordinator;
+  readonly upgrades: UpgradeCoordinator;
   readonly membership: Membership;
   readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase'>;
   readonly status: FormationStatus;

@@ -31,7 +31,7 @@ export interface LocalMachineDeps {
   readonly version: string;
   readonly witness: boolean;
   readonly lifecycle: Pick<DaemonState, 'name'>;
-  readonly schema: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
+  readonly upgrades: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
 }
 
 export class LocalMachine {
@@ -67,12 +67,12 @@ export class LocalMachine {
   }
 
   get self(): Self {
-    const { settings, version, witness, lifecycle, schema } = this.deps;
+    const { settings, version, witness, lifecycle, upgrades } = this.deps;
     return {
       name: settings.name,
       machine: this.stored.machine,
       founders: settings.founders.map(({ name, address }) => `${name}=${address}`).join(','),
-      release: releaseOf(schema),
+      release: releaseOf(upgrades),
       version,
       witness,
       standing: standingOf(lifecycle.name, this.stored, settings.joinOnly),
@@ -102,7 +102,7 @@ export class LocalMachine {
 }
 
 /** What the leader compares before it admits a member. */
-export function releaseOf({ versions, extensions }: LocalMachineDeps['schema']): string {
+export function releaseOf({ versions, extensions }: LocalMachineDeps['upgrades']): string {
   const digest = createHash('sha256').update(extensions.join()).digest('hex').slice(0, 8);
   return `schema ${versions.internal}/${versions.external}, API ${digest}`;
 }

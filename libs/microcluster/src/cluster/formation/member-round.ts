@@ -16,7 +16,7 @@ export interface MemberRoundDeps {
   readonly settings: ParsedFormation;
   readonly machine: LocalMachine;
   readonly identity: Pick<MemberIdentity, 'name'>;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
 }
 
@@ -38,13 +38,13 @@ export async function recordMembership(
   deps: MemberRoundDeps,
   signal: AbortSignal,
 ): Promise<ClusterView> {
-  const { settings, machine, identity, records } = deps;
+  const { settings, machine, identity, coreTables } = deps;
   const secretIds = machine.secrets.map(secretIdOf);
-  let found = await records.read(readTables, { signal });
+  let found = await coreTables.read(readTables, { signal });
   const own = found.known.find(({ name }) => isSameName(name, identity.name));
   const isRecorded = secretIds.every((id) => own?.secretIds.includes(id));
   if (found.cluster === undefined || own === undefined || !isRecorded) {
-    found = await records.write((tables) => recordIn(tables, identity.name, secretIds), {
+    found = await coreTables.write((tables) => recordIn(tables, identity.name, secretIds), {
       idempotent: true,
     });
   }
@@ -63,7 +63,7 @@ export async function recordMembership(
   const expected = expectedSize(settings.founders.length, voters);
   if (size.members < expected.members || size.voters < expected.voters)
     return { ...view, incomplete: { size, expected } };
-  await records.write(({ formation }) => formation.markFormed(), { idempotent: true });
+  await coreTables.write(({ formation }) => formation.markFormed(), { idempotent: true });
   await remember(machine, { ...cluster, isFormed: true });
   return view;
 }
@@ -123,11 +123,11 @@ function remember(machine: LocalMachine, { id, isFormed }: ClusterIdentity): Pro
 
 /** A voter whose join is incomplete does not count, because it may still roll back. */
 async function sizeOf(
-  { records, runtime }: MemberRoundDeps,
+  { coreTables, runtime }: MemberRoundDeps,
   joined: readonly string[],
   signal: AbortSignal,
 ): Promise<ClusterSize> {
-  const rows = await records.read(({ members }) => members.list(), { signal });
+  const rows = await coreTables.read(({ members }) => members.list(), { signal });
   const addresses = rows.filter(({ name }) => joined.includes(name)).map(({ address }) => address);
   const voters = (await runtime.opened.members(signal)).filter(
     (node) => node.role === 'voter' && addresses.some((it) => sameAddress(it, node.address)),

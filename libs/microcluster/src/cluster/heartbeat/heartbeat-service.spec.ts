@@ -270,7 +270,7 @@ describe('a round', () => {
 
   it('does not block closing while its statement waits for a quorum', async () => {
     const stuck = (): Promise<never> => new Promise(() => undefined);
-    cluster.join('m1', cluster.member('m1').trusted, { records: { read: stuck, write: stuck } });
+    cluster.join('m1', cluster.member('m1').trusted, { coreTables: { read: stuck, write: stuck } });
     const { service } = cluster.member('m1');
     const trigger = { leaderAddress: addressOf('m1'), roles: new Map() };
     void service.beginRound(trigger, new AbortController().signal);

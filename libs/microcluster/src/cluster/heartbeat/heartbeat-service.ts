@@ -39,7 +39,7 @@ export interface HeartbeatDeps {
   /** This member's current name and address. */
   readonly self: () => { readonly name: string; readonly address: string };
   /** The member and token tables. Both methods reject while the database is closed. */
-  readonly records: {
+  readonly coreTables: {
     read<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
     write<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
   };
@@ -149,7 +149,7 @@ export class HeartbeatService {
     const { deps } = this;
     const silence = this.monotonicMs() - (this.last ?? this.startedAt);
     if (silence < MISSED_HEARTBEATS * deps.intervalMs) return;
-    const rows = await deps.records.read(({ members }) => members.list());
+    const rows = await deps.coreTables.read(({ members }) => members.list());
     const { name } = deps.self();
     await trustFromTable(name, rows, deps.trust);
     const own = rows.find((row) => row.name === name);
@@ -171,7 +171,7 @@ export class HeartbeatService {
     const { deps } = this;
     const self = deps.self();
     const now = deps.clock.now();
-    const rows = await deps.records.read(({ members }) => members.list());
+    const rows = await deps.coreTables.read(({ members }) => members.list());
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
     if (decision.kind === 'reject') throw roundError(decision.reason);
     if (decision.kind === 'skip') {
@@ -192,7 +192,7 @@ export class HeartbeatService {
     );
     signal.throwIfAborted();
     const responded = new Set([self.name, ...responders.flat()]);
-    await deps.records.write(async ({ members, tokens }) => {
+    await deps.coreTables.write(async ({ members, tokens }) => {
       await members.recordRound(
         decision.members.map(({ row, role }) => ({
           id: row.id,
@@ -229,7 +229,7 @@ export class HeartbeatService {
   private async trustAllMembers(wanted: readonly TrustedMember[], self: string): Promise<void> {
     for (let list = wanted, attempt = 0; attempt < 5; attempt += 1) {
       await this.replaceTrust(list);
-      const rows = await this.deps.records.read(({ members }) => members.list());
+      const rows = await this.deps.coreTables.read(({ members }) => members.list());
       const latest = rows.map(trustedOf);
       if (sameMembers(latest, list) || !latest.some((member) => member.name === self)) return;
       list = latest;
@@ -244,7 +244,7 @@ export class HeartbeatService {
     const { deps } = this;
     if (sender.kind !== 'member') throw heartbeatError('not-authorized');
     const leader = await deps.leader(signal);
-    const rows = await deps.records.read(({ members }) => members.list());
+    const rows = await deps.coreTables.read(({ members }) => members.list());
     const decision = decideReceive({
       self: deps.self().name,
       sender,

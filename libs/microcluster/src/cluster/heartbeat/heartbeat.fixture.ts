@@ -95,7 +95,7 @@ export class VirtualCluster {
     const service = new HeartbeatService({
       intervalMs: 10_000,
       self: () => ({ name, address: addressOf(name) }),
-      records: {
+      coreTables: {
         read: (work) => work(this.tables),
         write: (work) => this.session.transaction(() => work(this.tables)),
       },

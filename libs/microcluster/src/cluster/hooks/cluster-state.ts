@@ -32,7 +32,7 @@ export interface ClusterStateDeps {
   readonly trust: TrustStore;
   readonly daemon: Pick<DaemonView, 'databaseStatus'> & { readonly signal: AbortSignal };
   readonly runtime: { readonly opened: Pick<DatabaseRuntime, 'members' | 'leader'> };
-  readonly schema: Release;
+  readonly upgrades: Release;
   readonly peers: Peers;
   readonly applications: ApplicationPeers;
   readonly clock: Pick<ClusterClock, 'time'>;
@@ -135,7 +135,7 @@ export class ClusterState {
 
   /** The schema versions that this release migrates the database to. */
   get schemaVersions(): SchemaVersions {
-    return this.deps.schema.versions;
+    return this.deps.upgrades.versions;
   }
 
   /** The members in the trust store, including this one. */
@@ -150,7 +150,7 @@ export class ClusterState {
 
   /** Whether this release has the named API extension. Other members can lack it only if it is marked with `expand()`. */
   hasExtension(name: string): boolean {
-    return this.deps.schema.extensions.includes(name);
+    return this.deps.upgrades.extensions.includes(name);
   }
 
   /**

@@ -43,8 +43,8 @@ beforeEach(async () => {
       cluster: await generateKeyPair(),
     }),
     trust: { byAddress: () => undefined, list: () => [], replace: async () => undefined },
-    schema: { versions: { internal: 6, external: 0 }, extensions: ['items'] },
-    records: database.records,
+    upgrades: { versions: { internal: 6, external: 0 }, extensions: ['items'] },
+    coreTables: database.coreTables,
     consistency: {
       // The error message names all members.
       require: async () => {
@@ -113,7 +113,7 @@ describe('a join request with an invalid secret', () => {
   it('gets a no-leader error that does not reveal the members', async () => {
     const servers = '10.0.0.1:8443, 10.0.0.2:8443';
     const lost = new DqliteError('NO_LEADER', { servers, reason: 'no server responded' });
-    deps = { ...deps, records: { ...deps.records, read: () => Promise.reject(lost) } };
+    deps = { ...deps, coreTables: { ...deps.coreTables, read: () => Promise.reject(lost) } };
     await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       status: 503,
       message:

@@ -37,8 +37,8 @@ export interface AdmitDeps {
   readonly additionalKeyPairs: () => Promise<ReadonlyMap<string, KeyPair>>;
   readonly identity: MemberIdentity;
   readonly trust: Pick<TrustStore, 'byAddress' | 'list' | 'replace'>;
-  readonly schema: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly upgrades: Pick<UpgradeCoordinator, 'versions' | 'extensions'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly failpoints: Failpoints;
   readonly logger: Pick<EventLogger, 'warn'>;
@@ -113,14 +113,14 @@ const TOKEN_LOOKUP_TIMEOUT_MS = 10_000;
  * @throws MicroclusterError 404 for an unknown secret, or 503 while the database is unavailable
  */
 export async function checkCredentials(
-  { schema, records }: Pick<AdmitDeps, 'schema' | 'records'>,
+  { upgrades, coreTables }: Pick<AdmitDeps, 'upgrades' | 'coreTables'>,
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<void> {
   // The leader decides whether a joiner that supports online upgrades may differ.
-  if (joiner.compatibility === undefined) requireEqualExtensions(joiner, schema);
+  if (joiner.compatibility === undefined) requireEqualExtensions(joiner, upgrades);
   const callOptions = { signal, deadlineMs: TOKEN_LOOKUP_TIMEOUT_MS };
-  await records
+  await coreTables
     .read(({ tokens }) => tokens.requireIssued(joiner.secret), callOptions)
     .catch((error: unknown) => {
       // Replace the database's error, whose message would reveal the members.
@@ -137,8 +137,8 @@ export async function admitMember(
     additionalKeyPairs,
     identity,
     trust,
-    schema,
-    records,
+    upgrades,
+    coreTables,
     consistency,
     failpoints,
     logger,
@@ -168,8 +168,8 @@ export async function admitMember(
       release.compatibility === undefined ||
       !canJoinOnline(joiner.name, release, await schemaState())
     ) {
-      requireEqualExtensions(joiner, schema);
-      requireEqualSchema(joiner, schema);
+      requireEqualExtensions(joiner, upgrades);
+      requireEqualSchema(joiner, upgrades);
       requireNoUpgrade(release, rows);
     }
     await members.insertPending({
@@ -182,7 +182,7 @@ export async function admitMember(
     });
   };
   // Idempotent: the token stays reserved for this certificate, and the row is overwritten.
-  await records.write(admission, { idempotent: true });
+  await coreTables.write(admission, { idempotent: true });
   await failpoints.reach('admission:row-written');
   const earlier = trust.list().filter((member) => member.name !== joiner.name);
   await trust.replace([
@@ -251,19 +251,19 @@ function releaseOf({ extensions, compatibility, ...joiner }: ClusterMember): Rel
   };
 }
 
-function requireEqualExtensions(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
-  const mismatch = describeExtensionsMismatch(joiner.extensions, schema.extensions);
+function requireEqualExtensions(joiner: ClusterMember, upgrades: AdmitDeps['upgrades']): void {
+  const mismatch = describeExtensionsMismatch(joiner.extensions, upgrades.extensions);
   if (mismatch !== undefined) throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
 }
 
 /**
  * Rejects a joiner with a different schema version before anything is stored. It would block the cluster or be blocked.
  */
-function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
-  const { internal, external } = schema.versions;
+function requireEqualSchema(joiner: ClusterMember, upgrades: AdmitDeps['upgrades']): void {
+  const { internal, external } = upgrades.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
     const joining = releaseOf(joiner).versions;
-    const message = `The joining member has another schema version: it has ${describeSchema(joining)}, but the cluster has ${describeSchema(schema.versions)}`;
+    const message = `The joining member has another schema version: it has ${describeSchema(joining)}, but the cluster has ${describeSchema(upgrades.versions)}`;
     throw specificError('RELEASE_DIFFERS', message);
   }
 }

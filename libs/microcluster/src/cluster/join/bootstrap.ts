@@ -33,7 +33,7 @@ function bootstrapSteps(
   request: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
-  const { daemon, state, identity, trust, runtime, schema, records, hooks } = deps;
+  const { daemon, state, identity, trust, runtime, upgrades, coreTables, hooks } = deps;
   const { name, address, config } = request;
   return [
     ...firstSteps(deps, 'bootstrap', request, signal),
@@ -64,18 +64,18 @@ function bootstrapSteps(
       done: 'bootstrap:database-opened',
       run: () => runtime.openDatabase({ kind: 'bootstrap' }, signal),
     },
-    { done: 'bootstrap:schema-applied', run: () => schema.create() },
+    { done: 'bootstrap:schema-applied', run: () => upgrades.create() },
     {
       done: 'bootstrap:row-written',
       run: () =>
-        records.writeEarly(({ members }) =>
+        coreTables.writeEarly(({ members }) =>
           members.insertPending({
             name,
             address,
             certificate: identity.server.certificate,
-            schemaInternal: schema.versions.internal,
-            schemaExternal: schema.versions.external,
-            extensions: schema.extensions,
+            schemaInternal: upgrades.versions.internal,
+            schemaExternal: upgrades.versions.external,
+            extensions: upgrades.extensions,
           }),
         ),
     },

@@ -16,13 +16,13 @@ import { canJoinOnline } from '../upgrade/plan-upgrade.js';
  * @throws MicroclusterError if the leader has removed the joiner, or if the joiner's release is now outdated
  */
 export function completeJoin(
-  records: Pick<CoreTables, 'writeEarly'>,
+  coreTables: Pick<CoreTables, 'writeEarly'>,
   certificate: string,
   release: Release,
   now: Date = currentDate(),
 ): Promise<void> {
   const complete = (tables: Tables) => completeIn(tables, certificate, release, now);
-  return records.writeEarly(complete, { idempotent: true });
+  return coreTables.writeEarly(complete, { idempotent: true });
 }
 
 async function completeIn(

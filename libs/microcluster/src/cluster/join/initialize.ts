@@ -25,8 +25,8 @@ export interface InitializationDeps extends ForgetDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
-  readonly schema: UpgradeCoordinator;
-  readonly records: CoreTables;
+  readonly upgrades: UpgradeCoordinator;
+  readonly coreTables: CoreTables;
   readonly hooks: HookRunner;
   readonly logger: EventLogger;
 }

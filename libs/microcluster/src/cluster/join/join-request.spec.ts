@@ -43,7 +43,7 @@ async function member(...responses: readonly ScriptedResponse[]) {
 function join(joinAddresses: readonly string[]): Promise<unknown> {
   const deps = {
     identity: { clientIdentity: joiner, server: joiner },
-    schema: { versions: { internal: 6, external: 0 }, extensions: [] },
+    upgrades: { versions: { internal: 6, external: 0 }, extensions: [] },
     args: {
       timeouts: {
         request: TIMEOUT_MS,

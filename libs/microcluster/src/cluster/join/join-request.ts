@@ -37,7 +37,7 @@ const WITHDRAWAL_TIMEOUT_MS = 60_000;
 
 export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
-  readonly schema: Release;
+  readonly upgrades: Release;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: EventLogger;
 }
@@ -159,7 +159,7 @@ async function requestAt(
   signal: AbortSignal,
   watch: AdmissionWatch,
 ): Promise<Outcome> {
-  const { identity, schema, args, logger } = deps;
+  const { identity, upgrades, args, logger } = deps;
   let certificate: string;
   try {
     const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
@@ -179,16 +179,16 @@ async function requestAt(
         address: request.address,
         certificate: identity.server.certificate,
         role: '',
-        schema_internal_version: schema.versions.internal,
-        schema_external_version: schema.versions.external,
+        schema_internal_version: upgrades.versions.internal,
+        schema_external_version: upgrades.versions.external,
         last_heartbeat: zeroTime(),
         status: '',
-        extensions: [...schema.extensions],
+        extensions: [...upgrades.extensions],
         secret: token.secret,
         host_names: true,
-        compatibility: schema.compatibility && {
-          required_schema: schema.compatibility.requiredSchema,
-          optional_extensions: [...schema.compatibility.optionalExtensions],
+        compatibility: upgrades.compatibility && {
+          required_schema: upgrades.compatibility.requiredSchema,
+          optional_extensions: [...upgrades.compatibility.optionalExtensions],
         },
       },
       { signal },

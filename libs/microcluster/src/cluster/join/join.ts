@@ -56,7 +56,7 @@ function joinSteps(
   request: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
-  const { daemon, identity, trust, runtime, schema, hooks, peers, records } = deps;
+  const { daemon, identity, trust, runtime, upgrades, hooks, peers, coreTables } = deps;
   const { name, address, config } = request;
   const admission = new JoinRequest(deps, token, request);
   const self = (): TrustedMember => ({
@@ -102,7 +102,7 @@ function joinSteps(
     {
       done: 'join:schema-passed',
       run: () =>
-        schema
+        upgrades
           .passAsJoiner(name, signal, (blockedBy) => daemon.transition({ type: 'wait', blockedBy }))
           .catch(failedWith('Failed to join cluster')),
     },
@@ -117,7 +117,7 @@ function joinSteps(
     { done: 'join:introduced', run: () => introduce(deps, reached, self()) },
     { done: 'join:hook-run', run: () => hooks.run('postJoin', { signal }, config) },
     ...lastSteps(deps, 'join', signal, () =>
-      completeJoin(records, identity.server.certificate, schema),
+      completeJoin(coreTables, identity.server.certificate, upgrades),
     ),
   ];
 }

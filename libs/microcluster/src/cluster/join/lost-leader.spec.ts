@@ -23,7 +23,7 @@ const joiner = await generateKeyPair({ commonName: 'c2' });
 
 let engine: LeaderLossEngine;
 let dataSource: DqliteDataSource;
-let records: CoreTables;
+let coreTables: CoreTables;
 
 beforeEach(open);
 afterEach(() => dataSource.destroy());
@@ -36,12 +36,12 @@ async function open(): Promise<void> {
   await sessionsOf(dataSource)((session) =>
     applyMigrations(session, { extensions: [], external: [], now: new Date() }),
   );
-  records = new CoreTables(
+  coreTables = new CoreTables(
     dataSource,
     () => ({ open: true, transactions: true, text: 'Database is online' }),
     60_000,
   );
-  await records.write(({ tokens }) =>
+  await coreTables.write(({ tokens }) =>
     tokens.issue({ name: 'c2', secret: SECRET, expiresAt: undefined }, new Date()),
   );
 }
@@ -69,8 +69,8 @@ function admission(): Promise<unknown> {
       cluster: leader,
     }),
     trust: { byAddress: () => undefined, list: () => [], replace: () => Promise.resolve() },
-    schema: { versions: VERSIONS, extensions: [] },
-    records,
+    upgrades: { versions: VERSIONS, extensions: [] },
+    coreTables,
     consistency: { require: () => Promise.resolve() },
     failpoints: new Failpoints(),
     logger: { warn: () => undefined },
@@ -79,7 +79,7 @@ function admission(): Promise<unknown> {
 }
 
 function completion(certificate = joiner.certificate): Promise<void> {
-  return completeJoin(records, certificate, { versions: VERSIONS, extensions: [] });
+  return completeJoin(coreTables, certificate, { versions: VERSIONS, extensions: [] });
 }
 
 async function statementsOf(work: () => Promise<unknown>): Promise<number> {
@@ -109,7 +109,7 @@ async function losingLeaders(
 }
 
 const rolesOf = async () =>
-  (await records.read(({ members }) => members.list())).map(({ name, role }) => [name, role]);
+  (await coreTables.read(({ members }) => members.list())).map(({ name, role }) => [name, role]);
 const reservations = (): Promise<unknown[]> =>
   dataSource.query('SELECT name FROM core_token_reservations');
 

@@ -17,7 +17,7 @@ export interface ConsistencyDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
-  readonly records: Pick<CoreTables, 'read'>;
+  readonly coreTables: Pick<CoreTables, 'read'>;
 }
 
 /** Polls the three records until they agree. */
@@ -41,9 +41,9 @@ export class ConsistencyCheck {
   }
 
   private async difference(signal: AbortSignal, leaving?: string): Promise<string | undefined> {
-    const { trust, runtime, records, identity } = this.deps;
+    const { trust, runtime, coreTables, identity } = this.deps;
     const nodes = await runtime.opened.members(signal);
-    const rows = await records.read(({ members }) => members.list());
+    const rows = await coreTables.read(({ members }) => members.list());
     const comparison = compareRecords({ rows, trusted: trust.list(), nodes }, leaving);
     if (comparison.kind === 'consistent') return undefined;
     if (comparison.kind === 'trust-lags') {

@@ -33,16 +33,16 @@ afterEach(async () => {
 
 describe("a member's first write", () => {
   it('times out after the ready timeout', async () => {
-    const records = new CoreTables(dataSource, () => ONLINE, 40);
-    await expect(records.writeEarly(async () => undefined)).rejects.toMatchObject({
+    const coreTables = new CoreTables(dataSource, () => ONLINE, 40);
+    await expect(coreTables.writeEarly(async () => undefined)).rejects.toMatchObject({
       code: 'TIMEOUT',
       message: expect.stringMatching(/within \d{1,2} ms/),
     });
   });
 
   it('succeeds if the lock is released within that timeout', async () => {
-    const records = new CoreTables(dataSource, () => ONLINE, 60_000);
-    const written = records.writeEarly(async () => 'written');
+    const coreTables = new CoreTables(dataSource, () => ONLINE, 60_000);
+    const written = coreTables.writeEarly(async () => 'written');
     releaseLock();
     await expect(written).resolves.toBe('written');
   });

@@ -28,8 +28,8 @@ export interface MemberListDeps {
   readonly args: ParsedDaemonArgs;
   readonly lifecycle: { databaseStatus(): DatabaseStatus };
   readonly identity: MemberIdentity;
-  readonly records: CoreTables;
-  readonly schema: UpgradeCoordinator;
+  readonly coreTables: CoreTables;
+  readonly upgrades: UpgradeCoordinator;
   readonly peers: Peers;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
 }
@@ -68,7 +68,7 @@ export class MemberList {
       // Do not report the other members as needing an upgrade to a release that has failed.
       return row.name === this.deps.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
-    if (status.open) this.deps.records.lastSeenMembers()?.rows.forEach(probe);
+    if (status.open) this.deps.coreTables.lastSeenMembers()?.rows.forEach(probe);
     const [{ rows, ageMs }, layout] = await Promise.all([
       this.rows(),
       this.deps.runtime.opened.layout(timeLimit(this.deps.args.timeouts.probe)),
@@ -86,10 +86,10 @@ export class MemberList {
   private async rows(): Promise<Pick<ListedMembers, 'ageMs'> & Pick<SeenMembers, 'rows'>> {
     const callOptions = { deadlineMs: this.deps.args.timeouts.probe };
     try {
-      const rows = await this.deps.records.read(({ members }) => members.list(), callOptions);
+      const rows = await this.deps.coreTables.read(({ members }) => members.list(), callOptions);
       return { rows, ageMs: undefined };
     } catch (error) {
-      const seen = statusOf(error) === 503 ? this.deps.records.lastSeenMembers() : undefined;
+      const seen = statusOf(error) === 503 ? this.deps.coreTables.lastSeenMembers() : undefined;
       if (seen === undefined) throw error;
       return { rows: seen.rows, ageMs: performance.now() - seen.at };
     }
@@ -112,13 +112,13 @@ export class MemberList {
     row: MemberRow,
     { blockedBy = [] }: DatabaseStatus,
   ): 'UPGRADING' | 'NEEDS UPGRADE' {
-    const { internal, external } = this.deps.schema.versions;
+    const { internal, external } = this.deps.upgrades.versions;
     const behind =
       // The row does not show the versions of features.
       blockedBy.includes(row.name) ||
       row.schemaInternal < internal ||
       row.schemaExternal < external ||
-      !extensionsEqual(this.deps.schema.extensions, row.extensions ?? []);
+      !extensionsEqual(this.deps.upgrades.extensions, row.extensions ?? []);
     return behind ? 'NEEDS UPGRADE' : 'UPGRADING';
   }
 }

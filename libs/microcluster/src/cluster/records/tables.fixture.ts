@@ -22,7 +22,7 @@ export const at = (host: number): string => `10.0.0.${host}:8443`;
 /** The framework's tables, and transactions on them as `CoreTables` runs them. */
 export interface FixtureTables {
   readonly tables: Tables;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly close: FixtureSession['close'];
 }
 
@@ -46,11 +46,11 @@ export async function openTables(extensions: readonly string[] = []): Promise<Fi
   const session = await openFixtureSession();
   await applyMigrations(session, { extensions, external: [] });
   const tables = tablesOf(session);
-  const records: FixtureTables['records'] = {
+  const coreTables: FixtureTables['coreTables'] = {
     read: (work) => work(tables),
     write: (work) => session.transaction(() => work(tables)),
   };
-  return { tables, records, close: () => session.close() };
+  return { tables, coreTables, close: () => session.close() };
 }
 
 /** Adds the member `c<host>`, which has not finished its join. */

@@ -19,7 +19,7 @@ const server = await generateKeyPair();
 
 /** Creates the dependencies. Every Raft operation succeeds, and the queue has room for one waiting removal. */
 export function leaderOf(
-  { records }: Pick<FixtureTables, 'records'>,
+  { coreTables }: Pick<FixtureTables, 'coreTables'>,
   { hosts, peers, hooks, requestMs = 1_000 }: Surroundings,
 ) {
   const nodes = hosts.map((host) => ({
@@ -50,8 +50,8 @@ export function leaderOf(
   return {
     ...network,
     nodes,
-    records,
-    effects: new RemovalCalls({ ...network, applications: network.peers }),
+    coreTables,
+    calls: new RemovalCalls({ ...network, applications: network.peers }),
     failpoints: new Failpoints(),
     logger: silentLogger,
     queue: new MembershipQueue(1),

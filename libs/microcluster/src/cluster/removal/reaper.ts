@@ -27,10 +27,10 @@ export interface ReaperDeps extends Pick<
   RemovalCallsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
-  readonly effects: RemovalDeps['effects'];
+  readonly calls: RemovalDeps['calls'];
   readonly failpoints: RemovalDeps['failpoints'];
   readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'stateDir'>;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly logger: EventLogger;
   readonly queue: MembershipQueue;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
@@ -82,10 +82,10 @@ export class Reaper {
   }
 
   private async reap(round: RuntimeRound, signal: AbortSignal): Promise<void> {
-    const { records, identity } = this.deps;
+    const { coreTables, identity } = this.deps;
     const { abandoned } = this;
     this.abandoned = new Set();
-    const rows = await records.read(({ members }) => members.list());
+    const rows = await coreTables.read(({ members }) => members.list());
     const now = this.now();
     const { since, due, early } = decideReaping({
       self: identity.address,
@@ -162,8 +162,8 @@ export class Reaper {
   }
 
   private async currentRecords(signal: AbortSignal) {
-    const { records, identity, runtime } = this.deps;
-    const rows = await records.read(({ members }) => members.list());
+    const { coreTables, identity, runtime } = this.deps;
+    const rows = await coreTables.read(({ members }) => members.list());
     return { self: identity.address, rows, nodes: await runtime.opened.members(signal) };
   }
 }

@@ -88,8 +88,8 @@ class FakeCluster implements RemovalEffects {
 
   removeTarget(target: RemovalTarget, force: boolean) {
     const deps = {
-      effects: this,
-      records: database.records,
+      calls: this,
+      coreTables: database.coreTables,
       failpoints: this.failpoints,
       identity,
       logger: silentLogger,

@@ -12,9 +12,9 @@ import type { RemovalTarget } from './decide-removal.js';
 import type { RemovalEffects } from './removal-calls.js';
 
 export interface RemovalDeps extends StepRunDeps {
-  readonly effects: RemovalEffects;
+  readonly calls: RemovalEffects;
   /** Transactions on the framework's tables. */
-  readonly records: { write<T>(work: (tables: Tables) => Promise<T>): Promise<T> };
+  readonly coreTables: { write<T>(work: (tables: Tables) => Promise<T>): Promise<T> };
   /** The leader's identity. It has the cluster key, which the removed member also knew. */
   readonly identity: Pick<MemberIdentity, 'cluster' | 'hasCluster'>;
 }
@@ -61,7 +61,7 @@ export async function removeOtherMember(
 }
 
 function removalSteps(
-  { effects, records, identity }: RemovalDeps,
+  { calls, coreTables, identity }: RemovalDeps,
   target: RemovalTarget,
   force: boolean,
   signal: AbortSignal,
@@ -78,7 +78,7 @@ function removalSteps(
         // Otherwise the first step that needs the member reports that it is unreachable.
         if (!force && !isRetry) return undefined;
         try {
-          await effects.reach(target, signal);
+          await calls.reach(target, signal);
           return undefined;
         } catch (error) {
           isOffline = true;
@@ -92,7 +92,7 @@ function removalSteps(
       async run() {
         if (isRetry) return 'it ran before the interruption';
         if (isOffline) return 'the member cannot be reached';
-        await effects
+        await calls
           .runPreRemove(target, force, signal)
           .catch(
             failedWith(`Failed to execute pre-remove hook on cluster member "${name}"`, (error) =>
@@ -107,14 +107,14 @@ function removalSteps(
     {
       done: 'removal:row',
       name: 'row',
-      run: () => records.write((tables) => deleteRow(tables, target, clusterKey)),
+      run: () => coreTables.write((tables) => deleteRow(tables, target, clusterKey)),
     },
     {
       done: 'removal:dqlite',
       name: 'dqlite',
       async run() {
         if (nodeId === undefined) return 'it is not in dqlite';
-        await effects
+        await calls
           .removeNode(nodeId, signal)
           .catch(failedWith(`Failed to remove cluster member "${name}" from dqlite`));
         return undefined;
@@ -126,7 +126,7 @@ function removalSteps(
       async run() {
         // Never reported as skipped: once the row is deleted, any heartbeat may remove the member from the trust store
         // first.
-        await effects.distrust(name);
+        await calls.distrust(name);
         return undefined;
       },
     },
@@ -136,7 +136,7 @@ function removalSteps(
       async run() {
         if (isOffline) return 'the member cannot be reached; it notices at its next start';
         try {
-          const reason = await effects.reset(target, force, signal);
+          const reason = await calls.reset(target, force, signal);
           hasForgotten = reason === undefined;
           return reason;
         } catch (error) {
@@ -149,7 +149,7 @@ function removalSteps(
       done: 'removal:post-remove-hook',
       name: 'post-remove hook',
       async run() {
-        const missed = await effects.runPostRemove(name, force, signal);
+        const missed = await calls.runPostRemove(name, force, signal);
         return missed.length === 0 ? undefined : `not reached: ${missed.join(', ')}`;
       },
     },
@@ -157,7 +157,7 @@ function removalSteps(
       done: 'removal:record',
       name: 'record',
       async run() {
-        await records.write(async ({ removals, exposedKeys }) => {
+        await coreTables.write(async ({ removals, exposedKeys }) => {
           await removals.finish(name);
           if (clusterKey !== undefined && hasForgotten) {
             await exposedKeys.markDeleted(clusterKey, name);

@@ -46,7 +46,7 @@ function removals(requestMs: number, onHook: (signal: AbortSignal) => void = () 
   const removal = new Removal({
     ...leader,
     peers,
-    effects: Object.assign(leader.effects, {
+    calls: Object.assign(leader.calls, {
       reach: async () => undefined,
       runPreRemove: async () => undefined,
       reset: async () => undefined,
@@ -56,7 +56,7 @@ function removals(requestMs: number, onHook: (signal: AbortSignal) => void = () 
       databaseStatus: () => ({ open: true, transactions: true, text: 'Database is online' }),
     },
     trust: { list: () => [] },
-    schema: { blockers: () => [] },
+    upgrades: { blockers: () => [] },
     notices: new UpgradeNotices(),
     consistency: { require: async () => undefined },
     responses: new PendingResponses(),

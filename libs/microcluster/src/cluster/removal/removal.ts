@@ -42,13 +42,13 @@ export interface RemovalServiceDeps extends Pick<
   'args' | 'identity' | 'runtime' | 'peers'
 > {
   readonly peers: Pick<Peers, 'callEach' | 'others' | 'notify' | 'with'>;
-  readonly effects: RemovalDeps['effects'];
+  readonly calls: RemovalDeps['calls'];
   readonly failpoints: Failpoints;
-  readonly records: Pick<CoreTables, 'read' | 'write'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly logger: EventLogger;
   readonly daemon: Pick<Daemon, 'signal' | 'databaseStatus'>;
   readonly trust: Pick<TrustStore, 'list'>;
-  readonly schema: Pick<UpgradeCoordinator, 'blockers'>;
+  readonly upgrades: Pick<UpgradeCoordinator, 'blockers'>;
   readonly notices: UpgradeNotices;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly responses: PendingResponses;
@@ -129,16 +129,16 @@ export class Removal {
     target: RemovalTarget,
     { name, force, isWithdrawal, signal }: RemovalRequest,
   ): Promise<void> {
-    const { records, schema, effects } = this.deps;
-    const rows = await records.read(({ members }) => members.list());
+    const { coreTables, upgrades, calls } = this.deps;
+    const rows = await coreTables.read(({ members }) => members.list());
     const reason = checkWaitingRemoval({
       name,
       force,
       hasRow: rows.some((row) => row.name === name),
       isWithdrawing:
         isWithdrawal === true && rows.some((row) => row.name === name && isZeroTime(row.heartbeat)),
-      blockedBy: schema.blockers(rows),
-      isReachable: await effects.reach(target, signal).then(
+      blockedBy: upgrades.blockers(rows),
+      isReachable: await calls.reach(target, signal).then(
         () => true,
         () => false,
       ),
@@ -159,9 +159,9 @@ export class Removal {
   }
 
   private async decide({ name, address, signal }: RemovalRequest): Promise<RemovalDecision> {
-    const { records, runtime, trust, identity } = this.deps;
+    const { coreTables, runtime, trust, identity } = this.deps;
     const nodes = await runtime.opened.members(signal);
-    const { rows, record } = await records.read(async ({ members, removals }) => ({
+    const { rows, record } = await coreTables.read(async ({ members, removals }) => ({
       rows: await members.list(),
       record: await removals.byName(name),
     }));

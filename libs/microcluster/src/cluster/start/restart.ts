@@ -34,8 +34,8 @@ import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRejected } from './rejection-watch.js';
 
 export interface RestartDeps extends MoveDeps {
-  readonly schema: UpgradeCoordinator;
-  readonly records: CoreTables;
+  readonly upgrades: UpgradeCoordinator;
+  readonly coreTables: CoreTables;
   readonly repair: Pick<SelfRepair, 'run'>;
   readonly management: { readonly isEnabled: boolean };
 }
@@ -251,7 +251,7 @@ async function withCertificateFaults(
 
 /** A member that can still reach the database may have no row, or its name may now belong to another member. */
 async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<void> {
-  const { identity, records, trust } = deps;
+  const { identity, coreTables, trust } = deps;
   const rows = await repairedRows(deps).catch(() => undefined);
   // If the database predates the table, the version check handles it.
   if (rows === undefined) return;
@@ -261,9 +261,9 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
     throw new MicroclusterError('MEMBER_REMOVED', { name: identity.name });
   }
   const isMoving = await claimAddress(deps);
-  const current = isMoving ? await records.readEarly(({ members }) => members.list()) : rows;
+  const current = isMoving ? await coreTables.readEarly(({ members }) => members.list()) : rows;
   // A recovery's patch revokes members. The trust store already reflects that, and the table does not yet.
-  if (!(await deps.schema.hasPatch())) {
+  if (!(await deps.upgrades.hasPatch())) {
     await trustFromTable(identity.name, await withNewAddresses(deps, current, signal), trust);
   }
   if (isMoving) await announceAddress(deps, signal);
@@ -271,17 +271,17 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
 
 /** Reads the member table. Only a repair does so under the write lock, because all members may start at once. */
 async function repairedRows({
-  records,
-  schema,
+  coreTables,
+  upgrades,
   trust,
 }: RestartDeps): Promise<readonly MemberRow[]> {
   // Wait for the write lock, which a commit of this member's previous process may still hold.
-  await records.writeEarly(async () => undefined, { idempotent: true });
-  const rows = await records.readEarly(({ members }) => members.list());
+  await coreTables.writeEarly(async () => undefined, { idempotent: true });
+  const rows = await coreTables.readEarly(({ members }) => members.list());
   if (rows.length > 0 && !rows.some(({ certificate }) => holdsPrivateKey(certificate))) return rows;
-  return records.writeEarly(async ({ members, exposedKeys }) => {
+  return coreTables.writeEarly(async ({ members, exposedKeys }) => {
     const found = await members.list();
-    if (found.length === 0) await refillTable(members, trust.list(), schema, currentDate());
+    if (found.length === 0) await refillTable(members, trust.list(), upgrades, currentDate());
     const all = found.length === 0 ? await members.list() : found;
     // Remove private keys, because earlier releases stored the certificate file verbatim.
     for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
@@ -297,7 +297,7 @@ async function repairedRows({
  * Updates the table if a recovery has moved members. The old rows would overwrite the new addresses in the trust store.
  */
 async function withNewAddresses(
-  { records, runtime, trust }: RestartDeps,
+  { coreTables, runtime, trust }: RestartDeps,
   rows: readonly MemberRow[],
   signal: AbortSignal,
 ): Promise<readonly MemberRow[]> {
@@ -306,7 +306,7 @@ async function withNewAddresses(
   if (!isAtOdds) return rows;
   // If there is no leader now, the member that ran the recovery updates the table later.
   const nodes = await runtime.opened.members(signal).catch(() => []);
-  return records.writeEarly(async ({ members }) => {
+  return coreTables.writeEarly(async ({ members }) => {
     for (const { name, address } of movedMembers(await members.list(), trusted, nodes)) {
       await members.updateAddress(name, address);
     }
@@ -319,7 +319,7 @@ async function withNewAddresses(
  * large cluster, only the member that ends their wait does. Any member that it misses checks again by itself.
  */
 async function awaitSchema(
-  { args, identity, schema, peers }: RestartDeps,
+  { args, identity, upgrades, peers }: RestartDeps,
   signal: AbortSignal,
   waiting: Waiting,
 ): Promise<void> {
@@ -328,7 +328,7 @@ async function awaitSchema(
   const isSmall = isSmallCluster(peers.others().length + 1);
   let endsWait: boolean;
   try {
-    endsWait = await schema.pass(identity.name, signal, (blockedBy, failure) => {
+    endsWait = await upgrades.pass(identity.name, signal, (blockedBy, failure) => {
       waiting(blockedBy, failure);
       if (isSmall && failure === undefined) announced ??= notify();
     });

@@ -21,7 +21,7 @@ export interface ContractRunnerDeps {
     onTransition(listener: (state: { readonly name: string }) => void): void;
   };
   readonly cluster: { isLeader(): Promise<boolean> };
-  readonly schema: UpgradeCoordinator;
+  readonly upgrades: UpgradeCoordinator;
   readonly notices: UpgradeNotices;
   readonly peers: Peers;
 }
@@ -31,7 +31,7 @@ export class ContractRunner {
   private retryDelayMs = RECHECK_MS;
 
   constructor(private readonly deps: ContractRunnerDeps) {
-    if (![...deps.schema.kinds.values()].some((kinds) => kinds.at(-1) === 'contract')) return;
+    if (![...deps.upgrades.kinds.values()].some((kinds) => kinds.at(-1) === 'contract')) return;
     deps.notices.onNotice(() => this.loop?.wake());
     deps.daemon.onTransition(({ name }) => {
       void this.loop?.stop();
@@ -49,16 +49,16 @@ export class ContractRunner {
 
   /** @returns the milliseconds until the next round, or `undefined` if no migration is pending */
   private async round(signal: AbortSignal): Promise<number | undefined> {
-    const { args, cluster, daemon, peers, schema } = this.deps;
-    const state = await schema.state(signal);
-    if (pendingVersions(schema, state).size === 0) return undefined;
-    const due = dueContracts(schema, state);
+    const { args, cluster, daemon, peers, upgrades } = this.deps;
+    const state = await upgrades.state(signal);
+    if (pendingVersions(upgrades, state).size === 0) return undefined;
+    const due = dueContracts(upgrades, state);
     if (due.size === 0) return BLOCKED_MS;
     if (!daemon.isReady) return DUE_MS;
     if (!(await cluster.isLeader())) return BLOCKED_MS;
     if (!(await this.areOthersServing(state, due, signal))) return DUE_MS;
     try {
-      await schema.applyContracts(signal);
+      await upgrades.applyContracts(signal);
     } catch (error) {
       signal.throwIfAborted();
       // Back off, because each attempt holds the write lock.

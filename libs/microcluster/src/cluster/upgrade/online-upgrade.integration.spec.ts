@@ -73,7 +73,7 @@ async function form(release) {
   for (const name of ['n1', 'n2']) await start(name, release);
 }
 
-/** Does what a start of n2 with release 28e2d7c2 does. */
+/** Does what a start of n2 with version 0.1 does. */
 const makeLegacy = (release) =>
   dataSource.transaction((manager) =>
     new FeaturesTable(executorOf(manager)).announce(2, gateOf(release).featureVersions),

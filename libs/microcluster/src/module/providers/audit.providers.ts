@@ -26,9 +26,9 @@ export const AUDIT_PROVIDERS: Provider[] = [
       state: StateDirectory,
       identity: MemberIdentity,
       lifecycle: DaemonState,
-      records: CoreTables,
+      coreTables: CoreTables,
     },
-    async ({ args: { logger }, isEnabled, state, identity, lifecycle, records }) => {
+    async ({ args: { logger }, isEnabled, state, identity, lifecycle, coreTables }) => {
       const local = new LocalEntries(state.path, logger);
       if (isEnabled) await local.load();
       const trail = new AuditTrail({
@@ -36,9 +36,10 @@ export const AUDIT_PROVIDERS: Provider[] = [
         logger,
         member: () => identity.name,
         isOpen: () => lifecycle.databaseStatus().open,
-        store: (entries) => records.write(({ audit }) => audit.add(entries), { idempotent: true }),
+        store: (entries) =>
+          coreTables.write(({ audit }) => audit.add(entries), { idempotent: true }),
         list: (query) =>
-          records.read(({ audit }) => audit.list(query), { signal: timeLimit(READ_TIMEOUT_MS) }),
+          coreTables.read(({ audit }) => audit.list(query), { signal: timeLimit(READ_TIMEOUT_MS) }),
       });
       lifecycle.onTransition(() => trail.deliver());
       return trail;

@@ -23,19 +23,19 @@ export const BACKUP_PROVIDERS: Provider[] = [
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
-      records: CoreTables,
+      coreTables: CoreTables,
       events: ClusterEvents,
       clock: ClusterClock,
     },
-    ({ args, state, identity, daemon, runtime, records, events, clock }) =>
+    ({ args, state, identity, daemon, runtime, coreTables, events, clock }) =>
       new ScheduledBackups({
         state,
         settings: args.backups,
         isOpen: () => daemon.databaseStatus().open,
         take: (signal) => takeBackup(sourceOf({ args, state, identity, runtime }), signal),
         clusterId: async (signal) =>
-          (await records.read(({ backupId }) => backupId.read(), { signal })) ??
-          records.write(({ backupId }) => backupId.readOrCreate(), { idempotent: true }),
+          (await coreTables.read(({ backupId }) => backupId.read(), { signal })) ??
+          coreTables.write(({ backupId }) => backupId.readOrCreate(), { idempotent: true }),
         isLeader: async (signal) => {
           const deadline = anySignal(signal, timeLimit(args.timeouts.request));
           return (await runtime.opened.leader(deadline)) === identity.address;

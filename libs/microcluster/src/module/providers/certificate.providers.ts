@@ -100,7 +100,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       trust: TrustStore,
       failpoints: Failpoints,
       peers: Peers,
-      records: CoreTables,
+      coreTables: CoreTables,
       runtime: MemberRuntime,
     },
     ({ runtime, ...deps }) =>

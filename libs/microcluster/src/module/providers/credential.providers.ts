@@ -45,7 +45,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     CredentialSync,
     {
       store: CredentialStore,
-      records: CoreTables,
+      coreTables: CoreTables,
       peers: CredentialPeers,
       lifecycle: DaemonState,
       isEnabled: ACCEPTS_CREDENTIALS,
@@ -76,7 +76,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
   }),
   provide(SessionTransfers, { sessions: Sessions, store: CredentialStore, peers: CredentialPeers }),
   provide(ApiTokens, {
-    records: CoreTables,
+    coreTables: CoreTables,
     store: CredentialStore,
     sync: CredentialSync,
     scopes: ScopeCatalog,

@@ -36,10 +36,10 @@ export const EVENT_PROVIDERS: Provider[] = [
       trust: TrustStore,
       daemon: Daemon,
       runtime: MemberRuntime,
-      records: CoreTables,
+      coreTables: CoreTables,
       events: EventLog,
     },
-    ({ args, identity, trust, daemon, runtime, records, events }) => {
+    ({ args, identity, trust, daemon, runtime, coreTables, events }) => {
       const observer = new ClusterObserver({
         intervalMs: args.heartbeatIntervalMs,
         log: events,
@@ -51,7 +51,7 @@ export const EVENT_PROVIDERS: Provider[] = [
         },
         replication: (signal) => runtime.opened.view(signal),
         rows: async () => {
-          const rows = await records.read(({ members }) => members.list());
+          const rows = await coreTables.read(({ members }) => members.list());
           return rows.map((row) => ({ ...row, fingerprint: fingerprintOf(row.certificate) }));
         },
         now: () => currentDate(),

@@ -76,15 +76,15 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       trust: TrustStore,
       peers: Peers,
       runtime: MemberRuntime,
-      records: CoreTables,
+      coreTables: CoreTables,
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
       clock: ClusterClock,
     },
-    ({ args, identity, peers, runtime, hooks, updates, trust, records, clock }) =>
+    ({ args, identity, peers, runtime, hooks, updates, trust, coreTables, clock }) =>
       new HeartbeatService({
         trust,
-        records,
+        coreTables,
         intervalMs: args.heartbeatIntervalMs,
         logger: args.logger,
         self: () => ({ name: identity.name, address: identity.address }),

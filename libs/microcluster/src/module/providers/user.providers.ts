@@ -19,9 +19,9 @@ import { provide } from './provide.js';
 export const USER_PROVIDERS: Provider[] = [
   PasswordHasher,
   LoginLimits,
-  provide(PasswordChecks, { records: CoreTables, hasher: PasswordHasher, limits: LoginLimits }),
+  provide(PasswordChecks, { coreTables: CoreTables, hasher: PasswordHasher, limits: LoginLimits }),
   provide(UserAccounts, {
-    records: CoreTables,
+    coreTables: CoreTables,
     sync: CredentialSync,
     hasher: PasswordHasher,
     scopes: ScopeCatalog,

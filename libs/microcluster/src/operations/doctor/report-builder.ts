@@ -75,8 +75,8 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly repair: Pick<SelfRepair, 'pending'>;
   readonly identity: MemberIdentity;
   readonly daemon: Daemon;
-  readonly schema: UpgradeCoordinator;
-  readonly records: Pick<CoreTables, 'read'>;
+  readonly upgrades: UpgradeCoordinator;
+  readonly coreTables: Pick<CoreTables, 'read'>;
   readonly checks: {
     findings(): Promise<ReportedFinding[]>;
     hasReadinessCheck(name: string): boolean;
@@ -110,7 +110,7 @@ export class ReportBuilder {
   private readonly size = new SingleFlight(() => this.readSize());
   private readonly findings = new SingleFlight(() => this.deps.checks.findings());
   private readonly readiness = new SingleFlight(() => this.checkReadiness());
-  private readonly upgrade = new SingleFlight(() => this.deps.schema.status(this.queryLimit()));
+  private readonly upgrade = new SingleFlight(() => this.deps.upgrades.status(this.queryLimit()));
 
   constructor(private readonly deps: ReportBuilderDeps) {}
 
@@ -153,7 +153,7 @@ export class ReportBuilder {
     const settings = allIgnoredSettings(this.deps.args, this.deps.management);
     const backups = this.deps.backups.status;
     const status = this.deps.daemon.databaseStatus();
-    const features = [...this.deps.schema.featureVersions.keys()];
+    const features = [...this.deps.upgrades.featureVersions.keys()];
     const { blockedBy = [] } = status;
     const { listenAddress } = this;
     const { url } = this.deps.management;
@@ -176,9 +176,9 @@ export class ReportBuilder {
       ...(node.lagging && { lagging: node.lagging }),
       ...(status.open && failed && { failed_checks: failed }),
       ...(writeLoad && { write_load: writeLoad }),
-      schema_internal_version: this.deps.schema.versions.internal,
-      schema_external_version: this.deps.schema.versions.external,
-      extensions: [...this.deps.schema.extensions],
+      schema_internal_version: this.deps.upgrades.versions.internal,
+      schema_external_version: this.deps.upgrades.versions.external,
+      extensions: [...this.deps.upgrades.extensions],
       trusted: this.deps.trust
         .list()
         .map(({ name, address, fingerprint }) => ({ name, address, fingerprint })),
@@ -273,7 +273,7 @@ export class ReportBuilder {
       }
       return found;
     };
-    return this.deps.records.read(read, { signal: this.queryLimit() });
+    return this.deps.coreTables.read(read, { signal: this.queryLimit() });
   }
 
   private async readSize(): Promise<Sizes> {

@@ -34,7 +34,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly status: ClusterStatus,
     private readonly survey: MemberSurvey,
-    private readonly memory: ProblemHistory,
+    private readonly history: ProblemHistory,
     private readonly election: CollectorElection,
     private readonly management: ManagementServer,
     private readonly daemon: Daemon,
@@ -51,7 +51,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
 
   async beforeApplicationShutdown(): Promise<void> {
     await this.loop.stop();
-    await this.memory.saved();
+    await this.history.saved();
   }
 
   private runSoon(): void {

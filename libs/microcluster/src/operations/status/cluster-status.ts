@@ -46,7 +46,7 @@ export class ClusterStatus {
 
   constructor(
     private readonly survey: MemberSurvey,
-    private readonly memory: ProblemHistory,
+    private readonly history: ProblemHistory,
     daemon: Daemon,
     events: EventLog,
   ) {
@@ -106,7 +106,7 @@ export class ClusterStatus {
   private async diagnose(summary: PresenceCheck, timeoutMs?: number): Promise<Snapshot> {
     const facts = await this.survey.collect(summary, timeoutMs);
     const findings = identifiedFindings(facts);
-    return { facts, findings, ...(await this.memory.update(facts, findings)) };
+    return { facts, findings, ...(await this.history.update(facts, findings)) };
   }
 }
 

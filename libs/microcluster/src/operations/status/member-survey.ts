@@ -83,7 +83,7 @@ export class MemberSurvey {
     private readonly identity: MemberIdentity,
     private readonly daemon: Daemon,
     private readonly runtime: MemberRuntime,
-    private readonly records: CoreTables,
+    private readonly coreTables: CoreTables,
     private readonly peers: Peers,
     private readonly reports: ReportBuilder,
     private readonly virtualAddress: VirtualAddress,
@@ -254,12 +254,15 @@ export class MemberSurvey {
   }
 
   private async readRows(signal: AbortSignal): Promise<Pick<PresenceCheck, 'rows' | 'isStale'>> {
-    const rows = await this.records
+    const rows = await this.coreTables
       .read(({ members }) => members.list(), { signal })
       .catch(() => undefined);
     if (rows !== undefined) return { rows };
     const isReadable = this.daemon.databaseStatus().transactions;
-    return { rows: isReadable ? this.records.lastSeenMembers()?.rows : undefined, isStale: true };
+    return {
+      rows: isReadable ? this.coreTables.lastSeenMembers()?.rows : undefined,
+      isStale: true,
+    };
   }
 
   private limitMs(name: keyof typeof LIMITS, scale = 1): number {
