@@ -1,4 +1,5 @@
 /** The lint rules of this repository; .oxlintrc.json says where they apply. */
+import { layers } from './layers.mjs';
 
 const GLOBALS = new Set([
   'setTimeout',
@@ -45,7 +46,7 @@ const realTimers = {
 
 /**
  * Rejects imports of values from TypeORM's internal modules. Type imports are allowed. `no-restricted-imports` cannot do
- * this, because each folder's layering rule would replace the pattern.
+ * this, because each package's own rule would replace the pattern.
  */
 const noTypeormInternals = {
   create(context) {
@@ -68,5 +69,5 @@ const noTypeormInternals = {
 
 export default {
   meta: { name: 'microcluster' },
-  rules: { 'real-timers': realTimers, 'no-typeorm-internals': noTypeormInternals },
+  rules: { layers, 'real-timers': realTimers, 'no-typeorm-internals': noTypeormInternals },
 };

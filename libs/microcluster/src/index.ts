@@ -86,9 +86,9 @@ export {
   type ManagementRouteOptions,
   type MemberRequest,
 } from './extension-api/decorators.js';
-export { StaleStateError } from './extension-api/stale-state-error.js';
+export { StaleStateError } from './errors/stale-state-error.js';
 export { NeedsProvider } from './extension-api/needs-provider.js';
-export type { Actor } from './http/authorization/actor.js';
+export type { Actor } from './http/access/actor.js';
 export {
   CurrentActor,
   RequireScope,

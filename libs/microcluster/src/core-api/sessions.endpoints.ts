@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { isMicroclusterError } from '../errors/microcluster-error.js';
-import type { Actor } from '../http/authorization/actor.js';
+import type { Actor } from '../http/access/actor.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { auditable, bearerToken, pastedCode, PREFIXES } from '../auth/credentials/formats.js';
 import { SessionTransfers } from '../auth/credentials/session-transfers.js';

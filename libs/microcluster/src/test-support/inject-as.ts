@@ -8,7 +8,7 @@ import {
   PRE_INIT_LISTENER,
   UNIX_LISTENER,
 } from '../http/access/listener-names.js';
-import type { Actor } from '../http/authorization/actor.js';
+import type { Actor } from '../http/access/actor.js';
 import { INJECTED, markRequest, type AssumedCaller } from '../http/listeners/listener-identity.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';

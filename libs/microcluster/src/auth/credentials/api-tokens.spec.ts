@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
+import { LOCAL_ACTOR } from '../../http/access/actor.js';
 import { openMember } from './credentials.fixture.js';
 import { hashOf, newApiToken, newId } from './formats.js';
 

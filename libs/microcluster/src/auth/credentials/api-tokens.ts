@@ -4,7 +4,7 @@ import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { ApiToken, ApiTokenRequest, CreatedApiToken } from '../../protocol/credentials.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
 import { AUTHENTICATED, type ScopeCatalog } from '../../protocol/scopes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LOCAL_ACTOR, type Actor } from '../../http/authorization/actor.js';
+import { LOCAL_ACTOR, type Actor } from '../../http/access/actor.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { commonGrants, decideScopes, decideTokenExpiry } from './decide-grant.js';
 

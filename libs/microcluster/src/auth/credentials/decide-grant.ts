@@ -1,6 +1,6 @@
 /** No credential issues one with more scopes or a later expiry than its own. Times are Unix milliseconds. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
 import { timeText } from './session-claims.js';
 

@@ -1,6 +1,6 @@
 /** Records logins. The router cannot, because their callers are anonymous. */
 import { performance } from '@microcluster/dqlite/internal/timers';
-import { ANONYMOUS_ACTOR, type Actor } from '../../http/authorization/actor.js';
+import { ANONYMOUS_ACTOR, type Actor } from '../../http/access/actor.js';
 import type { Authorizer } from '../../http/authorization/authorizer.js';
 import { FailedLogins } from './failed-logins.js';
 

@@ -1,7 +1,7 @@
 /** Issues login links, and exchanges their codes for sessions. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { LoginLink, LoginLinkRequest } from '../../protocol/credentials.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';

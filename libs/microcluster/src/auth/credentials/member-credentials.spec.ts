@@ -1,6 +1,6 @@
 /** The ways in which a request can present a credential, and the ways in which that credential ends. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
+import { LOCAL_ACTOR } from '../../http/access/actor.js';
 import { openMember } from './credentials.fixture.js';
 import { MemberCredentials } from './member-credentials.js';
 import { Tickets } from './tickets.js';

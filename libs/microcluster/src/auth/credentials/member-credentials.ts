@@ -2,7 +2,7 @@
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type {
   Authentication,
   CredentialRequest,

@@ -1,6 +1,6 @@
 /** Turns a session's verified claims into an actor. A user's session has the rights that the user has now. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
 import type { CredentialStore } from './credential-store.js';
 import type { CredentialSync } from './credential-sync.js';

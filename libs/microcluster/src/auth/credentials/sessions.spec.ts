@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
+import { LOCAL_ACTOR } from '../../http/access/actor.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';

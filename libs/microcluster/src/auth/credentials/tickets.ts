@@ -1,7 +1,7 @@
 /** Download tickets. A browser cannot add a header to a download, and a token must never appear in a URL. */
 import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { CredentialRequest } from '../../http/authorization/credentials.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { CredentialPeers } from './credential-peers.js';

@@ -3,7 +3,7 @@ import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
 import { userNamed, type UserRecord } from '../../database/tables/users-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
 import { formatTime } from '../../protocol/time.js';

@@ -2,7 +2,7 @@
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { userNamed, type UserRights } from '../../database/tables/users-table.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from '../../http/authorization/actor.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import { passwordLoginSchema, type PasswordChange } from '../../protocol/users.js';

@@ -10,7 +10,6 @@ import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
 import { isPlausibleTime } from '../../protocol/time.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { Peers } from '../peers/peers.js';
 import type { ClusterClock } from './cluster-clock.js';
 import { agreesWith, type ClusterTime } from './decide-time.js';
 import type { LastMajority } from './last-majority.js';
@@ -28,7 +27,10 @@ export interface ClockWatchDeps {
   readonly clock: ClusterClock;
   readonly majority: LastMajority;
   readonly identity: Pick<MemberIdentity, 'address'>;
-  readonly peers: Pick<Peers, 'others' | 'readClock'>;
+  readonly peers: {
+    others(): readonly { readonly address: string }[];
+    readClock(address: string, signal: AbortSignal): Promise<ClusterTime | undefined>;
+  };
   readonly lifecycle: { onTransition(listener: (state: { readonly name: string }) => void): void };
   readonly runtime: {
     readonly opened: Pick<DatabaseRuntime, 'members'>;

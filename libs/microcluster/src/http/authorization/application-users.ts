@@ -7,7 +7,7 @@ import { HttpException } from '@nestjs/common';
 import { z } from 'zod';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { Actor } from './actor.js';
+import type { Actor } from '../access/actor.js';
 import { isCrossOrigin } from './browser-checks.js';
 import type { Authentication, CredentialRequest } from './credentials.js';
 

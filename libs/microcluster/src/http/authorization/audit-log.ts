@@ -1,5 +1,5 @@
 /** The interface through which the router records changes. */
-import type { Actor } from './actor.js';
+import type { Actor } from '../access/actor.js';
 
 /** With `unknown`, the change may or may not have taken effect. */
 export type AuditOutcome = 'succeeded' | 'failed' | 'denied' | 'unknown';

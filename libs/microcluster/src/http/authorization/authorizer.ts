@@ -9,7 +9,7 @@ import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js'
 import type { RequestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
-import { ANONYMOUS_ACTOR, LOCAL_ACTOR, type Actor } from './actor.js';
+import { ANONYMOUS_ACTOR, LOCAL_ACTOR, type Actor } from '../access/actor.js';
 import type { ApplicationUsers } from './application-users.js';
 import type { AuditLog, AuditRecord } from './audit-log.js';
 import type { Credentials } from './credentials.js';

@@ -1,6 +1,6 @@
 /** The interface through which the authorization step verifies the framework's own credentials. */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Actor } from './actor.js';
+import type { Actor } from '../access/actor.js';
 
 /** A request on the management server whose body has not been read. */
 export interface CredentialRequest {

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
 import { badRequest } from '../../errors/microcluster-error.js';
-import { ACTOR_KINDS, type Actor } from './actor.js';
+import { ACTOR_KINDS, type Actor } from '../access/actor.js';
 
 /** Only a member is believed. Its value is percent-encoded JSON. */
 const ACTOR_HEADER = 'x-microcluster-actor';

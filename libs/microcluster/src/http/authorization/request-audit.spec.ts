@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { ANONYMOUS_ACTOR, LOCAL_ACTOR } from './actor.js';
+import { ANONYMOUS_ACTOR, LOCAL_ACTOR } from '../access/actor.js';
 import { RequestAudit, type AuditedRoute, type RequestResult } from './request-audit.js';
 
 const REMOVE = { method: 'DELETE', path: '/members/{name}' };

@@ -1,6 +1,6 @@
 /** Builds the audit entry of one request. */
 import { describeError } from '../../errors/error-mapping.js';
-import type { Actor } from './actor.js';
+import type { Actor } from '../access/actor.js';
 import type { AuditDetails, AuditOutcome, AuditRecord } from './audit-log.js';
 
 /** The parts of a route that determine its entry. */

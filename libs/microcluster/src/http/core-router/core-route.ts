@@ -13,7 +13,7 @@ import {
   UNIX_LISTENER,
 } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
-import type { Actor } from '../authorization/actor.js';
+import type { Actor } from '../access/actor.js';
 import type { AuditDetails } from '../authorization/audit-log.js';
 
 /** Methods that an endpoint may have (protocol.md, "Order of checks"). */

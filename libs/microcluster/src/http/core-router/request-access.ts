@@ -5,7 +5,7 @@ import { statusOf } from '../../errors/error-mapping.js';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { PUBLIC } from '../../protocol/scopes.js';
 import type { RequestContext } from '../access/request-context.js';
-import { ANONYMOUS_ACTOR } from '../authorization/actor.js';
+import { ANONYMOUS_ACTOR } from '../access/actor.js';
 import type { AuditLog, AuditRecord } from '../authorization/audit-log.js';
 import {
   callerOnClusterListener,

@@ -1,7 +1,7 @@
 /** Records which listener received a connection or an injected request. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { Actor } from '../authorization/actor.js';
+import type { Actor } from '../access/actor.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { RequestWithContext, type RequestPeer } from '../access/request-context.js';
 

@@ -25,7 +25,7 @@ import { ConfigurationError } from '../../errors/expected-failure.js';
 import { AUTHENTICATED, PUBLIC } from '../../protocol/scopes.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { requestContext } from '../access/request-context.js';
-import type { Actor } from '../authorization/actor.js';
+import type { Actor } from '../access/actor.js';
 import { Authorizer } from '../authorization/authorizer.js';
 import { RequestAccess } from '../core-router/request-access.js';
 import { isSafeMethod } from '../listeners/request-observer.js';

@@ -11,7 +11,7 @@ import {
   parseMemberKeys,
   readMemberKeys,
   type MemberKeys,
-} from '../../database/copy/members/member-keys.js';
+} from '../../database/member-rows/member-keys.js';
 import { readContents, schemaObjects } from '../../database/copy/read-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
 import { CompatibilityTable, type Expansion } from '../../database/tables/compatibility-table.js';

@@ -2,7 +2,7 @@
 import type { SqlEngine } from '@microcluster/dqlite';
 import { flatten, is, nameOf, parseSql } from '@microcluster/dqlite/internal';
 import type { SchemaObject } from '../../database/copy/contents.js';
-import { matchMembers } from '../../database/copy/members/match-members.js';
+import { matchMembers } from '../../database/member-rows/match-members.js';
 import { writeContents } from '../../database/copy/write-contents.js';
 import { executorOn, withConnection } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';

@@ -4,7 +4,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
 import { findDamage } from '../../database/copy/find-damage.js';
-import { matchMembers } from '../../database/copy/members/match-members.js';
+import { matchMembers } from '../../database/member-rows/match-members.js';
 import { schemaObjects } from '../../database/copy/read-contents.js';
 import { withoutSchemaGuard } from '../../database/migrations/apply/schema-guard.js';
 import type { OwnerVersions } from '../../database/migrations/apply/schema-state.js';

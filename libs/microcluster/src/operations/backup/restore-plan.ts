@@ -6,8 +6,8 @@ import {
   migrationHistory,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
-import type { CopiedRows } from '../../database/copy/members/match-members.js';
-import { readReferences, type Reference } from '../../database/copy/members/references.js';
+import type { CopiedRows } from '../../database/member-rows/match-members.js';
+import { readReferences, type Reference } from '../../database/member-rows/references.js';
 import { schemaObjects } from '../../database/copy/read-contents.js';
 import {
   readSchemaState,

@@ -25,7 +25,6 @@ import type { WriteLoadReport } from '../../protocol/write-load.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { VirtualAddress } from '../virtual-address/virtual-address.js';
 import type { EntityCheck } from './entity-check.js';
 import {
   lostMembers,
@@ -96,7 +95,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
-  readonly virtualAddress: Pick<VirtualAddress, 'status'>;
+  readonly virtualAddress: { readonly status: MemberReport['virtual_address'] };
 }
 
 export class ReportBuilder {

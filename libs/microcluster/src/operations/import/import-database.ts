@@ -7,8 +7,8 @@ import {
   type ContentsRecord,
   type SchemaObject,
 } from '../../database/copy/contents.js';
-import { matchMembers } from '../../database/copy/members/match-members.js';
-import { readMemberKeys } from '../../database/copy/members/member-keys.js';
+import { matchMembers } from '../../database/member-rows/match-members.js';
+import { readMemberKeys } from '../../database/member-rows/member-keys.js';
 import {
   readCounters,
   readHeaderFields,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { StaleStateError } from '../../extension-api/stale-state-error.js';
+import { StaleStateError } from '../../errors/stale-state-error.js';
 import { RANK_CHECKS, rankOf } from './rank.js';
 
 const stale = new StaleStateError('stale');

@@ -1,5 +1,5 @@
 /** Ranks members by the application's readiness checks. Pure. */
-import { StaleStateError } from '../../extension-api/stale-state-error.js';
+import { StaleStateError } from '../../errors/stale-state-error.js';
 import { CHECK_INTERVAL_MS } from './holder-check.js';
 
 /** The best rank comes first. Members of different releases compete, so the numbers never change. */

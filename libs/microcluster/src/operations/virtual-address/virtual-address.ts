@@ -8,7 +8,6 @@ import { Address } from '../../protocol/address.js';
 import { isLoopback, ownIps } from '../../protocol/member-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
-import type { ExtensionChecks } from '../../extension-api/extension-checks.js';
 import { cacheReport } from '../health/cache-report.js';
 import type { HealthReport } from '../health/health-report.js';
 import type { Health } from '../health/health.js';
@@ -27,7 +26,7 @@ const POLL_MS = 20;
 export interface VirtualAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'witness' | 'logger'>;
   readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus'>;
-  readonly checks: Pick<ExtensionChecks, 'readinessErrors'>;
+  readonly checks: { readinessErrors(): Promise<unknown[]> };
   readonly health: Pick<Health, 'live'>;
   readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
 }

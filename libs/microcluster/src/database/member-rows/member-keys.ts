@@ -1,9 +1,9 @@
 /** The values by which an application's rows can refer to a member. Only the name is the same in every cluster. */
 import { itemsOf, parseSql, textOf } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
-import type { SqlExecutor } from '../../../settings/schema-update.js';
-import { hasTable } from '../../sql/has-table.js';
-import type { TableRows } from '../contents.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
+import type { TableRows } from '../copy/contents.js';
 
 export const MEMBERS = 'core_cluster_members';
 

@@ -1,9 +1,9 @@
 /** Decides which triggers fire while copied rows are matched with the cluster's members. */
 import { flatten, is, isName, nameOf, parseSql } from '@microcluster/dqlite/internal';
-import { mentions } from '../../sql/sql-comparison.js';
-import type { TableRegistry } from '../../tables/table-registry.js';
-import type { SchemaObject } from '../contents.js';
-import { isVirtualTable } from '../virtual-tables.js';
+import { mentions } from '../sql/sql-comparison.js';
+import type { TableRegistry } from '../tables/table-registry.js';
+import type { SchemaObject } from '../copy/contents.js';
+import { isVirtualTable } from '../copy/virtual-tables.js';
 
 export interface SelectedTriggers {
   /** They maintain derived data, such as a counter. They delete no ordinary rows, which the report would omit. */

@@ -5,14 +5,14 @@
  * The rows of absent members are resolved first, while all keys still have the source's meaning. The remaining keys are
  * then replaced.
  */
-import { MicroclusterError } from '../../../errors/microcluster-error.js';
-import { executorOn, type AnyConnection, type CallOptions } from '../../sql/any-connection.js';
-import { quoteAlways, quoteName, quoteText } from '../../sql/sql-literals.js';
-import { FeaturesTable } from '../../tables/features-table.js';
-import { TABLE_REGISTRY } from '../../tables/table-registry.js';
-import type { SchemaObject } from '../contents.js';
-import { schemaObjects } from '../read-contents.js';
-import { ignoringChecks } from '../stored-rows.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { executorOn, type AnyConnection, type CallOptions } from '../sql/any-connection.js';
+import { quoteAlways, quoteName, quoteText } from '../sql/sql-literals.js';
+import { FeaturesTable } from '../tables/features-table.js';
+import { TABLE_REGISTRY } from '../tables/table-registry.js';
+import type { SchemaObject } from '../copy/contents.js';
+import { schemaObjects } from '../copy/read-contents.js';
+import { ignoringChecks } from '../copy/stored-rows.js';
 import { MEMBERS, readMemberKeys, type MemberKeys } from './member-keys.js';
 import { OrphanedRows, type Executor, type Orphans } from './orphaned-rows.js';
 import {

@@ -1,7 +1,7 @@
 /** Reads the foreign keys of a database, and follows them to the columns that hold a member's key. */
 import { z } from 'zod';
-import type { SqlExecutor } from '../../../settings/schema-update.js';
-import { foldName } from '../../sql/sql-literals.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { foldName } from '../sql/sql-literals.js';
 import { MEMBER_KEYS, MEMBERS, type MemberKeys } from './member-keys.js';
 
 /** One column of a foreign key. The names are in lower case. */

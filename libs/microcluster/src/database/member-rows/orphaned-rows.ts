@@ -2,8 +2,8 @@
  * Applies ON DELETE actions to the rows whose parent is absent. SQLite cannot do that here: foreign keys are off during
  * a copy, and an action that rejects the deletion would make the backup unusable.
  */
-import type { SqlExecutor } from '../../../settings/schema-update.js';
-import { quoteAlways, quoteName } from '../../sql/sql-literals.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { quoteAlways, quoteName } from '../sql/sql-literals.js';
 import { readColumns, type Column, type Reference } from './references.js';
 
 export type Executor = Pick<SqlExecutor, 'query' | 'execute'>;
