@@ -67,7 +67,26 @@ const noTypeormInternals = {
   },
 };
 
+/** Rejects an `import()` without the workaround for symlinks. The command line's `lazy()` includes it. */
+const loadOnDemand = {
+  create: (context) => ({
+    ImportExpression(node) {
+      const callees = context.sourceCode.getAncestors(node).map(({ callee }) => callee?.name);
+      if (callees.includes('loadOnDemand') || callees.includes('lazy')) return;
+      context.report({
+        node,
+        message: `This import can fail under pnpm. Wrap it in loadOnDemand() from libs/dqlite/src/compat/node/stat-buffer.ts.`,
+      });
+    },
+  }),
+};
+
 export default {
   meta: { name: 'microcluster' },
-  rules: { layers, 'real-timers': realTimers, 'no-typeorm-internals': noTypeormInternals },
+  rules: {
+    layers,
+    'load-on-demand': loadOnDemand,
+    'real-timers': realTimers,
+    'no-typeorm-internals': noTypeormInternals,
+  },
 };

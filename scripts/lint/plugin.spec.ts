@@ -15,6 +15,7 @@ const CASES = [
   ['state/b.ts', "await loadOnDemand(() => import('../client/a.js'));", ['layers']],
   ['operations/unlisted/a.ts', 'export const a = 1;', ['layers']],
   ['state-2/a.ts', 'export const a = 1;', ['layers']],
+  ['client/b.ts', "await import('undici');", ['load-on-demand']],
   ['module/b.ts', "export { a } from '../state/c.js';", []],
   ['state/a.spec.ts', "import '../module/a.js';", []],
 ] as const;

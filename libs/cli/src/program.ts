@@ -1,4 +1,5 @@
 /** Declares the commands, flags and help of `microctl`. Their actions are loaded on demand. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { programNameRewriter } from './program-name.js';
@@ -92,7 +93,9 @@ export async function run(
       return INTERRUPTED;
     }
     // Import the large catalog of hints on demand, because only a failure needs it.
-    const { explainCommandError } = await import('@microcluster/nest/operator-input');
+    const { explainCommandError } = await loadOnDemand(
+      () => import('@microcluster/nest/operator-input'),
+    );
     terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
     if (isDebugging && error instanceof Error) terminal.err(`${escapeLines(error.stack ?? '')}\n`);
     return FAILURE;
@@ -197,7 +200,7 @@ function defineCompletion(program: Command, terminal: Terminal): void {
   strict(program.command('completion <shell>'))
     .description('Print the completion script for bash, zsh or fish')
     .action(async (shell: string) => {
-      const { completionScript } = await import('./completion.js');
+      const { completionScript } = await loadOnDemand(() => import('./completion.js'));
       terminal.out(completionScript(shell, program));
     });
 }
@@ -210,7 +213,7 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
   if (added.help !== undefined) command.addHelpText('after', `\n${added.help}`);
   command.action(() =>
     perform(command, async (settings) => {
-      const { request } = await import('./connection.js');
+      const { request } = await loadOnDemand(() => import('./connection.js'));
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,

@@ -1,6 +1,7 @@
 /** The input and output of a command: the streams of the process, or a fake in tests. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 
 export interface AskOptions {
   readonly isSecret?: boolean;
@@ -45,7 +46,9 @@ export const terminal: Terminal = {
     const chunks: Buffer[] = [];
     for await (const chunk of addAbortSignal(signal, process.stdin))
       chunks.push(Buffer.from(chunk));
-    const { decodeWithoutLoss } = await import('@microcluster/nest/operator-input');
+    const { decodeWithoutLoss } = await loadOnDemand(
+      () => import('@microcluster/nest/operator-input'),
+    );
     return decodeWithoutLoss(Buffer.concat(chunks), 'The standard input');
   },
   streamInput: (signal) => addAbortSignal(signal, process.stdin),
@@ -53,10 +56,10 @@ export const terminal: Terminal = {
   isInteractive: process.stdin.isTTY === true && process.stderr.isTTY === true,
   async ask(question, signal, options) {
     if (options?.isSecret === true) {
-      const { promptSecret } = await import('./prompt-secret.js');
+      const { promptSecret } = await loadOnDemand(() => import('./prompt-secret.js'));
       return promptSecret(question, signal);
     }
-    const { createInterface } = await import('node:readline/promises');
+    const { createInterface } = await loadOnDemand(() => import('node:readline/promises'));
     const lines = createInterface({ input: process.stdin, output: process.stderr });
     // The end of input (Ctrl-D) counts as an empty answer.
     const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
@@ -67,7 +70,7 @@ export const terminal: Terminal = {
     }
   },
   async edit(text, signal) {
-    const { editText } = await import('./edit-text.js');
+    const { editText } = await loadOnDemand(() => import('./edit-text.js'));
     return editText(text, process.env, signal);
   },
 };

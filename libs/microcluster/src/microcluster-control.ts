@@ -1,5 +1,6 @@
 /** The calls that work the same over the control socket and over a management server. */
 import path from 'node:path';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { HttpMethod, RequestOptions } from './client/exchange.js';
 import type { BodyOptions, MicroclusterClient } from './client/microcluster-client.js';
 import { untilReady, type WaitOptions } from './client/until-ready.js';
@@ -205,7 +206,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
   backUp(file: string, options: CallOptions = {}): Promise<BackupHeader> {
     const target = path.resolve(file);
     return this.withClient(async (client) => {
-      const { backUpTo } = await import('./operations/backup/backup-client.js');
+      const { backUpTo } = await loadOnDemand(() => import('./operations/backup/backup-client.js'));
       return backUpTo(this.offlineDirectory(), client, target, { timeoutMs: 0, ...options });
     });
   }
@@ -229,7 +230,9 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   restore(source: string, options: RestoreOptions = {}): Promise<RestoredBackup> {
     return this.withClient(async (client) => {
-      const { restoreFrom } = await import('./operations/backup/backup-client.js');
+      const { restoreFrom } = await loadOnDemand(
+        () => import('./operations/backup/backup-client.js'),
+      );
       return restoreFrom(client, source, options);
     });
   }
@@ -237,7 +240,9 @@ export abstract class MicroclusterControl<TFix = unknown> {
   /** Returns where the daemon stores its scheduled backups. The result contains no credentials. */
   backupSettings(options: CallOptions = {}): Promise<DaemonBackupSettings> {
     return this.withClient(async (client) => {
-      const { readBackupSettings } = await import('./operations/backup/backup-client.js');
+      const { readBackupSettings } = await loadOnDemand(
+        () => import('./operations/backup/backup-client.js'),
+      );
       return readBackupSettings(client, options);
     });
   }
@@ -249,7 +254,9 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   importDatabase(file: string, options: ImportDatabaseOptions = {}): Promise<ImportedDatabase> {
     return this.withClient(async (client) => {
-      const { sendDatabase } = await import('./operations/import/import-client.js');
+      const { sendDatabase } = await loadOnDemand(
+        () => import('./operations/import/import-client.js'),
+      );
       return sendDatabase(client, file, options);
     });
   }
@@ -264,7 +271,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
     options: ImportSqlOptions = {},
   ): Promise<ImportedSql> {
     return this.withClient(async (client) => {
-      const { sendSql } = await import('./operations/import/import-client.js');
+      const { sendSql } = await loadOnDemand(() => import('./operations/import/import-client.js'));
       return sendSql(client, script, options);
     });
   }

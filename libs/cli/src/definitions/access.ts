@@ -1,4 +1,5 @@
 /** The commands that give people and scripts access to the management server. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { Option, type Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { ConsoleOptions } from '../commands/console.js';
@@ -12,7 +13,7 @@ export function defineConsole(program: Command, { perform, environment }: Defini
     .option('--scopes <scopes>', SCOPES, 'admin')
     .action((options: ConsoleOptions, command: Command) =>
       perform(command, async (settings) => {
-        const { printLoginLink } = await import('../commands/console.js');
+        const { printLoginLink } = await loadOnDemand(() => import('../commands/console.js'));
         return printLoginLink(settings, options, environment);
       }),
     );

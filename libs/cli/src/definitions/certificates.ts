@@ -1,4 +1,5 @@
 /** The commands that rotate certificates. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { KeyPairFiles } from '../commands/certificates.js';
@@ -26,7 +27,9 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
         command: Command,
       ) =>
         perform(command, async (settings) => {
-          const { setCertificate } = await import('../commands/certificates.js');
+          const { setCertificate } = await loadOnDemand(
+            () => import('../commands/certificates.js'),
+          );
           return setCertificate(settings, name, { certificate, key, ...options });
         }),
     );
@@ -45,7 +48,9 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
         command: Command,
       ) =>
         perform(command, async (settings) => {
-          const { renewCertificate, setCertificate } = await import('../commands/certificates.js');
+          const { renewCertificate, setCertificate } = await loadOnDemand(
+            () => import('../commands/certificates.js'),
+          );
           const files = certificate === undefined ? undefined : withKey(certificate, key);
           if (options.cluster === true) return setCertificate(settings, 'cluster', files);
           return renewCertificate(settings, files);

@@ -1,4 +1,5 @@
 /** The commands that create a cluster and change its membership. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { commaList, groupOf, isTimeoutGiven, leaf } from '../command-line.js';
 import type { RemoveOptions } from '../commands/remove.js';
@@ -63,7 +64,9 @@ export function defineCluster(
         : perform(
             command,
             async (settings) => {
-              const { listMembers, listLocalMembers } = await import('../commands/cluster.js');
+              const { listMembers, listLocalMembers } = await loadOnDemand(
+                () => import('../commands/cluster.js'),
+              );
               return (options.local ? listLocalMembers : listMembers)(
                 withAddress(address, settings),
                 options.format,
@@ -116,7 +119,7 @@ export function defineCluster(
     .option('-y, --yes', 'skip the confirmation prompt; implied without a terminal')
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
-        const { removeMember } = await import('../commands/remove.js');
+        const { removeMember } = await loadOnDemand(() => import('../commands/remove.js'));
         return removeMember(settings, name, options, withProgramName);
       }),
     );
@@ -135,7 +138,7 @@ async function watchList(
 ): Promise<void> {
   if (options.local)
     throw new Error('--watch needs the daemon and cannot be combined with --local');
-  const { watchMembers } = await import('../commands/watch.js');
+  const { watchMembers } = await loadOnDemand(() => import('../commands/watch.js'));
   return watchMembers(
     isTimeoutGiven(command) ? settings : { ...settings, timeoutMs: 0 },
     options.format,

@@ -1,4 +1,5 @@
 /** The commands that read and write the data. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { SourceFlags } from '../commands/stored-backups.js';
@@ -45,7 +46,7 @@ export function defineDatabase(program: Command, { lazy, perform }: Definitions)
     )
     .action((_options: unknown, command: Command) =>
       perform(command, async (settings) =>
-        (await import('../commands/verify.js')).verify(settings),
+        (await loadOnDemand(() => import('../commands/verify.js'))).verify(settings),
       ),
     );
 }

@@ -1,4 +1,5 @@
 /** The command groups that the daemon's libraries provide. They are fetched only if the built-in ones do not suffice. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { CommandGroup } from '@microcluster/nest/client';
 import { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
@@ -30,7 +31,7 @@ export async function defineLibraryCommands(
   const { name, flags, wantsVersion } = peek(argv);
   if (!targets.isGiven(flags) || wantsVersion || (name !== undefined && isDefined(name))) return;
 
-  const { listLibraryCommands } = await import('../commands/libraries.js');
+  const { listLibraryCommands } = await loadOnDemand(() => import('../commands/libraries.js'));
   let url: string | undefined;
   try {
     const target = await targets.resolve(flags, 'daemon');
@@ -50,7 +51,7 @@ export async function defineLibraryCommands(
     signal.throwIfAborted();
     if (targets.isRemote(flags) && name !== undefined) {
       // Report a rejected token or certificate, which is more likely than a misspelled command.
-      const { withRemoteHint } = await import('../remote-hint.js');
+      const { withRemoteHint } = await loadOnDemand(() => import('../remote-hint.js'));
       throw withRemoteHint(error, url ?? '');
     }
     program.addHelpText(
@@ -90,7 +91,7 @@ function defineGroup(program: Command, { perform }: Definitions, group: CommandG
     if (declared.confirm !== undefined) command.option('-y, --yes', 'do not ask for confirmation');
     command.action(() =>
       perform(command, async (settings) => {
-        const { runLibraryCommand } = await import('../commands/libraries.js');
+        const { runLibraryCommand } = await loadOnDemand(() => import('../commands/libraries.js'));
         const { timeout: _, format = 'table', yes = false, ...options } = command.opts();
         const call = { group: group.name, name: command.name(), args: command.args, options };
         return runLibraryCommand(settings, declared, { ...call, format, yes });

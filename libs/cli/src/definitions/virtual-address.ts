@@ -1,4 +1,5 @@
 /** The command that configures keepalived. It needs no daemon. */
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, strict } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
@@ -16,7 +17,9 @@ export function defineVirtualAddress(
     .description("Print keepalived's configuration for this machine")
     .addHelpText('after', "\nRun it with the daemon's environment variables.")
     .action(async (_options: unknown, command: Command) => {
-      const { keepalivedConfig } = await import('@microcluster/nest/internal/keepalived');
+      const { keepalivedConfig } = await loadOnDemand(
+        () => import('@microcluster/nest/internal/keepalived'),
+      );
       const { stateDir = environment['STATE_DIR'] } = command.optsWithGlobals<{
         stateDir?: string;
       }>();

@@ -1,6 +1,7 @@
 /** Streams cluster events from one daemon (`GET /core/1.0/events`). */
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
@@ -97,13 +98,20 @@ async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
   }
 }
 
+const loadParsers = () =>
+  loadOnDemand(() =>
+    Promise.all([
+      import('../protocol/cluster-events.js'),
+      import('../protocol/parse-body.js'),
+      import('../protocol/json.js'),
+    ]),
+  );
+let parsers: ReturnType<typeof loadParsers> | undefined;
+
 /** Returns `undefined` for an event type that only a newer release knows. */
 async function parse(endpoint: Endpoint, data: string): Promise<StreamedEvent | undefined> {
-  const [{ isKnownEvent, streamedEventSchema }, { parseValue }, { parseJson }] = await Promise.all([
-    import('../protocol/cluster-events.js'),
-    import('../protocol/parse-body.js'),
-    import('../protocol/json.js'),
-  ]);
+  const [{ isKnownEvent, streamedEventSchema }, { parseValue }, { parseJson }] = await (parsers ??=
+    loadParsers());
   try {
     const value = parseJson(data);
     return isKnownEvent(value) ? parseValue(streamedEventSchema, value, 'event') : undefined;

@@ -1,5 +1,6 @@
 /** An HTTP connection to a daemon that carries one request at a time. undici is loaded on first use. */
 import type { Socket } from 'node:net';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { Client, Dispatcher } from 'undici';
 import { toError } from '../errors/causes.js';
@@ -30,7 +31,7 @@ export class HttpConnection {
   ) {}
 
   static async to(endpoint: Endpoint, options: HttpConnectionOptions): Promise<HttpConnection> {
-    const { Client } = await import('undici');
+    const { Client } = await loadOnDemand(() => import('undici'));
     const current = { signal: AbortSignal.abort() };
     const client = new Client('http://daemon', {
       connect: (_options, callback) => {

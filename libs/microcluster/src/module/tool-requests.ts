@@ -2,6 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { ModulesContainer } from '@nestjs/core';
 import { z } from 'zod';
 import { EngineSlot } from '../database/engine/engine-slot.js';
@@ -48,7 +49,7 @@ async function answer(
   // Delete the request, because it can contain a password.
   await rm(file);
   if (transfer === undefined) return plan(request, directory, args, modules);
-  const { transferData } = await import('./transfer-data.js');
+  const { transferData } = await loadOnDemand(() => import('./transfer-data.js'));
   return transferData(transfer, directory, args, modules);
 }
 

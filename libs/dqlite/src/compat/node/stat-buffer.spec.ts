@@ -42,3 +42,25 @@ it.each([
     expect(stdout).toBe('function\n');
   },
 );
+
+it('imports a package through a symlink while the application keeps examining a socket', async () => {
+  const folder = await projectWithLinkTo('age-encryption', ['compat']);
+  await writeFile(join(folder, 'feature.js'), "export * from 'age-encryption';");
+  await writeFile(
+    join(folder, 'main.js'),
+    `import { once } from 'node:events';
+    import { statSync } from 'node:fs';
+    import { createServer } from 'node:net';
+    import { loadOnDemand } from './compat/node/stat-buffer.js';
+    await once(createServer().unref().listen('own.socket'), 'listening');
+    (function examine() {
+      statSync('own.socket');
+      setImmediate(examine).unref();
+    })();
+    console.log(typeof (await loadOnDemand(() => import('./feature.js'))).Encrypter);`,
+  );
+
+  const { stdout } = await promisify(execFile)(process.execPath, ['main.js'], { cwd: folder });
+
+  expect(stdout).toBe('function\n');
+});

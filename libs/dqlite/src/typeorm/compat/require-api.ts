@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { DataSource } from 'typeorm';
+import { resetStatBuffer } from '../../compat/node/stat-buffer.js';
 import { DqliteError } from '../../errors/index.js';
 
 /**
@@ -29,6 +30,7 @@ export function incompatible(api: string, cause?: unknown): DqliteError {
  * @returns undefined in a bundle, where that file is absent or belongs to another copy of TypeORM
  */
 function loadedVersion(): string | undefined {
+  resetStatBuffer();
   try {
     const { cache, resolve } = createRequire(import.meta.url);
     const entry = resolve('typeorm');

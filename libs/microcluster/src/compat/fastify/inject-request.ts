@@ -1,6 +1,7 @@
 /** Loads `light-my-request`, the library behind Fastify's `inject()`, which Fastify does not re-export. */
 import type { RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
+import { resetStatBuffer } from '@microcluster/dqlite/internal/stat-buffer';
 import type { InjectOptions, LightMyRequestChain } from 'fastify';
 import { requireApi } from '../require-api.js';
 
@@ -15,6 +16,7 @@ export function injectRequest(
   dispatch: RequestListener,
   options: InjectOptions | string | undefined,
 ): LightMyRequestChain {
+  resetStatBuffer();
   // Resolved through Nest's adapter, because its copy of Fastify may not be visible from this package.
   const adapter = createRequire(import.meta.url).resolve('@nestjs/platform-fastify');
   const fastify = createRequire(adapter).resolve('fastify');

@@ -1,4 +1,5 @@
 /** The entry point of `microcluster migration` and `microcluster data`, which run the application's main file. */
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { ModulesContainer } from '@nestjs/core';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { provide } from './provide.js';
@@ -12,7 +13,7 @@ export const TOOL_ENTRY_PROVIDER = provide(
   async ({ args, modules }) => {
     const directory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
     if (!directory) return new ToolEntry();
-    const { handleToolRequest } = await import('../tool-requests.js');
+    const { handleToolRequest } = await loadOnDemand(() => import('../tool-requests.js'));
     return handleToolRequest(directory, args, modules);
   },
 );

@@ -3,6 +3,7 @@
  * otherwise.
  */
 import { createReadStream } from 'node:fs';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -95,7 +96,7 @@ export async function checkBackup(
   { file, location }: PlainBackup,
   signal?: AbortSignal,
 ): Promise<VerifiedBackup> {
-  const { verifyBackup } = await import('./verify-backup.js');
+  const { verifyBackup } = await loadOnDemand(() => import('./verify-backup.js'));
   signal?.throwIfAborted();
   return { location, header: await verifyBackup(file, location, signal) };
 }
@@ -106,7 +107,7 @@ export async function restoreFrom(
   source: string,
   options: RestoreOptions,
 ): Promise<RestoredBackup> {
-  const { withPlainBackup } = await import('./backup-source.js');
+  const { withPlainBackup } = await loadOnDemand(() => import('./backup-source.js'));
   const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
   const limits = { timeoutMs, ...(signal && { signal }) };
   return withPlainBackup(source, options, async (backup) => {
@@ -122,8 +123,9 @@ export async function readBackupSettings(
   client: MicroclusterClient,
   options: RequestOptions,
 ): Promise<DaemonBackupSettings> {
-  const { BACKUP_SETTINGS_PATH, backupSettingsSchema } =
-    await import('../../protocol/backup-status.js');
+  const { BACKUP_SETTINGS_PATH, backupSettingsSchema } = await loadOnDemand(
+    () => import('../../protocol/backup-status.js'),
+  );
   return backupSettingsSchema.parse(await client.request('GET', BACKUP_SETTINGS_PATH, options));
 }
 
@@ -132,8 +134,9 @@ async function requestPreview(
   file: string,
   options: RequestOptions,
 ): Promise<RestorePreview> {
-  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } =
-    await import('../../protocol/backup-status.js');
+  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } = await loadOnDemand(
+    () => import('../../protocol/backup-status.js'),
+  );
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
@@ -154,8 +157,10 @@ async function sendBackup(
   file: string,
   options: RequestOptions,
 ): Promise<RestoredBackup> {
-  const { headerSchema } = await import('./backup-format.js');
-  const { restoreReplySchema } = await import('../../protocol/backup-status.js');
+  const { headerSchema } = await loadOnDemand(() => import('./backup-format.js'));
+  const { restoreReplySchema } = await loadOnDemand(
+    () => import('../../protocol/backup-status.js'),
+  );
   const outcome = restoreReplySchema.extend(headerSchema.shape).parse(
     await client.request('POST', '/core/control/restore', {
       ...options,
@@ -178,11 +183,11 @@ async function writeBackup(
     response = await client.raw('GET', PATH, { timeoutMs: 0, signal });
   } catch (error) {
     if (stateDir === undefined || !isClientError(error, 'UNREACHABLE')) throw error;
-    const { takeOfflineBackup } = await import('./offline-backup.js');
+    const { takeOfflineBackup } = await loadOnDemand(() => import('./offline-backup.js'));
     return takeOfflineBackup(stateDir, file, '', signal);
   }
   if (response.status !== 200) throw await errorFromResponse(response);
-  const { writeBackupFile } = await import('./write-backup-file.js');
+  const { writeBackupFile } = await loadOnDemand(() => import('./write-backup-file.js'));
   return writeBackupFile(file, response.body, signal);
 }
 
