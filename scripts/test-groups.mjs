@@ -28,6 +28,7 @@ const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/operations/backup/backup.spec.ts',
   'libs/microcluster/src/operations/recovery/load-archive.spec.ts',
   'libs/microcluster/src/state/certificates/uploaded-files.spec.ts',
+  'libs/services/src/cache/keyv-suite.spec.ts',
   'libs/services/src/changes/change-feed.spec.ts',
   'libs/services/src/changes/handlers.spec.ts',
   'libs/services/src/common/decorated-methods.spec.ts',

@@ -1,16 +1,14 @@
 import { createRequire } from 'node:module';
-import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
 import { ClusterBus } from '@microcluster/nest';
 import { Test } from '@microcluster/testing';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { createCache } from 'cache-manager';
 import fc from 'fast-check';
 import { Keyv } from 'keyv';
-import * as vitest from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { appModule, deferred } from '../services.fixture.js';
 import { ClusterCacheModule, ClusterCacheStore } from './index.js';
 
-const { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } = vitest;
 let app, store, cache;
 
 beforeAll(async () => {
@@ -46,11 +44,6 @@ async function receive(change) {
   bus.emit('services.cache-changed', change);
   await delivered;
 }
-
-describe("Keyv's suite", () => {
-  keyvTestSuite(vitest, Keyv, () => store);
-  keyvIteratorTests(vitest, Keyv, () => store);
-});
 
 describe("compared with cache-manager's default store", () => {
   it('returns the value that was stored, whatever its type', async () => {
