@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { environmentFile, serviceUnit } from '../../libs/tools/src/deb/service-files.js';
 
 const VARIABLES = { MICROCLUSTER_METRICS: '127.0.0.1:9464', MICROCLUSTER_LOG_FORMAT: 'json' };
 
 /** Creates a daemon, which exits before it listens. Returns the variables that its warnings name. */
-async function reportedWith(options: object): Promise<string[]> {
+async function reportedWith(options: object, variables: object = VARIABLES): Promise<string[]> {
   const stateDir = await mkdtemp(path.join(tmpdir(), 'unread-'));
   onTestFinished(() => rm(stateDir, { recursive: true }));
   const program = `
@@ -18,10 +19,10 @@ async function reportedWith(options: object): Promise<string[]> {
   const { stdout } = await promisify(execFile)(
     process.execPath,
     ['--input-type=module', '--eval', program],
-    { env: { ...process.env, ...VARIABLES, STATE_DIR: stateDir }, cwd: import.meta.dirname },
+    { env: { ...process.env, ...variables, STATE_DIR: stateDir }, cwd: import.meta.dirname },
   );
   const warnings = stdout.split('\n').filter((line) => line.includes('setting-ignored'));
-  return Object.keys(VARIABLES).filter((name) => warnings.some((line) => line.includes(name)));
+  return Object.keys(variables).filter((name) => warnings.some((line) => line.includes(name)));
 }
 
 it.each([
@@ -31,3 +32,18 @@ it.each([
 ])('a daemon with the options %j warns about %j', async (options, reported) => {
   expect(await reportedWith(options)).toEqual(reported);
 });
+
+it.each([
+  ['', []],
+  ['MICROCLUSTER_METRICS=0.0.0.0:9464', ['MICROCLUSTER_METRICS']],
+])(
+  'a Debian package without flags, with the added line %j, warns about %j',
+  async (added, reported) => {
+    const files = serviceUnit('notes') + environmentFile('notes') + added;
+    const lines = files.matchAll(/^(?:Environment=)?(MICROCLUSTER_\w+)=(.*)$/gm);
+    const variables = Object.fromEntries(Array.from(lines, (match) => match.slice(1)));
+
+    expect(variables).toHaveProperty('MICROCLUSTER_LOG_FORMAT');
+    expect(await reportedWith({}, variables)).toEqual(reported);
+  },
+);

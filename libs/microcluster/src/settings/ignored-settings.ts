@@ -114,8 +114,11 @@ export function allIgnoredSettings(
 function unreadVariables(options: GivenOptions, environment: Environment): IgnoredSetting[] {
   const { runOptions } = options;
   const all = { ...options, logs: runOptions?.logs };
+  // A Debian package sets these without knowing whether its program reads them.
+  const defaults = variableIn(environment, 'MICROCLUSTER_PACKAGE_DEFAULTS')?.split(',') ?? [];
   const unread = (name: string | undefined, repair: string): IgnoredSetting[] => {
-    if (name === undefined || variableIn(environment, name) === undefined) return [];
+    const value = name && variableIn(environment, name);
+    if (value === undefined || defaults.includes(`${name}=${value}`)) return [];
     const problem = `The environment variable ${name} has no effect, because this program does not read it`;
     return [{ severity: 'warning', problem, repair: `${repair}, or remove the variable` }];
   };

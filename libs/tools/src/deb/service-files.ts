@@ -2,6 +2,11 @@
 
 /** The longest user name that systemd accepts without a warning. */
 const MAX_USER_LENGTH = 31;
+/** The environment file sets these. The unit lists them, so that a daemon without the standard flags does not warn. */
+const DEFAULTS = {
+  metrics: 'MICROCLUSTER_METRICS=127.0.0.1:9464',
+  logFormat: 'MICROCLUSTER_LOG_FORMAT=json',
+};
 
 /** Debian Policy 9.2.1 recommends the underscore. The group keeps the plain name, because operators join it. */
 export function serviceUser(name: string): string {
@@ -22,6 +27,7 @@ Type=notify
 User=${serviceUser(name)}
 Group=${name}
 Environment=NODE_ENV=production STATE_DIR=/var/lib/${name}
+Environment=MICROCLUSTER_PACKAGE_DEFAULTS=${Object.values(DEFAULTS).join()}
 EnvironmentFile=-/etc/${name}/${name}.env
 ExecStartPre=+/bin/sh -c 'for file in /etc/${name}/secret /etc/${name}/s3-credentials "$MICROCLUSTER_SECRET_FILE" "$MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE" "$AWS_SHARED_CREDENTIALS_FILE"; do case "$file" in /etc/${name}/*) [ -f "$file" ] && chown root:${name} "$file" && chmod 0640 "$file";; esac; done || true'
 ExecStart=/usr/bin/${name}
@@ -120,10 +126,10 @@ export function environmentFile(name: string): string {
 #MICROCLUSTER_JOIN_ONLY=1
 
 # Metrics and probes over plain HTTP, without authentication.
-MICROCLUSTER_METRICS=127.0.0.1:9464
+${DEFAULTS.metrics}
 
 # text or json, and info, verbose or debug.
-MICROCLUSTER_LOG_FORMAT=json
+${DEFAULTS.logFormat}
 #MICROCLUSTER_LOG_LEVEL=info
 `;
 }
