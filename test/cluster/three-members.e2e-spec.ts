@@ -3,6 +3,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { describeTargets } from '../membership/target.js';
 import { DaemonCluster } from '../support/cluster.js';
 import { describeFaults } from './faults.js';
+import { describeMaintenance } from './maintenance.js';
 import { describeRestarts } from './restarts.js';
 
 let cluster: DaemonCluster;
@@ -16,3 +17,4 @@ afterAll(() => cluster.close());
 describeRestarts(() => cluster);
 describeFaults(() => cluster);
 describeTargets(() => cluster);
+describeMaintenance(() => cluster);
