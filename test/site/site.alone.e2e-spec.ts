@@ -22,6 +22,12 @@ const SEARCHES = [
   ['prometheus', '/docs/how-to/monitor.html'],
   ['remove a member', '/docs/how-to/members.html'],
   ['rotate certificate', '/docs/how-to/rotate-certificates.html'],
+  ['Core API', '/docs/reference/core-api.html'],
+  ['forRoot', '/docs/reference/daemon-args.html'],
+  ['two nodes', '/docs/how-to/choose-a-layout.html'],
+  ['HTTPS', '/docs/how-to/add-an-endpoint.html'],
+  ['health check', '/docs/how-to/monitor.html'],
+  ['changelog', '/CHANGELOG.html'],
   ['RunDaemonOptions', '/api/@microcluster/nest/interfaces/RunDaemonOptions.html'],
 ];
 
@@ -37,6 +43,17 @@ it('leaves internal and deprecated exports out of the API reference', async () =
   expect(await read('')).not.toMatch(/internal|testing-seam|member-process/);
   expect(await read('@microcluster/dqlite')).toContain('isDqliteError');
   expect(await read('@microcluster/dqlite')).not.toContain('isRaftFile');
+});
+
+it('groups the API index by topic, and links the pages that docstrings cite', async () => {
+  const read = (path: string) => readFile(join(PAGES, 'api/@microcluster/nest', path), 'utf8');
+  const [, first] = (await read('index.md')).split('\n## ');
+
+  expect(first).toMatch(/^Module and daemon\n.*\[MicroclusterModule\].*\[runDaemon\]/s);
+  expect(await read('client/index.md')).toMatch(/^## Status and diagnosis\n[^#]*\[Check\]/m);
+  expect(await read('interfaces/MetricsArgs.md')).toContain(
+    '[Monitor a cluster](/docs/how-to/monitor.md)',
+  );
 });
 
 it('fails on a missing page, a missing anchor and an image from another host', async () => {

@@ -18,7 +18,9 @@ const FILE_MODE = 0o600;
 const ABANDONED_MS = 600_000;
 
 /**
- * Injectable. The files are neither replicated nor backed up, and are deleted when the member leaves the cluster. A
+ * Reads and writes a library's own files in this member's state directory.
+ *
+ * The files are neither replicated nor backed up, and are deleted when the member leaves the cluster. A
  * name starts with the library's name, and has up to 100 lowercase letters, digits, dots and hyphens.
  */
 @Injectable()

@@ -6,7 +6,11 @@ import { decideLive, decideReplication, decideWaiting } from './decide-health.js
 import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 import { ReadinessProbe, type HealthDeps } from './readiness-probe.js';
 
-/** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
+/**
+ * Runs the checks of this member's health probes.
+ *
+ * With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`.
+ */
 export class Health {
   private readonly readiness = cacheReport(() => this.checkReadiness());
   private readonly waiting = cacheReport(() => this.checkWaiting());

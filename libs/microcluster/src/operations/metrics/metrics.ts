@@ -6,7 +6,11 @@ import { requestObserver, transactionObserver } from './observers.js';
 import { updateInstruments } from './update-instruments.js';
 import type { MemberSnapshot } from './snapshot.js';
 
-/** Injectable. Register your application's metrics in {@link registry} to expose them with the framework's. */
+/**
+ * Holds this member's Prometheus metrics.
+ *
+ * Register your application's metrics in {@link registry} to expose them with the framework's.
+ */
 export class Metrics {
   /** All exposed metrics. This is separate from prom-client's default registry, which belongs to the application. */
   readonly registry = new Registry();
