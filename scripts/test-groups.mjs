@@ -143,6 +143,7 @@ export const GROUPS = {
       'dnsmasq-base',
       'docker-compose',
       'etcd',
+      'haproxy',
       'keepalived',
       'kubernetes-client',
       'kubernetes-server',

@@ -22,6 +22,7 @@ export const CI_TOOLS = {
   buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
   chromium,
   'dnsmasq-base': fromDebian('2.90', ['dnsmasq'], 'usr/sbin'),
+  haproxy: fromDebian('2.6', ['haproxy'], 'usr/sbin'),
   keepalived: fromDebian('1:2.2.7', ['keepalived'], 'usr/sbin'),
   lintian: fromDebian('2.116.3', ['lintian']),
   'mariadb-server-core': fromDebian('1:10.11', ['mariadbd'], 'usr/sbin'),

@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
 import { overSocket } from '../../scripts/demo/requests.mjs';
 
-const PAGE = 'libs/tools/README.md';
+const PAGE = 'docs/reference/packaging.md';
 const START_TIMEOUT_MS = 60_000;
 
 /** A scheduled job that adds a queued job. The test adds this module to the minimal application. */
@@ -47,7 +47,7 @@ it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node'
   const root = join(project.directory, 'src/app.module.ts');
   const withJobs = (await readFile(root, 'utf8')).replace('imports: [', '$&JobsModule, ');
   await writeFile(root, `import { JobsModule } from './jobs.module.js';\n${withJobs}`);
-  const blocks = await blocksBelow(PAGE, '### Bundle with Rolldown yourself');
+  const blocks = await blocksBelow(PAGE, '## Bundle with Rolldown yourself');
   // Skip the first command, because the repository already has Rolldown, and the variant for a git URL.
   const [, config = '', make = '', , start = ''] = blocks.map(({ text }) => text);
   await writeFile(join(project.directory, 'rolldown.config.js'), config);

@@ -38,9 +38,7 @@ it("the README's example serves what its table says", async () => {
   const { run, read, status, stop } = shellOf(sandbox);
   const [web, preInit, core] = await freeAddresses(3);
   const [example] = await blocksOf('README.md', 'ts');
-  await sandbox.addSource(
-    `// src/main.ts\n${example.replace('0.0.0.0:3000', web).replace('127.0.0.1:8000', preInit)}`,
-  );
+  await sandbox.addSource(example.replace('0.0.0.0:3000', web).replace('127.0.0.1:8000', preInit));
   const listeners = {
     'Control socket': SOCKET,
     'Pre-init listener': `https://${preInit}`,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { REPOSITORY } from '../support/programs.js';
 
 export interface CodeBlock {
-  /** The word after the opening fence. */
+  /** The word after the opening fence. A `ts` block that names no file is a fragment, and counts as `text`. */
   readonly language: string;
   readonly text: string;
 }
@@ -28,9 +28,9 @@ export async function blocksBelow(path: string, heading: string): Promise<CodeBl
 }
 
 function blocksIn(text: string): CodeBlock[] {
-  return [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].map((match) => ({
-    language: match[1] ?? '',
-    text: match[2] ?? '',
+  return [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].map(([, language = '', text = '']) => ({
+    language: language === 'ts' && !/^\/\/ \S+\.ts\n/.test(text) ? 'text' : language,
+    text,
   }));
 }
 

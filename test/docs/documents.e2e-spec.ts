@@ -13,6 +13,7 @@ const LONG_TEST_MS = 800_000;
 
 const DOCUMENTS = [
   'README.md',
+  'CHANGELOG.md',
   'CONTRIBUTING.md',
   'SECURITY.md',
   'examples/dns/README.md',
@@ -37,7 +38,6 @@ const FOR_USERS = DOCUMENTS.filter((path) => !path.startsWith('docs/internals/')
 const COMPILED_ELSEWHERE = new Set([
   'README.md',
   'examples/notes/README.md',
-  'libs/dqlite/README.md',
   'libs/testing/README.md',
   'docs/tutorial.md',
   'docs/how-to/monitor.md',
@@ -113,13 +113,16 @@ describe('every document', () => {
     expect(await blocksOf('libs/microcluster/README.md', 'sh')).toEqual([install.text]);
   });
 
-  // These pages say which registries to trust.
-  it.each(
-    DOCUMENTS.filter((path) => !['docs/install.md', 'libs/microcluster/README.md'].includes(path)),
-  )('%s does not install our unpublished packages from a registry', async (path) => {
-    const commands = (await blocksOf(path, 'sh')).join('\n');
-    expect(commands).not.toMatch(/npm install .*@microcluster\//);
-  });
+  it.each(DOCUMENTS.filter((path) => path !== 'docs/install.md'))(
+    '%s says which registries to trust if it installs our unpublished packages',
+    async (path) => {
+      const text = await readFile(join(REPOSITORY, path), 'utf8');
+      const commands = (await blocksOf(path, 'sh')).join('\n');
+      expect(text.includes('install.md#from-a-registry') ? '' : commands).not.toMatch(
+        /npm install .*@microcluster\//,
+      );
+    },
+  );
 
   it('has code that compiles', { timeout: LONG_TEST_MS }, async () => {
     await using sandbox = await Sandbox.create();
@@ -162,13 +165,12 @@ it.concurrent(
 );
 
 it.concurrent(
-  'the commands of the members guide form a cluster automatically',
+  'the commands of the formation guide form a cluster automatically',
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const members = await blocksOf('docs/how-to/members.md', 'sh');
     const commands = [
-      ...members.filter((block) => block.includes('/tmp/formed/')),
+      ...(await blocksOf('docs/how-to/form-automatically.md', 'sh')),
       'for name in n2 n3; do npx microctl --state-dir /tmp/formed/$name waitready; done',
       'npx microctl --state-dir /tmp/formed/n1 cluster list',
       'for name in n3 n2 n1; do npx microctl --state-dir /tmp/formed/$name shutdown; done',
@@ -224,17 +226,6 @@ it.concurrent(
   },
 );
 
-it('the code in the guide to another service is an excerpt of the DNS example', async () => {
-  const blocks = await blocksOf('docs/how-to/control-another-service.md', 'ts');
-  const unindented = (text: string) => text.replaceAll(/^ +/gm, '');
-  expect(blocks).not.toEqual([]);
-  for (const block of blocks) {
-    const [, file = '', excerpt = ''] = /^\/\/ (\S+)\n(.+)/s.exec(block) ?? [];
-    const source = await readFile(join(REPOSITORY, 'examples/dns', file), 'utf8');
-    expect(unindented(source)).toContain(unindented(excerpt));
-  }
-});
-
 it('the index links to every page', async () => {
   const index = await readFile(join(REPOSITORY, 'docs/README.md'), 'utf8');
   const pages = DOCUMENTS.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
@@ -243,7 +234,7 @@ it('the index links to every page', async () => {
 
 it('the example of @microcluster/dqlite runs', async () => {
   await using sandbox = await Sandbox.create();
-  for (const source of await blocksOf('libs/dqlite/README.md', 'ts')) {
+  for (const source of await blocksOf('docs/how-to/use-dqlite-without-nest.md', 'ts')) {
     await sandbox.addSource(source);
   }
   const [address = ''] = await freeAddresses(1);

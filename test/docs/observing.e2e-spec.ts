@@ -14,7 +14,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-const SYSTEMD = 'libs/tools/README.md';
+const SYSTEMD = 'docs/reference/systemd.md';
 const MONITOR = 'docs/how-to/monitor.md';
 
 describe('the systemd units', () => {

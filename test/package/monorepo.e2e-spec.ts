@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { blocksBelow } from '../docs/document.js';
+import { codeBlocks } from '../docs/document.js';
 import { Dev, groups, READY } from './dev-run.js';
 import { GeneratedProject } from './generated-project.js';
 
@@ -32,7 +32,7 @@ async function run(script: string): Promise<string> {
 
 beforeAll(async () => {
   workspace = await GeneratedProject.installed();
-  const [settings, rspack] = await blocksBelow('libs/tools/README.md', '## Nest monorepos');
+  const [settings, rspack] = await codeBlocks('docs/how-to/use-a-monorepo.md');
   // Nest's CLI needs the compiler API, which TypeScript 7 lacks.
   await run(`
     rm node_modules/.package-lock.json

@@ -9,7 +9,7 @@ export const WARNING_EVENTS = {
     'A decorator or a guard of the named class [protects less than it appears to](core-api.md#startup-warnings). Its routes may be open to any client. `problem` says what to change.',
   'address-changed': 'This member has moved to its configured address.',
   'address-lost':
-    "The machine has lost the member's IP. Restore it, or [change the address](../how-to/members.md).",
+    "The machine has lost the member's IP. Restore it, or [change the address](../how-to/addresses.md).",
   'address-not-announced':
     'This member stopped telling offline members its new address. Fix the cause, and restart the daemon.',
   'application-not-started':
@@ -44,7 +44,7 @@ export const WARNING_EVENTS = {
   'certificate-files-unused':
     "A server's files in `certificates/` are misnamed. Name them `<server>.crt` and `<server>.key`.",
   'certificate-not-caught-up':
-    'A member still lacks the new certificate. If it runs Go or version 0.1, copy `cluster.crt` and `cluster.key` to it and restart it. Otherwise check which machine has its address.',
+    'A member still lacks the new certificate. If it runs Go Microcluster, copy `cluster.crt` and `cluster.key` to it and restart it. Otherwise check which machine has its address.',
   'certificate-not-delivered':
     'A new certificate did not reach a member. Start that member to deliver it.',
   'certificate-not-noted':
@@ -151,7 +151,7 @@ export const WARNING_EVENTS = {
   'metrics-failed': 'A request for metrics failed.',
   'module-missing': 'A decorator such as `@ConsolePage()` has no effect. Import its module.',
   'move-delayed':
-    'This member cannot [move to its new address](../how-to/members.md) yet, and keeps retrying.',
+    'This member cannot [move to its new address](../how-to/addresses.md) yet, and keeps retrying.',
   'new-member-hook-failed':
     "Another member's `newMember` hook failed, or that member was unreachable. The join succeeded, and the hook is not retried.",
   'own-key-not-shared':

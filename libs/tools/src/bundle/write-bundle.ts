@@ -96,7 +96,7 @@ async function bundlePrograms(
   const chunks = await bundleCode({ ...shared, entries: daemon });
   if (!external.includes(NEST) && !packagesIn(chunks).some((found) => found.name === NEST)) {
     console.warn(
-      `Warning: ${main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See "Nest monorepos" in the README of @microcluster/tools.`,
+      `Warning: ${main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See docs/how-to/use-a-monorepo.md`,
     );
   }
   return [...chunks, ...(await bundleCode({ ...shared, entries: commandLine }))];

@@ -13,7 +13,7 @@ export function serviceUser(name: string): string {
   return name.length < MAX_USER_LENGTH ? `_${name}` : name;
 }
 
-/** The systemd unit. The package's README shows it and explains its settings. */
+/** The systemd unit. docs/reference/systemd.md shows it and explains its settings. */
 export function serviceUnit(name: string): string {
   return `[Unit]
 Description=Member of a ${name} cluster

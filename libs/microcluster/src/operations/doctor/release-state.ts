@@ -5,7 +5,7 @@ import type { Facts } from './facts.js';
 import type { UpgradeReport } from './upgrade-report.js';
 import { upgradeMembers, upgradeOf, type Upgrade, type UpgradeMember } from './upgrade-state.js';
 
-/** docs/how-to/monitor.md defines them. */
+/** docs/reference/status.md defines them. */
 export type ReleasePhase =
   | 'current'
   | 'starting'

@@ -174,7 +174,7 @@ describe('the metrics reference in the manual', () => {
   const cells = (line: string) => line.split('|').map((cell) => cell.trim());
 
   it('matches the catalog', async () => {
-    const page = new URL('../../../../../docs/how-to/monitor.md', import.meta.url);
+    const page = new URL('../../../../../docs/reference/metrics.md', import.meta.url);
     const rows = (await readFile(page, 'utf8'))
       .split('\n')
       .filter((line) => line.startsWith('| `microcluster_'));
