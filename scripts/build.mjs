@@ -16,6 +16,8 @@ import { root, setUp } from './setup.mjs';
 const DATABASE_PROCESS = { 'database-process': 'libs/dqlite/dist/process/main.js' };
 /** Applications that tests start as daemons, by source path. */
 const TEST_PROGRAMS = [
+  'test/addresses/leading-holder-application',
+  'test/addresses/virtual-address-application',
   'test/cli/support-application',
   'test/console/support/forms-application',
   'test/console/support/queue-application',
@@ -23,6 +25,7 @@ const TEST_PROGRAMS = [
   'test/faults/cluster/application',
   'test/faults/cluster/next-release',
   'test/lifecycle/application',
+  'test/overload/application',
   'test/servers/application',
   'test/status/marked-application',
   'test/upgrades/application',

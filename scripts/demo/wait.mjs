@@ -8,16 +8,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @param {string} what describes the condition in the timeout error
  * @param {number} timeoutMs
  * @param {() => Promise<T | undefined>} probe an error counts as "not yet"
- * @param {{pollMs?: number, preposition?: string}} [options] `preposition` precedes `what` in the error
+ * @param {{pollMs?: number, maxPollMs?: number, preposition?: string}} [options] The pause between two probes is a tenth
+ *   of the time that has passed, from `pollMs` up to `maxPollMs`. `preposition` precedes `what` in the error.
  * @returns {Promise<T>}
  */
 export async function waitFor(
   what,
   timeoutMs,
   probe,
-  { pollMs = 100, preposition = 'until' } = {},
+  { pollMs = 100, maxPollMs = pollMs, preposition = 'until' } = {},
 ) {
-  const deadline = performance.now() + timeoutMs;
+  const start = performance.now();
   let cause;
   for (;;) {
     try {
@@ -26,11 +27,12 @@ export async function waitFor(
     } catch (error) {
       cause = error;
     }
-    if (performance.now() > deadline) {
+    const elapsedMs = performance.now() - start;
+    if (elapsedMs > timeoutMs) {
       const reason = cause ? ` (${cause.message ?? cause})` : '';
       const message = `timed out after ${timeoutMs / 1000} s waiting ${preposition} ${what}${reason}`;
       throw new Error(message, { cause });
     }
-    await sleep(pollMs);
+    await sleep(Math.min(maxPollMs, Math.max(pollMs, elapsedMs / 10)));
   }
 }

@@ -1,12 +1,12 @@
 /** Leadership follows the virtual address, which the test moves in place of keepalived. Each test continues the last. */
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SETTLE_MS } from '../../libs/dqlite/src/app/leadership/pacing.js';
 import type { Daemon } from '../support/daemon.js';
 import { canCreateHosts, Hosts, ipIn } from '../support/hosts.js';
+import { testProgram } from '../support/programs.js';
 import { daemonOn, TIMEOUT_MS } from './members.js';
 
-const PROGRAM = join(import.meta.dirname, 'leading-holder-application.mjs');
+const PROGRAM = testProgram('test/addresses/leading-holder-application');
 const ADDRESS = ipIn(0, 100);
 const POLL = { timeout: TIMEOUT_MS, interval: 500 };
 

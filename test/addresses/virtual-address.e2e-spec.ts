@@ -4,16 +4,17 @@ import { once } from 'node:events';
 import { openSync, closeSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { canCreateHosts, Hosts, ipIn, type Host } from '../support/hosts.js';
 import { PollingClient } from '../support/polling-client.js';
+import { testProgram } from '../support/programs.js';
 import { daemonOn, diagnosis, readiness, TIMEOUT_MS } from './members.js';
 
 const keepalived = (await ciTool('keepalived')) ?? '';
-const PROGRAM = join(import.meta.dirname, 'virtual-address-application.mjs');
+const PROGRAM = testProgram('test/addresses/virtual-address-application');
 
 interface Machine {
   readonly host: Host;
@@ -30,8 +31,14 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
   const url = `http://${inUrl(address)}:3000`;
   let hosts: Hosts;
   let client: Host;
-  let writer: PollingClient;
   let machines: Machine[] = [];
+
+  /** Writes until the test ends. The writes take most of a core, so only the tests that check them start a writer. */
+  function startWriter(): PollingClient {
+    const writer = PollingClient.writingNotes(client, [inUrl(address)], 1_000);
+    onTestFinished(() => writer.stop());
+    return writer;
+  }
 
   async function startKeepalived(machine: Machine): Promise<void> {
     const file = (name: string) => join(machine.host.directory, name);
@@ -130,7 +137,6 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     await Promise.all(machines.map(({ daemon }) => daemon.start()));
     await first.bootstrap();
     for (const joiner of joiners) await joiner.join(await first.issueToken(joiner.name));
-    writer = PollingClient.writingNotes(client, [inUrl(address)], 1_000);
   }, 4 * TIMEOUT_MS);
 
   afterEach(async ({ task }) => {
@@ -181,7 +187,9 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     // A TCP keepalive would end even a stream that the member has not closed.
     const stream = client.spawn('curl', ['-sgN', '--no-keepalive', `${url}/stream`]);
     await once(stream.stdout, 'data');
-    expect(await writer.through('SIGTERM', () => before.daemon.stop())).toMatchObject({ code: 0 });
+    expect(await startWriter().through('SIGTERM', () => before.daemon.stop())).toMatchObject({
+      code: 0,
+    });
     await expect.poll(() => stream.exitCode).not.toBeNull();
     const log = await before.daemon.log(100);
     expect(/Addresses at the first shutdown hook: (.*)/.exec(log)[1].split(' ')).not.toContain(
@@ -194,14 +202,14 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
 
   it('moves after SIGKILL of the daemon', async () => {
     const before = await leadingHolder();
-    await writer.through('SIGKILL', () => before.daemon.kill());
+    await startWriter().through('SIGKILL', () => before.daemon.kill());
     expect(await holder(before)).not.toBe(before);
     await before.daemon.start();
   });
 
   it('moves while the daemon is frozen', async () => {
     const before = await leadingHolder();
-    await writer.through('SIGSTOP', async () => before.daemon.signal('SIGSTOP'));
+    await startWriter().through('SIGSTOP', async () => before.daemon.signal('SIGSTOP'));
     expect(await holder(before)).not.toBe(before);
     before.daemon.signal('SIGCONT');
   });
@@ -222,6 +230,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
 
   it('is taken over while an isolated machine still has it, and has one holder afterwards', async () => {
     const before = await leadingHolder();
+    const writer = startWriter();
     await writer.through('partition', async () => void (await isolate(before, '')));
     expect(await holders()).toHaveLength(2);
     await writer.through('end of the partition', async () => {
@@ -235,6 +244,7 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     const neighbor = await client.run('ip', '-brief', 'link', 'show', 'eth0');
     const [mac] = /(?:\w\w:){5}\w\w/.exec(neighbor);
     const onlyClient = `type filter hook ingress device eth0 priority 0; ether saddr != ${mac} drop;`;
+    const writer = startWriter();
     await writer.through('partition between the members', async () => {
       await before.host.run('nft', `table netdev cut { chain in { ${onlyClient} }; }`);
       await isolate(before, 'meta l4proto 112');

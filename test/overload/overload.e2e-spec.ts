@@ -1,10 +1,10 @@
 /** `maxWriteWaitMs`, the doctor and the log on three daemons whose clients do not wait for each other. */
 import { request as httpRequest } from 'node:http';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
+import { testProgram } from '../support/programs.js';
 import { raftTerm } from '../support/raft-term.js';
 
 const SLOW = { timeout: 90_000, interval: 500 };
@@ -13,7 +13,7 @@ let cluster: DaemonCluster;
 let c1: Daemon;
 
 beforeAll(async () => {
-  const program = join(import.meta.dirname, 'application.mjs');
+  const program = testProgram('test/overload/application');
   // Use the default election timeout, with which a failover takes longer than the limit.
   cluster = await DaemonCluster.form(3, {
     program,

@@ -1,5 +1,8 @@
 import { waitFor } from '../../scripts/demo/wait.mjs';
 
+/** Back off during a long wait, because many attempts start a process, which takes CPU time from the other tests. */
+const POLLING = { pollMs: 50, maxPollMs: 1_000, preposition: 'for' };
+
 /**
  * Retries `attempt` until it does not throw, and returns its result. A timeout reports the last failure.
  *
@@ -11,5 +14,5 @@ export async function eventually<T>(
   attempt: () => T | Promise<T>,
 ): Promise<T> {
   const probe = async () => ({ result: await attempt() });
-  return (await waitFor(what, timeoutMs, probe, { pollMs: 50, preposition: 'for' })).result;
+  return (await waitFor(what, timeoutMs, probe, POLLING)).result;
 }

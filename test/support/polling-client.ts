@@ -1,4 +1,5 @@
 /** A client on a simulated host that keeps sending requests, and records the pauses between its successes. */
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { eventually } from './eventually.js';
@@ -9,11 +10,13 @@ const TIMEOUT_MS = 120_000;
 export class PollingClient {
   /** The successful requests, each with the time since the previous one. */
   readonly successes: { value: string; pauseMs: number }[] = [];
+  private readonly client: ChildProcess;
 
   private constructor(host: Host, program: string, args: readonly string[]) {
     const client = host.spawn(process.execPath, [join(import.meta.dirname, program), ...args]);
     if (client.stdout === null) throw new Error(`${program} has no standard output`);
     createInterface(client.stdout).on('line', (line) => this.successes.push(JSON.parse(line)));
+    this.client = client;
   }
 
   /** @param servers the hosts to try in turn, as they appear in a URL */
@@ -23,6 +26,10 @@ export class PollingClient {
 
   static resolving(host: Host, server: string, name: string): PollingClient {
     return new PollingClient(host, 'query-dns.mjs', [server, name]);
+  }
+
+  stop(): void {
+    this.client.kill();
   }
 
   /** Waits for more successes. */
