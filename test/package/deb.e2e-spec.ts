@@ -66,7 +66,7 @@ describe.runIf(hasDpkg)('the Debian package', () => {
   });
 
   it('has the documented unit', async () => {
-    const [documented] = await blocksBelow('docs/reference/systemd.md', '## The service unit');
+    const [documented] = await blocksBelow('docs/reference/systemd.md', '## The systemd unit');
     const packaged = await inProject(`dpkg-deb --fsys-tarfile release/*.deb | tar -xO .${UNIT}`);
     expect(packaged).toBe(documented.text.replace(/^#.*\n/, ''));
   });
