@@ -9,7 +9,7 @@ import { GeneratedProject } from './generated-project.js';
 import { canBootRoot, OFFLINE_APT, ThrowawayRoot } from './throwaway-root.js';
 
 const GUIDE = 'docs/how-to/control-another-service.md';
-const FOLDER = '/var/lib/proxy-haproxy';
+const FOLDER = '/var/lib/gateway-haproxy';
 const hasDpkg = spawnSync('dpkg-shlibdeps', ['--version']).status === 0;
 const [systemctl, haproxy] = [await ciTool('systemctl'), await ciTool('haproxy')];
 const unpacked = (program: string) => join(program, '../../root');
@@ -44,7 +44,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
     beforeAll(async () => {
       project = await GeneratedProject.installed();
       const { code, output } = await project.run(`${(await codeBlocks(GUIDE)).map(follow).join('')}
-      npm pkg set name=proxy author="Ops <ops@example.com>"
+      npm pkg set name=gateway author="Ops <ops@example.com>"
       npm run deb -- --compression none --out .
       tar -cf haproxy.tar -C '${unpacked(haproxy)}' .
       for name in a b; do
@@ -57,11 +57,11 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
         machines.push(machine);
         await machine.run(`${OFFLINE_APT}
         tar -xf /mnt/haproxy.tar -C / --keep-directory-symlink
-        dpkg --install --ignore-depends=haproxy /mnt/proxy_*.deb`);
+        dpkg --install --ignore-depends=haproxy /mnt/gateway_*.deb`);
       }
-      await machines[0].run('proxyctl init n1 n1:8443 --bootstrap');
-      const token = await machines[0].run('proxyctl tokens add n2 2> /dev/null');
-      await machines[1].run(`proxyctl init n2 n2:8443 --token ${token}`);
+      await machines[0].run('gatewayctl init n1 n1:8443 --bootstrap');
+      const token = await machines[0].run('gatewayctl tokens add n2 2> /dev/null');
+      await machines[1].run(`gatewayctl init n2 n2:8443 --token ${token}`);
     }, 600_000);
 
     afterAll(async () => {
@@ -81,11 +81,13 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
         machines[0].run(`runuser -u ${user} ${command}`);
 
       await expect(as('nobody', `cat ${FOLDER}/443.pem`)).rejects.toThrow('Permission denied');
-      await expect(as('_proxy-haproxy', 'ls /var/lib/proxy')).rejects.toThrow('Permission denied');
+      await expect(as('_gateway-haproxy', 'ls /var/lib/gateway')).rejects.toThrow(
+        'Permission denied',
+      );
     });
 
     it('rejects a wrong key and a directive, and stores neither', async () => {
-      const rows = () => machines[0].run('proxyctl sql "SELECT * FROM sites"');
+      const rows = () => machines[0].run('gatewayctl sql "SELECT * FROM sites"');
       const before = await rows();
 
       expect(await submit('b.key')).toMatchObject({
@@ -108,15 +110,15 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
 
     it("stops HAProxy on a removed member, and deletes the member's keys and settings", async () => {
       const [n1, n2] = machines;
-      await n2.run('proxyctl cluster remove n1');
+      await n2.run('gatewayctl cluster remove n1');
 
       await expect.poll(() => statusAt(n1, '127.0.0.2')).toBe('000');
       await expect.poll(() => n1.run(`ls ${FOLDER}`)).toBe('');
-      expect(await n2.run('proxyctl sql "SELECT * FROM member_settings"')).not.toContain('n1');
+      expect(await n2.run('gatewayctl sql "SELECT * FROM member_settings"')).not.toContain('n1');
     });
 
     it('deletes the keys in a purge', async () => {
-      await machines[1].run('dpkg --purge proxy');
+      await machines[1].run('dpkg --purge gateway');
 
       await expect(machines[1].run(`ls ${FOLDER}`)).rejects.toThrow('No such file');
     });
