@@ -13,11 +13,13 @@ const NAMESPACES = ['--mount', '--pid', '--net', '--uts'];
 const UNSHARE = [...NAMESPACES, '--fork', '--kill-child', 'sh', '-ec'];
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
+/** With `auto-update`, each installation would index all manual pages of this machine again. */
 const OVERLAY = `
 mount -t tmpfs tmpfs /mnt
 mkdir /mnt/upper /mnt/work /mnt/root
 mount -t overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work overlay /mnt/root
 cp /etc/hosts /etc/resolv.conf /mnt/root/etc --remove-destination
+rm -f /mnt/root/var/lib/man-db/auto-update
 mount --bind -o ro "$0" /mnt/root/mnt`;
 
 /** Mounts what a machine loses with its power. */
