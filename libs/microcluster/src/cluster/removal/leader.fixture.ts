@@ -8,7 +8,8 @@ import { at, type FixtureTables } from '../records/tables.fixture.js';
 import { RemovalCalls, type RemovalCallsDeps } from './removal-calls.js';
 
 /** The options that differ between tests. */
-type Surroundings = Pick<RemovalCallsDeps, 'peers' | 'hooks'> & {
+type Surroundings = Pick<RemovalCallsDeps, 'hooks'> & {
+  readonly peers: RemovalCallsDeps['peers'] & RemovalCallsDeps['applications'];
   /** The members `c<host>` that are in the Raft configuration. */
   readonly hosts: readonly number[];
   /** The request timeout, in milliseconds. */
