@@ -46,6 +46,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
       const { code, output } = await project.run(`${(await codeBlocks(GUIDE)).map(follow).join('')}
       npm pkg set name=gateway author="Ops <ops@example.com>"
       npm run deb -- --compression none --out .
+      npm run migration:check
       tar -cf haproxy.tar -C '${unpacked(haproxy)}' .
       for name in a b; do
         openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site.test -keyout $name.key -out $name.crt
@@ -57,7 +58,8 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
         machines.push(machine);
         await machine.run(`${OFFLINE_APT}
         tar -xf /mnt/haproxy.tar -C / --keep-directory-symlink
-        dpkg --install --ignore-depends=haproxy /mnt/gateway_*.deb`);
+        dpkg --install --ignore-depends=haproxy /mnt/gateway_*.deb
+        systemctl is-active gateway || { journalctl --lines 30; false; }`);
       }
       await machines[0].run('gatewayctl init n1 n1:8443 --bootstrap');
       const token = await machines[0].run('gatewayctl tokens add n2 2> /dev/null');
