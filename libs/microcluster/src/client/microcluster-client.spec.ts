@@ -585,6 +585,7 @@ describe('the entry point of the client', () => {
       'internal/dialing',
       'internal/any-signal',
       'internal/root-context',
+      'internal/stat-buffer',
       'internal/thrown',
       'internal/timers',
       'time-limit',
