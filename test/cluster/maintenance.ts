@@ -10,9 +10,24 @@ import { lostWrites } from '../support/writer.js';
 export function describeMaintenance(given: () => DaemonCluster): void {
   describe('maintenance', () => {
     beforeAll(async () => {
-      await given().member(3).gone();
       await given().member(3).start();
-      await untilHealthy(given().members);
+    });
+
+    it('a member repairs its damaged log', async () => {
+      const { members } = given();
+      const [c1, c2] = members;
+      await untilHealthy(members);
+      const node = await nodeOf(c2);
+      const written = await write(c1, 'repaired', 5);
+      await c2.stop();
+      flipBit(fileIn(databaseOf(c2), CLOSED));
+
+      await c2.start();
+      await untilHealthy(members);
+
+      expect(await nodeOf(c2)).not.toBe(node);
+      await expectEqualCopies(c1);
+      expect(await lostWrites(c2, written)).toEqual([]);
     });
 
     it('a compaction releases the space of deleted rows on every member', async () => {
@@ -26,22 +41,6 @@ export function describeMaintenance(given: () => DaemonCluster): void {
       expect(await c2.control('database', 'compact')).toMatch(/^Compacted the database from 8/);
 
       await expect.poll(() => Math.max(...members.map(storedBytes)), WAIT).toBeLessThan(4 * MIB);
-      expect(await lostWrites(c2, written)).toEqual([]);
-    });
-
-    it('a member repairs its damaged log', async () => {
-      const { members } = given();
-      const [c1, c2] = members;
-      const node = await nodeOf(c2);
-      const written = await write(c1, 'repaired', 5);
-      await c2.stop();
-      flipBit(fileIn(databaseOf(c2), CLOSED));
-
-      await c2.start();
-      await untilHealthy(members);
-
-      expect(await nodeOf(c2)).not.toBe(node);
-      await expectEqualCopies(c1);
       expect(await lostWrites(c2, written)).toEqual([]);
     });
 
