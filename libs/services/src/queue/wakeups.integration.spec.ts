@@ -113,6 +113,10 @@ it.each(['kill', 'pause', 'stop', 'fill'])(
     // The member does not know any worker yet, so it wakes all, and both report that they are idle.
     await run();
     await expect.poll(() => new Set(idle).size).toBe(2);
+    // A worker reads the backlog once more when it releases its lease, and would find the job without a wake-up.
+    await expect
+      .poll(() => of(cluster.member(1)).sql('SELECT key FROM cluster_leases'))
+      .toEqual([]);
     const [first, other] = idle.at(-1) === cluster.member(4).name ? [4, 5] : [5, 4];
     const fill = async () => {
       const { id } = await queueOf(first).add('work', 'long');
