@@ -1,6 +1,7 @@
 /** Loads `light-my-request`, the library behind Fastify's `inject()`, which Fastify does not re-export. */
 import type { RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
+import { Stream } from 'node:stream';
 import { resetStatBuffer } from '@microcluster/dqlite/internal/stat-buffer';
 import type { InjectOptions, LightMyRequestChain } from 'fastify';
 import { requireApi } from '../require-api.js';
@@ -22,5 +23,12 @@ export function injectRequest(
   const fastify = createRequire(adapter).resolve('fastify');
   const lightMyRequest: unknown = createRequire(fastify)('light-my-request');
   requireApi(typeof lightMyRequest === 'function', 'fastify', 'light-my-request');
-  return Reflect.apply(lightMyRequest, undefined, [dispatch, options]);
+  const payload = typeof options === 'object' ? (options.payload ?? options.body) : undefined;
+  // The library omits Node's `complete`, without which every request counts as an unfinished upload.
+  const listener: RequestListener = (request, response) => {
+    request.complete = !(payload instanceof Stream);
+    request.once('end', () => (request.complete = true));
+    dispatch(request, response);
+  };
+  return Reflect.apply(lightMyRequest, undefined, [listener, options]);
 }
