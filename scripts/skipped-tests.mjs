@@ -35,6 +35,11 @@ export const ALLOWED_SKIPS = [
     name: "on 'sqlite'",
     reason: "they test the pinned engine's SQLite",
   },
+  {
+    file: 'libs/dqlite/test/typeorm-contract/ported-stored-calls.spec.ts',
+    name: "on 'sqlite'",
+    reason: "they test the pinned engine's SQLite",
+  },
 ];
 
 const RAN_ELSEWHERE = 'it has run in another step, on another library';
