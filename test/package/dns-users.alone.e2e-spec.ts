@@ -7,7 +7,7 @@ import { findChromium } from '../../scripts/browser.mjs';
 import { Sandbox } from '../docs/sandbox.js';
 import { eventually } from '../support/eventually.js';
 import { Hosts, type Host } from '../support/hosts.js';
-import { hasHistory, previousRelease } from '../support/previous-release.js';
+import { builtRelease, hasCommit } from '../support/previous-release.js';
 import {
   ADDRESS,
   boot,
@@ -22,6 +22,8 @@ import {
 } from './dns-machines.js';
 import type { ThrowawayRoot } from './throwaway-root.js';
 
+/** Version 0.3.0, whose DNS example has its own tables of users. */
+const RELEASE_OF_DNS_1_0 = '7b0b4fe8';
 const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
 const NAME = 'dns.home.arpa';
@@ -220,11 +222,11 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
     },
   );
 
-  it.runIf(hasHistory)(
+  it.runIf(hasCommit(RELEASE_OF_DNS_1_0))(
     'keeps its users, passwords, routes and records in the upgrade from 1.0',
     async () => {
       await using old = await Sandbox.empty();
-      await buildPackage(old, await previousRelease());
+      await buildPackage(old, await builtRelease(RELEASE_OF_DNS_1_0));
       await runIn(old, `cp dns_1.0.0_*.deb '${project.directory}'`);
       await installMachines('1.0.0');
       const [n1, n2, n3] = machines;

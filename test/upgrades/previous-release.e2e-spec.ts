@@ -1,5 +1,4 @@
 /** Builds the previous release from Git, upgrades its members under load, and rolls one back. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
@@ -78,14 +77,12 @@ describe.runIf(hasHistory)('a cluster of the previous release', { timeout: TIMEO
     await change(c1, MICROD, 'stop');
     await c1.control('database', 'compact');
     await change(c2, MICROD, 'destroy');
-    expect((await c1.tryControl('database', 'verify')).out).toMatch(
-      /^c1: ok .*\nc2: ok .*\nc3: unchecked .*earlier release/,
-    );
+    await expectEqualCopies(c1);
     await change(c3, MICROD, 'stop');
     await expectEqualCopies(c1);
 
     await change(c1, previous, 'destroy');
-    expect(existsSync(join(databaseOf(c1), 'tmp-log-record'))).toBe(false);
+    await expectEqualCopies(c1);
     await change(c1, MICROD, 'destroy');
     await expectEqualCopies(c1);
     expect(await Promise.all(members.map(nodeOf))).toEqual(nodes);
