@@ -24,6 +24,7 @@ const TEST_PROGRAMS = [
   'test/failpoints/microd',
   'test/faults/cluster/application',
   'test/faults/cluster/next-release',
+  'test/hooks/application',
   'test/lifecycle/application',
   'test/overload/application',
   'test/servers/application',

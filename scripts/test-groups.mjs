@@ -92,6 +92,7 @@ export const GROUPS = {
       'test/addresses/',
       'test/failpoints/',
       'test/formation/',
+      'test/hooks/',
       'test/membership/',
       'test/address-change/',
     ],

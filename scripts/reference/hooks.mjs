@@ -5,6 +5,26 @@ import { cell, codeCell, docOf, interfacesOf, parse, table } from './source.mjs'
 const HOOKS = 'libs/microcluster/src/cluster/hooks/lifecycle-hooks.ts';
 const DECORATORS = 'libs/microcluster/src/cluster/hooks/hook-decorators.ts';
 
+/** The database, the other members and the daemon's own routes. `test/hooks/capabilities.e2e-spec.ts` checks each row. */
+const CAPABILITIES = [
+  ['`preInit`', 'Always', 'No', 'No', 'No'],
+  ['`postBootstrap`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`preJoin`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`postJoin`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`newMember`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`start`', 'On a member', 'Yes', 'Yes', 'Yes'],
+  ['`start`', 'On a machine that is not a member', 'No', 'No', 'No'],
+  ['`databaseOpen`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`databaseClose`', 'At shutdown', 'Yes', 'No', 'No'],
+  ['`databaseClose`', 'After a removal', 'No', 'No', 'No'],
+  ['`heartbeat`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`preRemove`', 'In a removal', 'Yes', 'Yes', 'Yes'],
+  ['`preRemove`', 'In a rollback, after the database has opened', 'Yes', 'Yes', 'Yes'],
+  ['`preRemove`', 'In a rollback, before the database has opened', 'No', 'No', 'No'],
+  ['`postRemove`', 'Always', 'Yes', 'Yes', 'Yes'],
+  ['`daemonConfigUpdate`', 'Always', 'Yes', 'Yes', 'Yes'],
+];
+
 /** The decorator of each hook: constants that are made by `hookDecorator('name')`. */
 async function decorators(root) {
   const file = await parse(root, DECORATORS);
@@ -49,5 +69,17 @@ ${table(['Decorator', 'Name', 'When it runs', 'Further arguments'], rows)}
 ## The context
 
 ${table(['Property', 'Type', 'Description'], context)}
+
+## What a hook can use
+
+${table(['Hook', 'Situation', 'Database', 'Other members', 'Own routes'], CAPABILITIES)}
+
+- **Database** means queries through \`state.transaction()\` or an injected repository. Without it, a query fails with \`NOT_OPEN\`.
+- **Other members** means \`state.askLeader()\`, \`state.askMember()\` and \`state.askOthers()\`. At shutdown, only the last two work. The other members cannot call the application's routes on a member that is still joining.
+- **Own routes** means the Core API and your controllers, called with [the client](client.md) from the hook's own code: \`new Microcluster(state.paths.root)\`. During a bootstrap or join, other callers get 503, including a program that the hook starts. They can still list the members.
+
+\`state.databaseStatus.open\` is true in a hook that can use all three. In \`preInit\` and in a rollback, \`state.name\` and \`state.address\` are those of the requested member.
+
+After a crash or a shutdown, the rollback runs at the next start. The daemon then waits up to \`timeouts.request\` for the database. If the cluster is unreachable, has removed the member in the meantime, or the program was upgraded, \`preRemove\` runs without a database.
 `;
 }

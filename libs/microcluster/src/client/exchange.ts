@@ -7,6 +7,7 @@ import type { Dispatcher } from 'undici';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import { stringifyJson } from '../protocol/json.js';
 import type { Endpoint } from './endpoint.js';
+import { currentHookCall, HOOK_CALL_HEADER } from './hook-call.js';
 import { HttpConnection, type KeepAliveConnection } from './http-connection.js';
 
 /** Marks a request as already fanned out (protocol.md, "Notifications"). */
@@ -215,6 +216,8 @@ function bodyOf(
     accept: 'application/json',
   };
   sent['user-agent'] = userAgentOf(exchange);
+  const hookCall = currentHookCall();
+  if (hookCall !== undefined) sent[HOOK_CALL_HEADER] = hookCall;
   if (body === undefined) return { headers: { ...sent, ...headers } };
   if (body instanceof Readable) return { headers: { ...sent, ...headers }, body };
   if (body instanceof Uint8Array) return { headers: { ...sent, ...headers }, body };

@@ -180,6 +180,10 @@ export const WARNING_EVENTS = {
     'A public server has rejected `count` requests with 503, because [writers are waiting](../how-to/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
   'rollback-failed':
     'A failed bootstrap or join was not fully rolled back. Restart the daemon to finish.',
+  'rollback-hook-failed':
+    'A `preRemove` hook failed or timed out while a bootstrap or join was rolled back. The rollback continued, so check what the hook has left.',
+  'rollback-without-database':
+    'The daemon could not reopen the database of an interrupted bootstrap or join, so `preRemove` could not delete its rows.',
   'scheduled-backup-failed':
     'A [scheduled backup](../how-to/back-up-and-restore.md) was not stored, or an expired one was not deleted.',
   'schema-behind':

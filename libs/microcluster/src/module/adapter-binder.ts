@@ -6,6 +6,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ApplicationConfig, DiscoveryService, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import { applicationView } from '../cluster/hooks/application-view.js';
 import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
+import { RunningHooks } from '../cluster/hooks/running-hooks.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { findGateways } from '../compat/nest/gateways.js';
@@ -53,7 +54,7 @@ export class AdapterBinder {
    */
   bind(): void {
     const adapter = adapterOf(this.host);
-    const view = applicationView(this.daemon, this.hookGate);
+    const view = applicationView(this.daemon, this.hookGate, this.modules.get(RunningHooks));
     adapter.attach(this.daemon, { ...view, isWitness: this.args.witness });
     for (const endpoints of CORE_ENDPOINTS) {
       adapter.serveCore(this.modules.get(endpoints));

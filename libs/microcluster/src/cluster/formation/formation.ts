@@ -208,7 +208,7 @@ export class Formation {
       const others = founders.map((founder) => founder.address);
       const address = await resolveOwnAddress(settings.address, { others }, this.deps.args);
       const control = { name, address, config: {}, bootstrap: token === '', join_token: token };
-      await membership.initialize(control, daemon.signal);
+      await membership.initialize(control);
       this.failures = 0;
       return 0;
     } catch (error) {

@@ -2,19 +2,25 @@
 import { notStarted } from '../../errors/not-started.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { LifecycleHookGate } from './lifecycle-hook-gate.js';
+import type { RunningHooks } from './running-hooks.js';
 
-/** The daemon as the application's routes see it: the database counts as open only once the application has started. */
+/**
+ * The daemon as the application's routes see it: the database counts as open only once the application has started. A
+ * request from one of this member's cluster hooks is the exception, and may use the database whenever that hook may.
+ */
 export function applicationView(
   view: DaemonView & { readonly isApplicationStarting: boolean },
   hooks: Pick<LifecycleHookGate, 'runRequest'>,
+  running: Pick<RunningHooks, 'has'>,
 ): DaemonView {
   return {
     isShuttingDown: () => view.isShuttingDown(),
-    databaseStatus: () =>
-      view.isApplicationStarting
+    databaseStatus: (hookCall) =>
+      view.isApplicationStarting && !running.has(hookCall)
         ? { open: false, text: notStarted().message }
-        : view.databaseStatus(),
-    runRequest: (response, handle) => hooks.runRequest(response, handle),
+        : view.databaseStatus(hookCall),
+    runRequest: (response, handle, hookCall) =>
+      hooks.runRequest(response, handle, { hasPriority: running.has(hookCall) }),
     address: () => view.address(),
     trustedMember: (fingerprint) => view.trustedMember(fingerprint),
     preInitTrustsEverybody: () => view.preInitTrustsEverybody(),

@@ -4,6 +4,7 @@ import type { DqliteDataSource, NodeInfo } from '@microcluster/dqlite';
 import { disableLocalReads } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EntityManager } from 'typeorm';
+import { currentHookCall } from '../../client/hook-call.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
@@ -62,12 +63,12 @@ export interface StatePaths {
 export class ClusterState {
   constructor(private readonly deps: ClusterStateDeps) {}
 
-  /** This member's name. Before initialization, it is the host name. */
+  /** This member's name. Before a bootstrap or join begins, it is the host name. */
   get name(): string {
     return this.deps.identity.name;
   }
 
-  /** This member's `ip:port`. Before initialization, it is empty. */
+  /** This member's `ip:port`. Before a bootstrap or join begins, it is `preInitListenAddress`, or empty. */
   get address(): string {
     return this.deps.identity.address;
   }
@@ -119,9 +120,12 @@ export class ClusterState {
     return this.deps.identity.cluster.certificate;
   }
 
-  /** Whether the database is open, and the status message that the Core API reports. */
+  /**
+   * Whether the database is open, and the status message that the Core API reports. During a bootstrap, a join or its
+   * rollback, the database is open only for the hooks.
+   */
   get databaseStatus(): { readonly open: boolean; readonly text: string } {
-    const { open, text } = this.deps.daemon.databaseStatus();
+    const { open, text } = this.deps.daemon.databaseStatus(currentHookCall());
     return { open, text };
   }
 

@@ -11,6 +11,7 @@ import { OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
 import { HookRunner } from './hook-runner.js';
 import type { HookContext, InitConfig, LifecycleHooks } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
+import { RunningHooks } from './running-hooks.js';
 
 const context = { signal: new AbortController().signal };
 const state: ClusterState = Object.create(ClusterState.prototype);
@@ -58,6 +59,7 @@ async function runner(hooks: LifecycleHooks, metadata: ModuleMetadata) {
     providers: [
       HookRunner,
       ActiveProviders,
+      RunningHooks,
       { provide: DAEMON_ARGS, useValue: args },
       { provide: ClusterState, useValue: state },
       { provide: LifecycleHookGate, useValue: new LifecycleHookGate({ warn: () => undefined }) },

@@ -8,6 +8,7 @@ import { ClusterState } from './cluster-state.js';
 import { HOOK_METADATA } from './hook-decorators.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
+import { RunningHooks } from './running-hooks.js';
 
 const keepAlive = (): void => undefined;
 
@@ -21,6 +22,7 @@ export class HookRunner {
     private readonly scanner: MetadataScanner,
     private readonly hookGate: LifecycleHookGate,
     private readonly active: ActiveProviders,
+    private readonly running: RunningHooks,
   ) {}
 
   /**
@@ -39,9 +41,8 @@ export class HookRunner {
     context.signal.addEventListener('abort', keepAlive, { once: true });
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
-      await this.hookGate.runWithPriority(() =>
-        hook({ signal: context.signal, state }, ...details),
-      );
+      const call = (): Promise<void> => hook({ signal: context.signal, state }, ...details);
+      await this.running.track(name, () => this.hookGate.runWithPriority(call));
     }
   }
 

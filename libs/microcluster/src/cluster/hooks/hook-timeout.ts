@@ -1,38 +1,56 @@
 /** Bounds the wait for an application's hook, which may hang and ignore its signal. */
+import { addAbortListener } from 'node:events';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { HookName } from './lifecycle-hooks.js';
 
-/** How long a hook may take. */
-export interface HookTimeout {
+/** How long a hook may take, if its operation continues without it. */
+export interface HookLimit {
+  /** In milliseconds from the start of the hook. */
+  readonly timeoutMs: number;
+  /** Aborts when the operation's caller leaves. The timeout does not end a hook that the caller still waits for. */
+  readonly caller?: AbortSignal | undefined;
+}
+
+export interface HookTimeout extends HookLimit {
   /** The name of the hook, for the error message. */
   readonly hook: HookName;
-  /** The timeout, in milliseconds. */
-  readonly timeoutMs: number;
   /** Aborts the operation that runs the hook. */
   readonly signal?: AbortSignal;
 }
 
+/** Starts the timeout. The signal aborts once it has passed and no caller is waiting. */
+export function hookSignal({ timeoutMs, caller }: HookLimit): AbortSignal {
+  const timeout = timeLimit(timeoutMs);
+  if (caller === undefined) return timeout;
+  const both = new AbortController();
+  addAbortListener(timeout, () => {
+    // Listen on a separate signal, because the calls to all members share the caller's.
+    addAbortListener(anySignal(caller), () => both.abort(timeout.reason));
+  });
+  return both.signal;
+}
+
 /**
- * Runs a hook until it finishes, the timeout expires, or `signal` aborts. A hook that keeps running after that is
+ * Runs a hook until it finishes, its limit is reached, or `signal` aborts. A hook that keeps running after that is
  * abandoned, and its outcome is ignored.
  *
- * @param run receives a signal that also aborts at the timeout
- * @throws MicroclusterError `HOOK_TIMEOUT` if the timeout expires first
+ * @param run receives a signal that also aborts at the limit
+ * @throws MicroclusterError `HOOK_TIMEOUT` if the limit is reached first
  * @throws the reason of `signal`, or the hook's error
  */
 export async function runHookWithTimeout(
-  { hook, timeoutMs, signal }: HookTimeout,
+  { hook, signal, ...limit }: HookTimeout,
   run: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const bounded = anySignal(timeLimit(timeoutMs), signal);
+  const bounded = anySignal(hookSignal(limit), signal);
   if (await untilAbort(run(bounded), bounded)) return;
   signal?.throwIfAborted();
   throw new MicroclusterError(
     'HOOK_TIMEOUT',
-    { hook, limitMs: timeoutMs },
+    { hook, limitMs: limit.timeoutMs },
     { cause: bounded.reason },
   );
 }

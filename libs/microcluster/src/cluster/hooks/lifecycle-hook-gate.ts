@@ -157,14 +157,23 @@ export class LifecycleHookGate {
     }
   }
 
-  /** Handles a request. If it arrives before the application has started, its queries are rejected and do not wait. */
-  runRequest(response: { readonly writableEnded: boolean }, handle: () => void): void {
+  /**
+   * Handles a request. If it arrives before the application has started, its queries do not wait, and are rejected unless
+   * it has priority.
+   */
+  runRequest(
+    response: { readonly writableEnded: boolean },
+    handle: () => void,
+    { hasPriority = false } = {},
+  ): void {
     if (this.hasStarted) {
       handle();
       return;
     }
     const request = {
-      hasPriority: false,
+      get hasPriority() {
+        return hasPriority && !response.writableEnded;
+      },
       get hasEnded() {
         return response.writableEnded;
       },

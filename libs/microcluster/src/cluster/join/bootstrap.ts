@@ -8,6 +8,8 @@ import {
   firstSteps,
   initializeMember,
   lastSteps,
+  openToHooks,
+  type Initialization,
   type InitializationDeps,
   type InitializationRequest,
 } from './initialize.js';
@@ -15,28 +17,22 @@ import {
 /**
  * Bootstraps the cluster. Resolves when the database is open and the `postBootstrap` hook has run.
  *
- * @param callerSignal aborts when the caller disconnects
  * @throws the error of the failed step, after everything has been rolled back
  */
 export async function bootstrapCluster(
   deps: InitializationDeps,
   request: InitializationRequest,
-  callerSignal: AbortSignal,
 ): Promise<void> {
-  await initializeMember(deps, 'bootstrap', request, callerSignal, (signal) =>
-    bootstrapSteps(deps, request, signal),
+  await initializeMember(deps, 'bootstrap', request, (initialization) =>
+    bootstrapSteps(deps, initialization),
   );
 }
 
-function bootstrapSteps(
-  deps: InitializationDeps,
-  request: InitializationRequest,
-  signal: AbortSignal,
-): readonly Step[] {
+function bootstrapSteps(deps: InitializationDeps, initialization: Initialization): readonly Step[] {
   const { daemon, state, identity, trust, runtime, upgrades, coreTables, hooks } = deps;
-  const { name, address, config } = request;
+  const { name, address, config, signal } = initialization;
   return [
-    ...firstSteps(deps, 'bootstrap', request, signal),
+    ...firstSteps(deps, initialization),
     {
       done: 'bootstrap:trust-stored',
       run: () =>
@@ -81,11 +77,13 @@ function bootstrapSteps(
     },
     {
       done: 'bootstrap:hook-run',
-      run: () =>
-        hooks
+      async run() {
+        await openToHooks(deps, initialization);
+        await hooks
           .run('postBootstrap', { signal }, config)
-          .catch(failedWith('Failed to run post-bootstrap actions')),
+          .catch(failedWith('Failed to run post-bootstrap actions'));
+      },
     },
-    ...lastSteps(deps, 'bootstrap', signal),
+    ...lastSteps(deps, initialization),
   ];
 }

@@ -4,14 +4,23 @@ import { Journal } from '../../state/journal.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { jsonFormat } from '../../state/state-file.js';
 
+/** How often a rollback may start the `preRemove` hook. A hook that crashes the process must not block every start. */
+export const CLEANUP_ATTEMPTS = 3;
+
 const recordSchema = z.object({
   operation: z.enum(['bootstrap', 'join']),
   name: z.string(),
+  /** Version 0.4 omits this field and the next two. */
+  address: z.string().optional(),
+  /** The remaining attempts of `preRemove`. It is 0 while the application has nothing to undo. */
+  cleanupAttempts: z.int().default(CLEANUP_ATTEMPTS),
+  /** Whether the hooks may have used the database. */
+  hasDatabase: z.boolean().optional(),
   /** The members that the joiner contacted: their `ip:port` addresses, and the PEM certificate that they present. */
   asked: z.object({ addresses: z.array(z.string()), certificate: z.string() }).optional(),
 });
 
-/** The operation, the member's name, and the peers that may know about the join. */
+/** The operation, the member, what its hooks may have done, and the peers that may know about the join. */
 export type InitializationRecord = z.output<typeof recordSchema>;
 
 /**
@@ -21,5 +30,26 @@ export type InitializationRecord = z.output<typeof recordSchema>;
 export const initializationJournal = new Journal<InitializationRecord>({
   entry: STATE_LAYOUT.initializationJournal,
   format: jsonFormat(recordSchema, (record) => `${JSON.stringify(record)}\n`),
-  onCorrupt: { action: 'assume', value: { operation: 'join', name: '' } },
+  onCorrupt: {
+    action: 'assume',
+    value: { operation: 'join', name: '', cleanupAttempts: CLEANUP_ATTEMPTS },
+  },
 });
+
+/** The record of one operation. It is also kept in memory, so that a failing disk does not prevent the rollback. */
+export class InitializationProgress {
+  constructor(
+    private readonly directory: string,
+    private current: InitializationRecord,
+  ) {}
+
+  get record(): InitializationRecord {
+    return this.current;
+  }
+
+  /** Writes the changed record to the journal. */
+  save(change: Partial<InitializationRecord> = {}): Promise<void> {
+    this.current = { ...this.current, ...change };
+    return initializationJournal.begin(this.directory, this.current);
+  }
+}

@@ -1,5 +1,6 @@
 /** The first steps, last steps and rollback that bootstrap and join share (protocol.md, "Bootstrap and join"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { causesOf } from '../../errors/causes.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -9,7 +10,6 @@ import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { requireUsable } from '../certificates/handshake-check.js';
-import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
 import type { Daemon } from '../member/daemon.js';
@@ -18,7 +18,12 @@ import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
 import type { CoreTables } from '../records/core-tables.js';
 import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
-import { initializationJournal } from './initialization-journal.js';
+import { runCleanupHook } from './cleanup-hook.js';
+import {
+  CLEANUP_ATTEMPTS,
+  initializationJournal,
+  InitializationProgress,
+} from './initialization-journal.js';
 import { settleKeys, undoInitialization } from './undo-initialization.js';
 
 export interface InitializationDeps extends ForgetDeps {
@@ -37,42 +42,55 @@ export interface InitializationRequest {
   /** A canonical `ip:port` or `host:port`. */
   readonly address: string;
   readonly config: InitConfig;
+  /** Aborts when the caller disconnects, for example when the operator presses Ctrl-C. Formation has no caller. */
+  readonly caller: AbortSignal | undefined;
 }
 
-export type Initialization = 'bootstrap' | 'join';
+/** One bootstrap or join. */
+export interface Initialization extends InitializationRequest {
+  readonly operation: 'bootstrap' | 'join';
+  /** Aborts when the caller leaves or the daemon stops. */
+  readonly signal: AbortSignal;
+  readonly progress: InitializationProgress;
+}
 
 /**
  * Runs the steps of a bootstrap or join. If one fails, all are rolled back without a restart, and the daemon is
- * uninitialized again. If the state cannot be wiped, the process exits, and its next start finishes the rollback first.
+ * uninitialized again. If the daemon stops first, or cannot wipe its state, its next start finishes the rollback.
  *
- * @param callerSignal aborts when the caller disconnects, for example when the operator presses Ctrl-C
- * @param steps all steps, including {@link firstSteps} and {@link lastSteps}
+ * @param steps all steps, including {@link firstSteps}, {@link openToHooks} and {@link lastSteps}
  * @throws the error of the failed step
  */
 export async function initializeMember(
   deps: InitializationDeps,
-  operation: Initialization,
+  operation: Initialization['operation'],
   request: InitializationRequest,
-  callerSignal: AbortSignal,
-  steps: (signal: AbortSignal) => readonly Step[],
+  steps: (initialization: Initialization) => readonly Step[],
 ): Promise<void> {
   const { daemon, state, logger } = deps;
-  daemon.checkCoreAddress(request.address);
+  const { name, address, caller } = request;
+  daemon.checkCoreAddress(address);
   daemon.transition({ type: 'start' });
+  const record = { operation, name, address, cleanupAttempts: 0 };
+  const progress = new InitializationProgress(state.path, record);
+  const signal = anySignal(daemon.signal, caller);
   const run = new StepRun(deps);
   try {
-    await run.run(steps(anySignal(daemon.signal, callerSignal)));
+    await run.run(steps({ ...request, operation, signal, progress }));
     daemon.transition({ type: 'opened' });
   } catch (error) {
-    logger.error({ event: `${operation}-failed`, name: request.name, error });
-    if (!daemon.isShuttingDown()) {
-      const undo = async () => {
-        await run.undo();
-        if (run.isDone(`${operation}:noted`)) await undoInitialization(deps);
-        else await initializationJournal.end(state.path);
-      };
-      // If the wipe fails, reset() exits the process. The journal and the partial wipe remain for the next start.
-      await daemon.reset(undo).catch((failure: unknown) => {
+    logger.error({ event: `${operation}-failed`, name, error });
+    if (daemon.accepts({ type: 'reset' })) {
+      const rollback = daemon.rollBack({
+        cleanUp: (stopped) => runCleanupHook(deps, progress, stopped, caller),
+        async forget() {
+          await run.undo();
+          if (run.isDone(`${operation}:noted`)) await undoInitialization(deps);
+          else await initializationJournal.end(state.path);
+        },
+      });
+      // If the wipe fails, the process exits. The journal and the partial wipe remain for the next start.
+      await rollback.catch((failure: unknown) => {
         logger.error({ event: 'rollback-failed', step: 'state', error: failure });
       });
     }
@@ -84,40 +102,40 @@ export async function initializeMember(
 /** Writes the journal, runs the `preInit` hook, which may veto, and sets the member's name, address and certificate. */
 export function firstSteps(
   deps: InitializationDeps,
-  operation: Initialization,
-  { name, address, config }: InitializationRequest,
-  signal: AbortSignal,
+  initialization: Initialization,
 ): readonly Step[] {
-  const { state, identity, hooks } = deps;
-  const isBootstrap = operation === 'bootstrap';
+  const { state, identity } = deps;
+  const { operation, name, address, progress } = initialization;
   return [
     {
       done: `${operation}:noted`,
       async run() {
         await backUpOperatorKeys(state.path);
-        await initializationJournal.begin(state.path, { operation, name });
+        await progress.save();
+        identity.name = name;
+        identity.address = address;
       },
     },
-    {
-      done: `${operation}:pre-init-hook-run`,
-      run: () =>
-        hooks
-          .run('preInit', { signal }, { bootstrap: isBootstrap, config })
-          .catch(failedWith('Failed to run pre-init hook before starting the API')),
-    },
+    { done: `${operation}:pre-init-hook-run`, run: () => runPreInit(deps, initialization) },
     {
       done: `${operation}:prepared`,
       async run() {
-        identity.name = name;
-        identity.address = address;
         await state.writeDaemonConfig({ name, address, servers: {} });
         await ensureServerCertificate(deps, name);
         // With the mark of a lost cluster, the backups of the new one would replace that cluster's backups.
         await backupMarkFile.remove(state.path);
       },
-      undo: () => runPreRemove(deps),
     },
   ];
+}
+
+/** Call it once the database has this release's schema and this member's row, before a hook can write to it. */
+export async function openToHooks(
+  { daemon }: InitializationDeps,
+  { progress }: Initialization,
+): Promise<void> {
+  await progress.save({ hasDatabase: true });
+  daemon.transition({ type: 'opened-to-hooks' });
 }
 
 /**
@@ -127,8 +145,7 @@ export function firstSteps(
  */
 export function lastSteps(
   { state }: InitializationDeps,
-  operation: Initialization,
-  signal: AbortSignal,
+  { operation, signal }: Initialization,
   complete: () => Promise<void> = () => Promise.resolve(),
 ): readonly Step[] {
   return [
@@ -144,16 +161,21 @@ export function lastSteps(
   ];
 }
 
-/**
- * Lets the application undo the work of its hooks, within one request timeout. The state is wiped regardless. The hook
- * runs even if the caller has disconnected.
- */
-async function runPreRemove({ daemon, hooks, args }: InitializationDeps): Promise<void> {
-  const { signal } = daemon;
-  await runHookWithTimeout(
-    { hook: 'preRemove', timeoutMs: args.timeouts.request, signal },
-    (bounded) => hooks.run('preRemove', { signal: bounded }, { force: true }),
-  );
+/** From the start of this hook on, a rollback runs `preRemove`. */
+async function runPreInit(
+  { hooks }: InitializationDeps,
+  { operation, config, signal, progress }: Initialization,
+): Promise<void> {
+  signal.throwIfAborted();
+  await progress.save({ cleanupAttempts: CLEANUP_ATTEMPTS });
+  try {
+    await hooks.run('preInit', { signal }, { bootstrap: operation === 'bootstrap', config });
+  } catch (error) {
+    // Skip `preRemove` after a veto. The hook may have found the data of another cluster, which `preRemove` would delete.
+    const isVeto = ![...causesOf(error)].includes(signal.reason);
+    if (isVeto) await progress.save({ cleanupAttempts: 0 });
+    failedWith('Failed to run pre-init hook before starting the API')(error);
+  }
 }
 
 /** Regenerates the member certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */

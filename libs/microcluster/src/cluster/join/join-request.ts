@@ -23,10 +23,9 @@ import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import type { StateDirectory } from '../../state/state-directory.js';
 import { explainRejectedHostName } from './host-names.js';
-import { initializationJournal } from './initialization-journal.js';
-import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
+import type { Initialization } from './initialize.js';
+import { clientOf, withdraw, type WithdrawalAddressee, type WithdrawalDeps } from './withdraw.js';
 
 /** The timeout for fetching the certificate at one of the token's addresses, in milliseconds. */
 const FETCH_TIMEOUT_MS = 5_000;
@@ -46,12 +45,11 @@ export interface JoinerDeps {
 export class JoinRequest {
   private readonly addressees = new Map<string, WithdrawalAddressee>();
   private response: TokenResponse | undefined;
-  private isJournaled = false;
 
   constructor(
-    private readonly deps: JoinerDeps & { readonly state: StateDirectory },
+    private readonly deps: JoinerDeps & WithdrawalDeps,
     private readonly token: JoinToken,
-    private readonly request: { readonly name: string; readonly address: string },
+    private readonly request: Pick<Initialization, 'name' | 'address' | 'progress'>,
   ) {}
 
   /** The cluster's response. Available once {@link send} has resolved. */
@@ -80,11 +78,9 @@ export class JoinRequest {
   }
 
   private async recordInJournal(certificate: string): Promise<void> {
-    if (this.isJournaled) return;
-    const { name } = this.request;
-    const asked = { addresses: [...this.token.joinAddresses], certificate };
-    await initializationJournal.begin(this.deps.state.path, { operation: 'join', name, asked });
-    this.isJournaled = true;
+    const { progress } = this.request;
+    if (progress.record.asked !== undefined) return;
+    await progress.save({ asked: { addresses: [...this.token.joinAddresses], certificate } });
   }
 
   private recordContacted(address: string, certificate: string): void {

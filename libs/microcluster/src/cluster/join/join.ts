@@ -20,6 +20,8 @@ import {
   firstSteps,
   initializeMember,
   lastSteps,
+  openToHooks,
+  type Initialization,
   type InitializationDeps,
   type InitializationRequest,
 } from './initialize.js';
@@ -34,31 +36,28 @@ export interface JoinDeps extends InitializationDeps {
  * Joins the cluster that issued `token`. Resolves when the database is open, a peer trusts this member, and the
  * `postJoin` hook has run.
  *
- * @param callerSignal aborts when the caller disconnects
  * @throws the error of the failed step, after everything has been rolled back. The token can then be reused.
  */
 export async function joinCluster(
   deps: JoinDeps,
   token: string,
   request: InitializationRequest,
-  callerSignal: AbortSignal,
 ): Promise<void> {
   const decoded = decodeJoinToken(token);
   requireReachable(Address.parse(request.address), decoded.joinAddresses, ownIps(deps.args));
-  await initializeMember(deps, 'join', request, callerSignal, (signal) =>
-    joinSteps(deps, decoded, request, signal),
+  await initializeMember(deps, 'join', request, (initialization) =>
+    joinSteps(deps, decoded, initialization),
   );
 }
 
 function joinSteps(
   deps: JoinDeps,
   token: JoinToken,
-  request: InitializationRequest,
-  signal: AbortSignal,
+  initialization: Initialization,
 ): readonly Step[] {
   const { daemon, identity, trust, runtime, upgrades, hooks, peers, coreTables } = deps;
-  const { name, address, config } = request;
-  const admission = new JoinRequest(deps, token, request);
+  const { name, address, config, signal } = initialization;
+  const admission = new JoinRequest(deps, token, initialization);
   const self = (): TrustedMember => ({
     name,
     address,
@@ -66,7 +65,7 @@ function joinSteps(
   });
   let reached: readonly TrustedMember[] = [];
   return [
-    ...firstSteps(deps, 'join', request, signal),
+    ...firstSteps(deps, initialization),
     {
       done: 'join:admitted',
       run: () => admission.send(signal),
@@ -106,7 +105,13 @@ function joinSteps(
           .passAsJoiner(name, signal, (blockedBy) => daemon.transition({ type: 'wait', blockedBy }))
           .catch(failedWith('Failed to join cluster')),
     },
-    { done: 'join:pre-join-hook-run', run: () => hooks.run('preJoin', { signal }, config) },
+    {
+      done: 'join:pre-join-hook-run',
+      async run() {
+        await openToHooks(deps, initialization);
+        await hooks.run('preJoin', { signal }, config);
+      },
+    },
     {
       done: 'join:announced',
       async run() {
@@ -116,7 +121,7 @@ function joinSteps(
     },
     { done: 'join:introduced', run: () => introduce(deps, reached, self()) },
     { done: 'join:hook-run', run: () => hooks.run('postJoin', { signal }, config) },
-    ...lastSteps(deps, 'join', signal, () =>
+    ...lastSteps(deps, initialization, () =>
       completeJoin(coreTables, identity.server.certificate, upgrades),
     ),
   ];

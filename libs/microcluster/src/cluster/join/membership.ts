@@ -1,4 +1,5 @@
 /** The entry point for bootstrap, join and admission on this member. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { requireReplication } from '../../database/engine/open-runtime.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -28,10 +29,12 @@ export class Membership {
    * Handles `POST /core/control` (protocol.md, "Bootstrap and join"). Also waits for the Nest lifecycle hooks that were
    * waiting for the database. If one of them fails, the process exits, but the daemon remains a member.
    *
-   * @param signal aborts when the caller disconnects, which rolls back the operation
+   * @param caller aborts when the caller disconnects, which rolls back the operation. Formation has no caller.
    */
-  async initialize(control: Control, signal: AbortSignal): Promise<void> {
+  async initialize(control: Control, caller?: AbortSignal): Promise<void> {
     const { daemon, hookGate } = this.deps;
+    const signal = anySignal(daemon.signal, caller);
+    await daemon.waitForRollback(signal);
     if (!daemon.accepts({ type: 'start' })) {
       const message = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;
       throw specificError('ALREADY_INITIALISED', message, { verbatim: true });
@@ -55,16 +58,17 @@ export class Membership {
       name: parseMemberName(control.name),
       address: parseMemberAddress(control.address, ownIps(this.deps.args)).toString(),
       config: control.config,
+      caller,
     };
     await this.checkAddress(request, signal);
     // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
     // hook.
     await hookGate.runOutsideHook(async () => {
       if (control.bootstrap) {
-        await bootstrapCluster(this.deps, request, signal);
+        await bootstrapCluster(this.deps, request);
       } else {
         await requireReplication(this.deps.args, this.deps.state.databasePath);
-        await joinCluster(this.deps, control.join_token, request, signal);
+        await joinCluster(this.deps, control.join_token, request);
       }
     });
     await daemon.startApplication();

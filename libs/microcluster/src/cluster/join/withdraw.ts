@@ -5,9 +5,11 @@ import type { EventLogger } from '../../errors/log-events.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { MemberRuntime } from '../member/member-runtime.js';
 
 export interface WithdrawalDeps {
-  readonly identity: Pick<MemberIdentity, 'clientIdentity'>;
+  readonly identity: Pick<MemberIdentity, 'address' | 'clientIdentity'>;
+  readonly runtime: Pick<MemberRuntime, 'isOpen' | 'opened' | 'handOver'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: EventLogger;
 }
@@ -22,7 +24,10 @@ export interface WithdrawalAddressee {
 /** Creates a client for a member that is known only by address and certificate. The caller must close it. */
 export function clientOf(
   { address, certificate }: WithdrawalAddressee,
-  { identity, args }: Pick<WithdrawalDeps, 'identity' | 'args'>,
+  {
+    identity,
+    args,
+  }: Pick<WithdrawalDeps, 'args'> & { readonly identity: Pick<MemberIdentity, 'clientIdentity'> },
 ): MicroclusterClient {
   return new MicroclusterClient({
     address,
@@ -40,11 +45,15 @@ export function clientOf(
  * @returns whether the member was removed
  */
 export async function withdraw(
-  { identity, args, logger }: WithdrawalDeps,
+  { identity, runtime, args, logger }: WithdrawalDeps,
   addressees: readonly WithdrawalAddressee[],
   name: string,
   signal: AbortSignal,
 ): Promise<boolean> {
+  // A joiner can be elected while its hooks run. The others would then forward the request to this daemon, which rejects it.
+  const leader =
+    runtime.isOpen && (await runtime.opened.knownLeader(signal).catch(() => undefined));
+  if (leader === identity.address) await runtime.handOver();
   for (const { address, certificate } of addressees) {
     const client = clientOf({ address, certificate }, { identity, args });
     try {

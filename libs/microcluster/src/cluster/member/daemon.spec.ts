@@ -36,6 +36,8 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, timeoutMs: 1_000 }),
     hookGate: new LifecycleHookGate({ warn: never }),
     logger: { log: never, warn: never, error: never },
+    runningHooks: { has: () => false },
+    interrupted: () => Promise.resolve(undefined),
     isInitialized: () => Promise.resolve(true),
     restart,
     ...deps,

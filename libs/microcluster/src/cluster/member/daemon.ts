@@ -17,13 +17,27 @@ import type { ClockWatch } from '../clock/clock-watch.js';
 import type { DatabaseHooks } from '../hooks/database-hooks.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
+import type { RunningHooks } from '../hooks/running-hooks.js';
 import type { Waiting } from '../upgrade/upgrade-coordinator.js';
 import type { DaemonState } from './daemon-state.js';
-import type { DatabaseStatus, LifecycleEvent, LifecycleState } from './lifecycle.js';
+import {
+  databaseStatus,
+  type DatabaseStatus,
+  type LifecycleEvent,
+  type LifecycleState,
+} from './lifecycle.js';
 import type { MemberRuntime } from './member-runtime.js';
 
 /** Starts an initialized member, or resets it if the cluster has removed it. See `restartMember`. */
 export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member' | 'removed'>;
+
+/** Undoes a bootstrap or join. */
+export interface Rollback {
+  /** Runs while the daemon is still a member. @param signal aborts when the daemon stops */
+  cleanUp(signal: AbortSignal): Promise<void>;
+  /** Withdraws from the cluster, and wipes the member's state. */
+  forget(): Promise<void>;
+}
 
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
@@ -39,6 +53,7 @@ export interface DaemonDeps {
   readonly servers: Pick<ServerListeners, 'checkCoreAddress' | 'openBeforeInit' | 'retirePreInit'>;
   readonly runtime: Pick<MemberRuntime, 'handOver' | 'closeListeners' | 'closeDatabase'>;
   readonly hooks: Pick<HookRunner, 'run'>;
+  readonly runningHooks: Pick<RunningHooks, 'has'>;
   /** The application's Nest lifecycle hooks. */
   readonly hookGate: Pick<
     LifecycleHookGate,
@@ -47,6 +62,8 @@ export interface DaemonDeps {
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly clockWatch: Pick<ClockWatch, 'start'>;
   readonly logger: EventLogger;
+  /** The rollback of a bootstrap or join that the previous process did not finish, if there is one. */
+  readonly interrupted: () => Promise<Rollback | undefined>;
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
@@ -57,6 +74,8 @@ export class Daemon implements DaemonView {
   private startFinished = false;
   private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
+  /** Resolves when the latest rollback has ended. */
+  private rolledBack: Promise<unknown> = Promise.resolve();
   /** Resolves when the client that has requested the shutdown has its response. */
   private shutdownResponse: Promise<void> | undefined;
   private readonly context = new AbortController();
@@ -108,8 +127,11 @@ export class Daemon implements DaemonView {
     return this.context.signal.aborted;
   }
 
-  databaseStatus(): DatabaseStatus {
-    return this.deps.lifecycle.databaseStatus();
+  /** @param hookCall identifies the hook that asks, for which the database opens earlier */
+  databaseStatus(hookCall?: string): DatabaseStatus {
+    const status = this.deps.lifecycle.databaseStatus();
+    const isEarly = status.isOpenToHooks === true && this.deps.runningHooks.has(hookCall);
+    return isEarly ? databaseStatus({ name: 'ready' }) : status;
   }
 
   address(): string {
@@ -147,7 +169,11 @@ export class Daemon implements DaemonView {
   async start(): Promise<void> {
     const { hooks, hookGate } = this.deps;
     try {
-      if (await this.deps.isInitialized()) {
+      const rollback = await this.deps.interrupted();
+      if (rollback !== undefined) {
+        await this.openControlSocket();
+        await this.rollBack(rollback);
+      } else if (await this.deps.isInitialized()) {
         await this.openControlSocket();
         await this.bringUp();
         if (this.databaseStatus().open) await this.startApplication();
@@ -314,6 +340,22 @@ export class Daemon implements DaemonView {
       this.requestExit(failure);
       throw failure;
     }
+  }
+
+  /**
+   * Returns a daemon whose bootstrap or join has failed to the uninitialized state.
+   *
+   * @throws the errors of {@link reset}, or the reason for a shutdown. The next start then finishes the rollback.
+   */
+  rollBack({ cleanUp, forget }: Rollback): Promise<void> {
+    const rollback = cleanUp(this.signal).then(() => this.reset(forget));
+    this.rolledBack = Promise.allSettled([rollback]);
+    return rollback;
+  }
+
+  /** Waits until no rollback is running, or until `signal` aborts. */
+  async waitForRollback(signal: AbortSignal): Promise<void> {
+    await untilAbort(this.rolledBack, signal);
   }
 
   /** Calls `listener` when the daemon wants the process to exit. The listener must close the application. */

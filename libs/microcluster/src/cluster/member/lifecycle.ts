@@ -17,6 +17,8 @@ export type LifecycleState =
       readonly obstacle?: string;
       /** Set if the start has exceeded its timeout, and waits for other members without one. */
       readonly isOverdue?: true;
+      /** Set while the hooks of a bootstrap, a join or its rollback can use the database. */
+      readonly isOpenToHooks?: true;
     }
   | {
       readonly name: 'waiting';
@@ -39,6 +41,8 @@ export type LifecycleEvent =
   | { readonly type: 'delay'; readonly obstacle: string | undefined; readonly isOverdue?: true }
   /** The database waits until the named members are upgraded, or until failed migrations can be applied. */
   | { readonly type: 'wait'; readonly blockedBy: readonly string[]; readonly failure?: string }
+  /** A bootstrap or join has opened the database with this release's schema, and continues with its hooks. */
+  | { readonly type: 'opened-to-hooks' }
   | { readonly type: 'opened' }
   /** The member's state is being wiped, after a removal or to roll back a failed bootstrap or join. */
   | { readonly type: 'reset' }
@@ -56,6 +60,7 @@ const accepted: Transitions = {
   uninitialised: ['starting'],
   delay: ['starting', 'waiting'],
   wait: ['starting', 'waiting'],
+  'opened-to-hooks': ['starting', 'waiting'],
   opened: ['starting', 'waiting'],
   reset: ['starting', 'waiting', 'ready'],
   wiped: ['resetting'],
@@ -91,6 +96,8 @@ export function nextState(
         blockedBy: event.blockedBy,
         ...(event.failure !== undefined && { failure: event.failure }),
       };
+    case 'opened-to-hooks':
+      return { name: 'starting', isOpenToHooks: true };
     case 'opened':
       return { name: 'ready' };
     case 'reset':
@@ -110,6 +117,8 @@ export interface DatabaseStatus {
   readonly open: boolean;
   /** Whether the framework's transactions may run. They also run while the member waits for an upgrade. */
   readonly transactions: boolean;
+  /** Set while only hooks and the framework's tables may use the database. */
+  readonly isOpenToHooks?: true;
   /** The message of a 503 response. */
   readonly text: string;
   readonly reason?: ErrorReason;
@@ -133,6 +142,7 @@ export function databaseStatus(state: LifecycleState): DatabaseStatus {
       return {
         open: false,
         transactions: false,
+        ...(state.isOpenToHooks && { isOpenToHooks: true }),
         reason: 'DATABASE_STARTING',
         text: `Database is still starting${state.obstacle === undefined ? '' : `: ${state.obstacle}`}`,
       };

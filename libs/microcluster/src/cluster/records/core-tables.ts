@@ -22,7 +22,10 @@ export type Tables = Readonly<ReturnType<typeof tablesOf>>;
 /** Whether a transaction may be retried if its outcome is unknown, and when to give up. */
 type RetryOptions = Pick<RetryCallOptions, 'idempotent' | 'signal'>;
 
-/** Access to the framework's tables while the database is open or waits for an upgrade (protocol.md, "Database states"). */
+/**
+ * Access to the framework's tables while the database is open, is open to hooks, or waits for an upgrade (protocol.md,
+ * "Database states").
+ */
 export class CoreTables {
   private readonly lastSeen = new LastSeenMembers();
 
@@ -99,7 +102,7 @@ export class CoreTables {
 
   private requireDatabase(): void {
     const status = this.status();
-    if (!status.transactions) {
+    if (!status.transactions && !status.isOpenToHooks) {
       throw new MicroclusterError('UNAVAILABLE', {
         reason: `Database is not ready yet: ${status.text}`,
       });

@@ -48,7 +48,8 @@ export class MemberList {
    */
   async read(): Promise<ListedMembers> {
     const status = this.deps.lifecycle.databaseStatus();
-    if (!status.transactions) {
+    const isOpen = status.open || status.isOpenToHooks === true;
+    if (!isOpen && !status.transactions) {
       throw new MicroclusterError(
         'UNAVAILABLE',
         { reason: status.text },
@@ -63,12 +64,12 @@ export class MemberList {
       return running;
     };
     const statusOfRow = (row: MemberRow) => {
-      if (status.open) return probe(row);
+      if (isOpen) return probe(row);
       if (status.hasFailedUpdate !== true) return this.upgradeStatus(row, status);
       // Do not report the other members as needing an upgrade to a release that has failed.
       return row.name === this.deps.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
-    if (status.open) this.deps.coreTables.lastSeenMembers()?.rows.forEach(probe);
+    if (isOpen) this.deps.coreTables.lastSeenMembers()?.rows.forEach(probe);
     const [{ rows, ageMs }, layout] = await Promise.all([
       this.rows(),
       this.deps.runtime.opened.layout(timeLimit(this.deps.args.timeouts.probe)),

@@ -71,6 +71,22 @@ export async function restartMember(
   }
 }
 
+/**
+ * Opens the listener and the database of a member whose bootstrap or join was interrupted. Unlike a restart, it changes
+ * nothing in the cluster.
+ *
+ * @throws MicroclusterError if the cluster has removed the member, or if another release has begun the operation
+ */
+export async function reopenForRollback(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const { identity, runtime, upgrades } = deps;
+  await identify(deps, signal);
+  await runtime.openListener();
+  await unlessRemoved(deps, signal, (timeout) =>
+    runtime.openDatabase({ kind: 'restart' }, timeout),
+  );
+  await upgrades.passUnchanged(identity.name, signal);
+}
+
 /** No step needs an undo. A failed start closes everything, and leaves the disk as the next start expects it. */
 function listenerSteps(deps: RestartDeps, move: MemberMove, signal: AbortSignal): readonly Step[] {
   return [

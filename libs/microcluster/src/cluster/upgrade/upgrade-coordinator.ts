@@ -233,6 +233,21 @@ export class UpgradeCoordinator implements MarkedRelease {
     await this.pass(name, signal, waiting);
   }
 
+  /**
+   * Like {@link pass}, but neither announces a release nor migrates, because the member is about to leave.
+   *
+   * @throws MicroclusterError unless the member has stored this release, and can use the present schema
+   */
+  async passUnchanged(name: string, signal: AbortSignal): Promise<void> {
+    if (!isOrdinaryRestart(name, this, await this.state(signal))) {
+      throw specificError(
+        'RELEASE_DIFFERS',
+        `The cluster has no member "${name}" with this release`,
+      );
+    }
+    await this.application.open();
+  }
+
   /** @returns like {@link pass} */
   private async upgrade(
     name: string,

@@ -24,8 +24,12 @@ export interface DaemonView {
   readonly isWitness?: boolean;
   /** Whether the daemon has started to shut down. */
   isShuttingDown(): boolean;
-  /** Whether the database is available to requests. */
-  databaseStatus(): DatabaseView;
+  /**
+   * Whether the database is available to requests.
+   *
+   * @param hookCall identifies the hook that has sent the request, if any
+   */
+  databaseStatus(hookCall?: string): DatabaseView;
   /** This daemon's `ip:port`. Empty before initialization. */
   address(): string;
   /** The trusted member whose certificate has this fingerprint (lowercase hex SHA-256 of the DER), if any. */
@@ -33,7 +37,11 @@ export interface DaemonView {
   /** Whether the pre-init listener currently trusts every caller (protocol.md, "Trust"). */
   preInitTrustsEverybody(): boolean;
   /** Calls `handle` in the async context that request handlers need. Default: the current context. */
-  runRequest?(response: { readonly writableEnded: boolean }, handle: () => void): void;
+  runRequest?(
+    response: { readonly writableEnded: boolean },
+    handle: () => void,
+    hookCall?: string,
+  ): void;
 }
 
 /** The daemon's state for each router. The two differ while the application's lifecycle hooks are running. */

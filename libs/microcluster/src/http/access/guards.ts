@@ -11,6 +11,7 @@ import {
 } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import type { FastifyRequest } from 'fastify';
+import { hookCallOf } from '../../client/hook-call.js';
 import { guardsOn } from '../../compat/nest/route-metadata.js';
 import { flagsOn, type AccessFlags } from './access-metadata.js';
 import { CLOSED_RULE, type AccessRule } from './access-rule.js';
@@ -75,10 +76,11 @@ abstract class AccessGuard implements CanActivate {
     const { listener, trusted } = callerOf(context);
     const isPublicRoute =
       rule.listeners.includes(EVERY_PUBLIC_SERVER) && source?.isPublicServer(listener) === true;
+    const request = context.switchToHttp().getRequest<Partial<FastifyRequest> | undefined>();
     const decision = decideAccess(
       this.narrow({
         listener,
-        method: context.switchToHttp().getRequest<FastifyRequest | undefined>()?.method ?? 'GET',
+        method: request?.method ?? 'GET',
         hasHandler: true,
         rule: {
           ...CLOSED_RULE,
@@ -86,7 +88,7 @@ abstract class AccessGuard implements CanActivate {
           listeners: isPublicRoute ? [listener] : rule.listeners,
         },
         isShuttingDown: view.isShuttingDown(),
-        database: view.databaseStatus(),
+        database: view.databaseStatus(hookCallOf({ headers: request?.headers ?? {} })),
         trusted,
       }),
     );

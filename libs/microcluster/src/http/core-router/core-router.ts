@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { Logger } from '@nestjs/common';
+import { hookCallOf } from '../../client/hook-call.js';
 import { errorMessage } from '../../errors/causes.js';
 import { DEFECT_TEXT, describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -93,7 +94,13 @@ export class CoreRouter {
     return found;
   }
 
-  private decide(method: string, found: Found, context: RequestContext, view: DaemonView): void {
+  private decide(
+    method: string,
+    found: Found,
+    context: RequestContext,
+    view: DaemonView,
+    hookCall?: string,
+  ): void {
     const { rule, stateBeforeTrust = false } = found.route;
     const decision = decideAccess({
       listener: context.listener,
@@ -104,7 +111,7 @@ export class CoreRouter {
       stateBeforeTrust: stateBeforeTrust && context.peerCertificate !== undefined,
       trustBeforeHandler: found.route.trustBeforeHandler,
       isShuttingDown: view.isShuttingDown(),
-      database: view.databaseStatus(),
+      database: view.databaseStatus(hookCall),
       trusted: context.trusted,
     });
     if (!decision.allow) throw decision.error;
@@ -131,7 +138,7 @@ export class CoreRouter {
         await access.authorize(request, target);
         this.decide(method, found, { ...context, trusted: !access.isUnauthenticated }, view);
       } else {
-        this.decide(method, found, context, view);
+        this.decide(method, found, context, view, hookCallOf(request));
         access.adopt(request, context);
       }
       const rawBody = route.streamsBody

@@ -1,5 +1,6 @@
 /** The access check for the application's routes. It runs before any middleware and before the body is read. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { hookCallOf } from '../../client/hook-call.js';
 import { describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
@@ -65,7 +66,7 @@ export class RouteGate {
     const handle =
       labels?.isTracking === true ? () => labels.run(routeLabel(reply.request.raw), done) : done;
     if (view.runRequest === undefined) handle();
-    else view.runRequest(reply.raw, handle);
+    else view.runRequest(reply.raw, handle, hookCallOf(reply.request.raw));
   }
 
   /** @param routeRule the rule of the request's route, or `undefined` if it matched none */
@@ -85,7 +86,7 @@ export class RouteGate {
       hasHandler: routeRule !== undefined,
       rule,
       isShuttingDown: this.view().isShuttingDown(),
-      database: this.view().databaseStatus(),
+      database: this.view().databaseStatus(hookCallOf(request.raw)),
       trusted,
     });
     return decision.allow ? undefined : decision.error;

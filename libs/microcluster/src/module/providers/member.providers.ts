@@ -9,6 +9,7 @@ import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
+import { RunningHooks } from '../../cluster/hooks/running-hooks.js';
 import { DaemonConfiguration } from '../../cluster/member/daemon-configuration.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -20,7 +21,7 @@ import { MemberList } from '../../cluster/records/member-list.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { isInitialized } from '../../cluster/start/is-initialized.js';
 import { restartMember } from '../../cluster/start/restart.js';
-import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
+import { findInterrupted } from '../../cluster/start/undo-interrupted.js';
 import { ContractRunner } from '../../cluster/upgrade/contract-runner.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
@@ -42,6 +43,7 @@ import { INTERNAL_DATA_SOURCE, LOGGER } from './tokens.js';
 export const MEMBER_PROVIDERS: Provider[] = [
   ActiveProviders,
   HookRunner,
+  RunningHooks,
   provide(MemberRuntime, {
     args: DAEMON_ARGS,
     logger: LOGGER,
@@ -89,6 +91,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       peers: Peers,
       lifecycle: DaemonState,
       hooks: HookRunner,
+      runningHooks: RunningHooks,
       hookGate: LifecycleHookGate,
       upgrades: UpgradeCoordinator,
       coreTables: CoreTables,
@@ -106,10 +109,8 @@ export const MEMBER_PROVIDERS: Provider[] = [
           logger: deps.logger,
           timeoutMs: deps.args.timeouts.request,
         }),
-        isInitialized: async () => {
-          await undoInterrupted(deps);
-          return isInitialized(deps.state);
-        },
+        interrupted: () => findInterrupted(deps),
+        isInitialized: () => isInitialized(deps.state),
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
       }),
   ),
