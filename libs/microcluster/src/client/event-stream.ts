@@ -45,7 +45,6 @@ export async function* followEvents(
       accept: 'text/event-stream',
       ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
     },
-    isEndless: true,
   };
   const reply = await performRaw(endpoint, exchange);
   try {

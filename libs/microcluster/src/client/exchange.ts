@@ -14,9 +14,9 @@ import { HttpConnection, type KeepAliveConnection } from './http-connection.js';
 export const NOTIFIER_USER_AGENT = 'lxd-cluster-notifier';
 /** The default timeout of a request, in milliseconds (protocol.md, "TLS"). */
 export const DEFAULT_TIMEOUT_MS = 30_000;
-/** The maximum size of a response in bytes, so that a peer cannot exhaust our memory. */
+/** The maximum size of a buffered response in bytes, so that a peer cannot exhaust our memory. */
 const MAX_REPLY_BYTES = 256 * 1024 * 1024;
-/** undici's value for no size limit. It is used for streamed responses, which are not buffered. */
+/** undici's value for no size limit. The same connection can carry buffered and streamed responses. */
 const NO_LIMIT = -1;
 
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH';
@@ -47,8 +47,6 @@ export interface Exchange extends RequestOptions {
   readonly path: string;
   /** A value to send as JSON, or bytes or a byte stream to send unchanged. */
   readonly body?: unknown;
-  /** The response is an unbounded stream, so no size limit applies. */
-  readonly isEndless?: boolean;
 }
 
 /** A response whose body has not been read. The caller must read the body to its end or destroy it. */
@@ -59,26 +57,38 @@ export interface RawReply {
   readonly body: Readable;
 }
 
+export interface BufferedReply extends Omit<RawReply, 'body'> {
+  readonly text: string;
+}
+
 /**
- * Sends `exchange` and passes the open response to `read`. The connection is released when `read` settles.
+ * Sends `exchange` and returns the response with its whole body.
  *
  * @param keepAlive a keep-alive connection, which by default is used only for idempotent requests
  */
-export async function perform<T>(
+export async function perform(
   endpoint: Endpoint,
   exchange: Exchange,
-  read: (reply: RawReply) => Promise<T>,
   keepAlive?: KeepAliveConnection,
-): Promise<T> {
-  const opened = await open(endpoint, exchange, {
-    keepAlive: keepAlive?.carries === 'all' || isIdempotent(exchange) ? keepAlive : undefined,
-  });
+): Promise<BufferedReply> {
+  const { reply, describe, end } = await open(endpoint, exchange, keepAlive);
+  const { body, ...head } = reply;
   try {
-    return await read(opened.reply);
+    const chunks: Buffer[] = [];
+    let size = 0;
+    for await (const chunk of body as AsyncIterable<Buffer>) {
+      size += chunk.length;
+      if (size > MAX_REPLY_BYTES) {
+        const text = `The response to ${callOf(endpoint, exchange)} exceeds ${MAX_REPLY_BYTES} bytes; request less data`;
+        throw MicroclusterClientError.local('BAD_REPLY', text);
+      }
+      chunks.push(chunk);
+    }
+    return { ...head, text: Buffer.concat(chunks).toString('utf8') };
   } catch (error) {
-    throw opened.describe(error);
+    throw describe(error);
   } finally {
-    opened.end();
+    end();
   }
 }
 
@@ -86,8 +96,12 @@ export async function perform<T>(
  * Sends `exchange` and returns the open response. The timeout ends when the headers arrive, but the signal still aborts
  * the body.
  */
-export async function performRaw(endpoint: Endpoint, exchange: Exchange): Promise<RawReply> {
-  const opened = await open(endpoint, exchange, { maxReplyBytes: NO_LIMIT });
+export async function performRaw(
+  endpoint: Endpoint,
+  exchange: Exchange,
+  keepAlive?: KeepAliveConnection,
+): Promise<RawReply> {
+  const opened = await open(endpoint, exchange, keepAlive);
   opened.clearDeadline();
   opened.reply.body.once('close', opened.end);
   return opened.reply;
@@ -108,17 +122,14 @@ interface OpenExchange {
 async function open(
   endpoint: Endpoint,
   exchange: Exchange,
-  options: {
-    readonly maxReplyBytes?: number;
-    readonly keepAlive?: KeepAliveConnection | undefined;
-  } = {},
+  offered: KeepAliveConnection | undefined,
 ): Promise<OpenExchange> {
-  const { maxReplyBytes = MAX_REPLY_BYTES, keepAlive } = options;
+  const keepAlive = offered?.carries === 'all' || isIdempotent(exchange) ? offered : undefined;
   const deadline = startDeadline(exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const signal = anySignal(deadline.signal, exchange.signal);
   const connect = () =>
     HttpConnection.to(endpoint, {
-      maxReplyBytes: exchange.isEndless === true ? NO_LIMIT : maxReplyBytes,
+      maxReplyBytes: NO_LIMIT,
       staysOpen: keepAlive !== undefined,
     });
   const send = () =>
@@ -225,6 +236,10 @@ function bodyOf(
   return { headers: { ...sent, ...headers }, body: stringifyJson(body) };
 }
 
+function callOf({ label }: Endpoint, { method, path }: Exchange): string {
+  return `${method} ${path} at ${label}`;
+}
+
 /** Converts an error from undici, the connection or the caller's signal to a `MicroclusterClientError`. */
 export function describeFailure(
   error: unknown,
@@ -233,7 +248,7 @@ export function describeFailure(
   deadline: AbortSignal,
 ): unknown {
   if (isClientError(error)) return error;
-  const call = `${exchange.method} ${exchange.path} at ${endpoint.label}`;
+  const call = callOf(endpoint, exchange);
   if (exchange.signal?.aborted === true) {
     const { reason } = exchange.signal;
     return isClientError(reason)
@@ -251,10 +266,6 @@ export function describeFailure(
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   // Pass on the error of an invalid path or header, which is a bug in the caller.
   if (code === 'UND_ERR_INVALID_ARG') return error;
-  if (code === 'UND_ERR_RES_EXCEEDED_MAX_SIZE') {
-    const text = `The response to ${call} exceeds ${MAX_REPLY_BYTES} bytes; request less data`;
-    return MicroclusterClientError.local('BAD_REPLY', text, error);
-  }
   if (error instanceof Error && error.name === 'HTTPParserError') {
     const text = `The response to ${call} is not HTTP; check that the server is a daemon`;
     return MicroclusterClientError.local('BAD_REPLY', text, error);

@@ -15,6 +15,7 @@ import {
   perform,
   performRaw,
   urlOf,
+  type BufferedReply,
   type Exchange,
   type HttpMethod,
   type RawReply,
@@ -58,8 +59,17 @@ export interface Transport {
   readonly endpoint?: Endpoint;
   /** Carries reads and heartbeats, which are retried if the peer had closed the connection. */
   readonly keepAlive: KeepAliveConnection | undefined;
-  /** Called when a request begins. The signal aborts that request. */
-  readonly signalFor?: ((method: HttpMethod, path: string) => AbortSignal) | undefined;
+  /** Called when a request begins. The result aborts that request. `closed` aborts when the client is closed. */
+  readonly signalFor?:
+    | ((request: BeginningRequest, closed: AbortSignal) => AbortSignal | undefined)
+    | undefined;
+}
+
+/** What a transport learns about a request. A timeout of 0 means none. */
+export interface BeginningRequest {
+  readonly method: HttpMethod;
+  readonly path: string;
+  readonly timeoutMs: number;
 }
 
 let setTransport: (client: MicroclusterClient, transport: Transport) => void;
@@ -120,8 +130,7 @@ export class MicroclusterClient {
   async #requestEnvelope(method: HttpMethod, path: string, options: BodyOptions): Promise<unknown> {
     const exchange = this.#exchange(method, path, options);
     const url = urlOf(this.#endpoint, exchange);
-    const read = async (reply: RawReply) => readEnvelope(await textOf(reply), url);
-    return perform(this.#endpoint, exchange, read, this.#keepAlive);
+    return readEnvelope(textOf(await perform(this.#endpoint, exchange, this.#keepAlive)), url);
   }
 
   /**
@@ -129,7 +138,7 @@ export class MicroclusterClient {
    * You must read the body to its end or destroy it.
    */
   async raw(method: HttpMethod, path: string, options: BodyOptions = {}): Promise<RawReply> {
-    return performRaw(this.#endpoint, this.#exchange(method, path, options));
+    return performRaw(this.#endpoint, this.#exchange(method, path, options), this.#keepAlive);
   }
 
   /**
@@ -386,12 +395,9 @@ export class MicroclusterClient {
     const headers = { 'x-dqlite-version': '1', ...options.headers };
     const exchange = this.#exchange('PATCH', path, { ...options, headers, notification: true });
     const url = urlOf(this.#endpoint, exchange);
-    await perform(this.#endpoint, exchange, async (reply) => {
-      const read = await textOf(reply);
-      // A success has no body, not even an envelope.
-      if (read.status === 200 && read.text === '') return;
-      readEnvelope(read, url);
-    });
+    const reply = await perform(this.#endpoint, exchange);
+    // A success has no body, not even an envelope.
+    if (reply.status !== 200 || reply.text !== '') readEnvelope(textOf(reply), url);
   }
 
   /** `GET /core/internal/sql`: the database as SQL text. Not on the Core API port. */
@@ -427,12 +433,11 @@ export class MicroclusterClient {
   }
 
   #exchange(method: HttpMethod, path: string, options: BodyOptions): Exchange {
+    const request = { ...options, method, path, timeoutMs: options.timeoutMs ?? this.#timeoutMs };
+    const closed = this.#closing.signal;
     return {
-      timeoutMs: this.#timeoutMs,
-      ...options,
-      method,
-      path,
-      signal: anySignal(this.#closing.signal, options.signal, this.#signalFor?.(method, path)),
+      ...request,
+      signal: anySignal(closed, options.signal, this.#signalFor?.(request, closed)),
     };
   }
 
@@ -494,16 +499,14 @@ function forced<Options extends RequestOptions & { readonly force?: boolean }>({
   return { ...options, query: { ...options.query, force: '1' } };
 }
 
-async function textOf({ status, statusText, headers, body }: RawReply): Promise<ReplyText> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of body) chunks.push(Buffer.from(chunk));
+function textOf({ status, statusText, headers, text }: BufferedReply): ReplyText {
   const retryAfter = headers['retry-after'];
   const reason = headers['x-microcluster-reason'];
   const code = headers['x-microcluster-error'];
   return {
     status,
     statusText,
-    text: Buffer.concat(chunks).toString('utf8'),
+    text,
     retryAfter: typeof retryAfter === 'string' ? retryAfter : undefined,
     reason: typeof reason === 'string' ? reason : undefined,
     code: typeof code === 'string' ? code : undefined,

@@ -51,6 +51,16 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
   return body.metadata;
 }
 
+/** The message and the details of an error envelope, or `undefined` for any other text. */
+export function parseErrorEnvelope(
+  text: string,
+): { readonly error: string; readonly metadata: unknown } | undefined {
+  const body = parseOrUndefined(text);
+  if (!isEnvelope(body) || body.type !== 'error' || typeof body.error !== 'string')
+    return undefined;
+  return { error: body.error, metadata: body.metadata };
+}
+
 /** A route without the envelope has the code in its body. */
 function isOutcomeUnknown({ code }: ReplyText, body: unknown): boolean {
   const hasCode = typeof body === 'object' && body !== null && 'errorCode' in body;

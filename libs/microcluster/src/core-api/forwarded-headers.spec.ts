@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { forwardedHeaders } from './forwarded-headers.js';
 
 describe('the headers of a forwarded request', () => {
-  it('exclude hop-by-hop headers and headers that modify the response', () => {
+  it('exclude hop-by-hop headers', () => {
     const headers = {
       host: '10.0.0.1:8443',
       connection: 'keep-alive, X-Mine',
@@ -21,6 +21,9 @@ describe('the headers of a forwarded request', () => {
       'set-cookie': ['a=1', 'b=2'],
     };
     expect(forwardedHeaders(headers)).toEqual({
+      'accept-encoding': 'gzip',
+      'if-none-match': '"1"',
+      range: 'bytes=0-1',
       'user-agent': 'lxd-cluster-notifier',
       'content-type': 'application/json',
       'set-cookie': 'a=1, b=2',

@@ -1,12 +1,11 @@
-/** Selects the headers of a request that is forwarded to another member (protocol.md, "Forwarding"; RFC 9110 7.6.1). */
+/** Selects the headers that a forwarding member passes on (protocol.md, "Forwarding"; RFC 9110 7.6.1). */
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** These headers apply to one connection, or are generated again for the next. */
-const HOP_BY_HOP = new Set([
+type Headers = Readonly<Record<string, string | readonly string[] | undefined>>;
+
+/** These headers apply to one connection. */
+const HOP_BY_HOP = [
   'connection',
-  'content-length',
-  'expect',
-  'host',
   'http2-settings',
   'keep-alive',
   'proxy-authenticate',
@@ -16,30 +15,26 @@ const HOP_BY_HOP = new Set([
   'trailer',
   'transfer-encoding',
   'upgrade',
-]);
+];
 
-/**
- * These headers request a compressed, partial or conditional response. This member needs the complete envelope, because
- * it parses the response.
- */
-const RESPONSE_MODIFIERS = new Set([
-  'accept-encoding',
-  'if-match',
-  'if-modified-since',
-  'if-none-match',
-  'if-range',
-  'if-unmodified-since',
-  'range',
-]);
+/** The client generates these for the next request. */
+const REGENERATED = ['content-length', 'expect', 'host'];
 
-/** Returns the headers to forward. Headers that `Connection` names are dropped too. */
+/** The headers of a request to send to its target. */
 export function forwardedHeaders(headers: IncomingHttpHeaders): Record<string, string> {
-  const named = (headers.connection ?? '').split(',').map((name) => name.trim().toLowerCase());
-  const dropped = new Set([...HOP_BY_HOP, ...RESPONSE_MODIFIERS, ...named]);
-  const kept: Record<string, string> = {};
-  for (const [name, value] of Object.entries(headers)) {
-    if (value === undefined || dropped.has(name)) continue;
-    kept[name] = Array.isArray(value) ? value.join(', ') : value;
-  }
-  return kept;
+  const kept = Object.entries(endToEndHeaders(headers)).filter(
+    ([name]) => !REGENERATED.includes(name),
+  );
+  return Object.fromEntries(kept.map(([name, value]) => [name, [value].flat().join(', ')]));
+}
+
+/** Drops the headers of one connection, including those that `Connection` names. */
+export function endToEndHeaders(headers: Headers): Record<string, string | readonly string[]> {
+  const named = String(headers['connection'] ?? '').split(',');
+  const dropped = new Set([...HOP_BY_HOP, ...named.map((name) => name.trim().toLowerCase())]);
+  return Object.fromEntries(
+    Object.entries(headers).flatMap(([name, value]) =>
+      value === undefined || dropped.has(name) ? [] : [[name, value]],
+    ),
+  );
 }

@@ -1,17 +1,23 @@
 /** Forwards requests with `?target=` to the named member (protocol.md, "Forwarding"). */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
+import { finished } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import type { HttpMethod, RawReply as ClientReply } from '../client/exchange.js';
+import type { MicroclusterClient } from '../client/microcluster-client.js';
+import { parseErrorEnvelope } from '../client/read-envelope.js';
 import type { Peers } from '../cluster/peers/peers.js';
 import type { CoreTables } from '../cluster/records/core-tables.js';
 import { errorMessage } from '../errors/causes.js';
-import { isClientError } from '../errors/client-error.js';
 import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
-import type { EndpointMethod } from '../http/core-router/core-route.js';
+import { RawReply } from '../http/core-router/core-route.js';
 import { Address } from '../protocol/address.js';
+import { errorEnvelope } from '../protocol/envelope.js';
 import type { MemberIdentity } from '../state/member-identity.js';
-import { forwardedHeaders } from './forwarded-headers.js';
+import { endToEndHeaders, forwardedHeaders } from './forwarded-headers.js';
 
-const METHODS: readonly EndpointMethod[] = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH'];
+/** A larger error response is passed on without the name of its target. */
+const MAX_ERROR_BYTES = 1024 * 1024;
 
 /** An incoming request to forward. */
 export interface TargetedRequest {
@@ -29,7 +35,7 @@ export interface TargetedRequest {
 export interface TargetProxyDeps {
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly coreTables: Pick<CoreTables, 'read'>;
-  readonly peers: Pick<Peers, 'with' | 'connect'>;
+  readonly peers: Pick<Peers, 'client' | 'connect'>;
   /** Called before this member acknowledges a request that may have written on the target. */
   readonly onForwardedWrite?: () => void;
 }
@@ -39,31 +45,32 @@ export class TargetProxy {
   constructor(private readonly deps: TargetProxyDeps) {}
 
   /**
-   * Forwards `request` to the member named `target`.
+   * Forwards `request` to the member named `target`, and waits for as long as the caller does and the target is alive.
    *
-   * @returns the metadata of the response, or `undefined` if this member is the target
-   * @throws MicroclusterError 400 for an unknown name, or with the status and message of the target's error response
+   * @returns the target's response, whose body the caller must send or destroy, or `undefined` if this member is the
+   * target
+   * @throws MicroclusterError 400 for an unknown name, or 500 if the target does not respond
    */
-  async forward(
-    target: string,
-    request: TargetedRequest,
-  ): Promise<{ readonly metadata: unknown } | undefined> {
+  async forward(target: string, request: TargetedRequest): Promise<RawReply | undefined> {
     const { identity, peers } = this.deps;
     if (target === '' || target === identity.name) return undefined;
-    const method = METHODS.find((known) => known === request.method);
-    if (method === undefined) return undefined;
+    const { method, path, query, headers, body, signal } = request;
     const address = await this.addressOf(target);
+    let client: MicroclusterClient | undefined;
     try {
-      const metadata = await peers.with(address, (client) =>
-        client.request(method, `${request.path}?${request.query}`, {
-          headers: forwardedHeaders(request.headers),
-          signal: request.signal,
-          ...(request.body.length === 0 ? {} : { body: request.body }),
-        }),
-      );
+      client = peers.client(address);
+      // The client sends any method, and an application's route can have one that the Core API lacks, such as HEAD.
+      const reply = await client.raw(method as HttpMethod, `${path}?${query}`, {
+        headers: forwardedHeaders(headers),
+        signal,
+        timeoutMs: 0,
+        ...(body.length > 0 && { body }),
+      });
+      finished(reply.body, () => void client?.close());
       if (method !== 'GET') this.deps.onForwardedWrite?.();
-      return { metadata };
+      return await relayed(target, reply);
     } catch (cause) {
+      await client?.close();
       throw forwardingError(target, cause);
     }
   }
@@ -113,11 +120,24 @@ export class TargetProxy {
   }
 }
 
+/** The protocol adds the name of the target to the message of an error envelope. Any other body stays unread. */
+async function relayed(target: string, { status, headers, body }: ClientReply): Promise<RawReply> {
+  const kept = endToEndHeaders(headers);
+  if (status < 400 || !(Number(headers['content-length']) <= MAX_ERROR_BYTES)) {
+    return new RawReply(status, body, kept);
+  }
+  const bytes = await buffer(body);
+  const envelope = parseErrorEnvelope(bytes.toString('utf8'));
+  if (envelope === undefined) return new RawReply(status, bytes, kept);
+  const text = failureText(target, envelope.error);
+  return new RawReply(status, errorEnvelope(status, text, envelope.metadata), kept);
+}
+
 function forwardingError(target: string, cause: unknown): MicroclusterError {
-  const reason = errorMessage(cause);
-  return new MicroclusterError(
-    'FAILED',
-    { reason: `Failed to send request to target "${target}": ${reason}` },
-    { cause, status: isClientError(cause, 'REPLIED') ? cause.status : 500 },
-  );
+  const reason = failureText(target, errorMessage(cause));
+  return new MicroclusterError('FAILED', { reason }, { cause, status: 500 });
+}
+
+function failureText(target: string, reason: string): string {
+  return `Failed to send request to target "${target}": ${reason}`;
 }

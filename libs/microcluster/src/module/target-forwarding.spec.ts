@@ -15,7 +15,9 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { TargetProxy } from '../core-api/target-proxy.js';
 import { CoreApi, ProxyTarget, ServeUnix } from '../http/access/decorators.js';
 import { FORWARD_TO_TARGET } from '../http/access/proxy-target.interceptor.js';
+import { RawReply } from '../http/core-router/core-route.js';
 import { TestDaemon } from '../http/routing/daemon.fixture.js';
+import { successEnvelope } from '../protocol/envelope.js';
 import { forwarderOf, forwardTargets } from './target-forwarding.js';
 
 let daemon: TestDaemon | undefined;
@@ -62,17 +64,19 @@ const unused = () => Promise.reject(new Error('the cluster is not used in this t
 const proxy = new TargetProxy({
   identity: { name: 'c1' },
   coreTables: { read: unused },
-  peers: { with: unused, connect: unused },
+  peers: { client: unused, connect: unused },
 });
 
 /** Starts a daemon named `c1` whose proxy records the requests that it would forward. */
 async function start() {
   const sent: { target: string; body: string }[] = [];
-  const forward = (target: string, _request: unknown, _reply: unknown, body: Buffer) => {
-    if (target === 'c1') return Promise.resolve(undefined);
-    sent.push({ target, body: body.toString('utf8') });
-    return Promise.resolve({ metadata: 'there' });
-  };
+  const forward = forwarderOf({
+    forward: async (target: string, { body }: { body: Buffer }) => {
+      if (target === 'c1') return undefined;
+      sent.push({ target, body: body.toString('utf8') });
+      return new RawReply(200, successEnvelope('there'));
+    },
+  });
   daemon = await TestDaemon.create(
     { controllers: [Items], providers: [{ provide: FORWARD_TO_TARGET, useValue: forward }] },
     { prepare: (adapter) => forwardTargets(adapter, proxy) },

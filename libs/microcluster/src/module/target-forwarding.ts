@@ -11,6 +11,7 @@ import {
   type ForwardToTarget,
 } from '../http/access/proxy-target.interceptor.js';
 import { requestContext } from '../http/access/request-context.js';
+import { sendRaw } from '../http/core-router/send-raw.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { routeAccessIn } from '../http/routing/route-access.js';
 
@@ -78,16 +79,18 @@ async function bufferPayload(
 /** Creates the `FORWARD_TO_TARGET` function, which the interceptor of `@ProxyTarget()` calls. */
 export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
   return async (target, request, reply, body) => {
-    const disconnected = abortOnDisconnect(reply);
     const [path, query] = split(request.raw);
-    return proxy.forward(target, {
-      method: request.method,
-      path,
-      query,
-      headers: request.headers,
-      body,
-      signal: disconnected,
-    });
+    const { method, headers } = request;
+    const signal = abortWhenEnded(reply);
+    try {
+      const response = await proxy.forward(target, { method, path, query, headers, body, signal });
+      if (response === undefined) return false;
+      await sendRaw(reply.hijack().raw, response);
+    } catch (error) {
+      // A caller that has left is not a server error.
+      if (!signal.aborted || reply.raw.errored) throw error;
+    }
+    return true;
   };
 }
 
@@ -106,14 +109,12 @@ function abortWhenClosed(socket: Duplex): AbortSignal {
   return controller.signal;
 }
 
-function abortOnDisconnect(reply: FastifyReply): AbortSignal {
+/** Aborts when the client has disconnected, even while a guard ran, or has got a response, such as a timeout's. */
+function abortWhenEnded(reply: FastifyReply): AbortSignal {
   const controller = new AbortController();
-  // The client may have disconnected while a guard ran.
-  finished(reply.raw, () => {
-    if (!reply.raw.writableFinished) {
-      controller.abort(new Error('The client disconnected before the response was sent'));
-    }
-  });
+  finished(reply.raw, () =>
+    controller.abort(new Error('The client no longer waits for the response')),
+  );
   return controller.signal;
 }
 

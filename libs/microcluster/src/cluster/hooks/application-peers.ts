@@ -3,7 +3,7 @@ import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { SingleFlight } from '../../async/single-flight.js';
-import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import type { BeginningRequest, MicroclusterClient } from '../../client/microcluster-client.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { isWitnessAt } from '../../database/engine/shared-layout.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -54,7 +54,7 @@ export class ApplicationPeers {
   private async ask<T>(member: TrustedMember, call: Call<T>): Promise<PeerAnswer<T>[]> {
     const timers: NodeJS.Timeout[] = [];
     let omitsLastRequest: (() => Promise<boolean>) | undefined;
-    const signalFor = (method: string, path: string): AbortSignal => {
+    const signalFor = ({ method, path }: BeginningRequest): AbortSignal => {
       const request = new AbortController();
       let verdict: Promise<boolean> | undefined;
       const omits = (): Promise<boolean> =>

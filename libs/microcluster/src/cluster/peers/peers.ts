@@ -25,6 +25,7 @@ import type { ClusterTime } from '../clock/decide-time.js';
 import { readClock } from '../clock/read-clock.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { PeerConnectionPool } from './peer-connection-pool.js';
+import { PeerLiveness } from './peer-liveness.js';
 
 /** The result of a call to one member. */
 export type PeerAnswer<T> =
@@ -39,6 +40,7 @@ export interface PeerOptions extends Pick<Transport, 'signalFor'> {
 /** Creates clients that present this member's certificate and trust the cluster certificate. */
 export class Peers implements OnApplicationShutdown {
   private readonly connections = new PeerConnectionPool();
+  private readonly liveness: PeerLiveness;
   private lastDial: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -46,9 +48,16 @@ export class Peers implements OnApplicationShutdown {
     private readonly trust: OutboundTrust['trust'],
     private readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'> & Partial<MemberAddresses>,
     private readonly logger: EventLogger,
-  ) {}
+  ) {
+    this.liveness = new PeerLiveness(args.timeouts.request, (address, options) =>
+      this.with(address, (client) => client.serverInfo(options)),
+    );
+  }
 
-  /** Creates a client for the member at `address`. The caller must close it. */
+  /**
+   * Creates a client for the member at `address`. The caller must close it. A request can have any timeout, or none, and
+   * still fails if the member stops responding for `timeouts.request`.
+   */
   client(address: string, options?: PeerOptions): MicroclusterClient {
     const target = this.target(address);
     const credentials = [target.identity.certificate, ...target.trusted];
@@ -57,7 +66,11 @@ export class Peers implements OnApplicationShutdown {
     return withTransport(new MicroclusterClient({ ...target, timeoutMs }), {
       endpoint: this.endpoint(target, options),
       keepAlive: this.connections.to(address, credentials, members),
-      signalFor: options?.signalFor,
+      signalFor: (request, closed) => {
+        const own = options?.signalFor?.(request, closed);
+        if (request.timeoutMs > 0 && request.timeoutMs <= timeoutMs) return own;
+        return anySignal(own, this.liveness.watch(address, anySignal(closed)));
+      },
     });
   }
 

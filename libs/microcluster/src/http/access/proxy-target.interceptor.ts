@@ -15,13 +15,16 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { from, mergeMap, of, type Observable } from 'rxjs';
 import { requestContext } from './request-context.js';
 
-/** Forwards one request to the member named `target`. Resolves with `undefined` if that is this member. */
+/**
+ * Forwards one request to the member named `target`, and sends its response. Resolves with `false` if the target is this
+ * member.
+ */
 export type ForwardToTarget = (
   target: string,
   request: FastifyRequest,
   reply: FastifyReply,
   body: Buffer,
-) => Promise<{ readonly metadata: unknown } | undefined>;
+) => Promise<boolean>;
 
 /** Injection token of {@link ForwardToTarget}. */
 export const FORWARD_TO_TARGET = Symbol.for('@microcluster/nest:forward-to-target');
@@ -57,8 +60,9 @@ export class ProxyTargetInterceptor implements NestInterceptor {
     }
     const body = bodies.get(request.raw) ?? Buffer.alloc(0);
     const reply = http.getResponse<FastifyReply>();
+    // The outer interceptors get no result, because they have already transformed it on the target.
     return from(forward(target, request, reply, body)).pipe(
-      mergeMap((proxied) => (proxied === undefined ? next.handle() : of(proxied.metadata))),
+      mergeMap((isSent) => (isSent ? of(undefined) : next.handle())),
     );
   }
 }

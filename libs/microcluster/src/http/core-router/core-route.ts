@@ -254,7 +254,7 @@ export class RawReply {
   constructor(
     readonly status: number,
     readonly body: string | Buffer | Readable = '',
-    readonly headers: Readonly<Record<string, string>> = {},
+    readonly headers: Readonly<Record<string, string | readonly string[]>> = {},
   ) {}
 }
 

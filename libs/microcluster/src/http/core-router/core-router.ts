@@ -1,7 +1,5 @@
 /** Finds the endpoint of a Core API request, checks access, and runs the handler. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { pipeline } from 'node:stream/promises';
-import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { Logger } from '@nestjs/common';
 import { hookCallOf } from '../../client/hook-call.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -21,12 +19,10 @@ import { CorePath } from './core-path.js';
 import { type CoreRequest, type CoreRouteDefinition, RawReply } from './core-route.js';
 import { RequestAccess } from './request-access.js';
 import { parseRequestBody, readBody } from './request-body.js';
+import { sendRaw } from './send-raw.js';
 
 /** Forwards a request with `?target=` to another member. Resolves with `undefined` if the target is this member. */
-export type ProxyRequest = (
-  target: string,
-  request: CoreRequest,
-) => Promise<{ readonly metadata: unknown } | undefined>;
+export type ProxyRequest = (target: string, request: CoreRequest) => Promise<RawReply | undefined>;
 
 /** The routes of one path, by method. */
 interface Endpoint {
@@ -186,7 +182,7 @@ export class CoreRouter {
       if (proxied !== undefined) {
         // The target has recorded the change if it was told the actor, which needs a scope.
         if (route.scope !== undefined) request.audit(false);
-        return proxied.metadata;
+        return proxied;
       }
     }
     access.recordStart();
@@ -255,27 +251,4 @@ function replied(response: ServerResponse): Promise<void> {
     response.once('finish', resolve);
     response.once('close', resolve);
   });
-}
-
-async function sendRaw(response: ServerResponse, reply: RawReply): Promise<void> {
-  response.statusCode = reply.status;
-  for (const [name, value] of Object.entries(reply.headers)) response.setHeader(name, value);
-  if (typeof reply.body === 'string' || Buffer.isBuffer(reply.body)) {
-    response.setHeader('Content-Length', Buffer.byteLength(reply.body));
-    response.end(reply.body);
-    return;
-  }
-  // Close the source here. On Node 24, `pipeline` throws if its destination has closed, and leaves the source open.
-  if (response.destroyed) return void reply.body.destroy();
-  try {
-    await pipeline(reply.body, response);
-  } catch (error) {
-    // The client disconnected in the middle of the response. That is not a server error, and the stream is already
-    // destroyed.
-    if (!isPrematureClose(error)) throw error;
-  }
-}
-
-function isPrematureClose(error: unknown): boolean {
-  return isSystemError(error, 'ERR_STREAM_PREMATURE_CLOSE');
 }

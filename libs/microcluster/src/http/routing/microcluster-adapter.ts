@@ -454,6 +454,8 @@ export class MicroclusterAdapter extends FastifyAdapter {
     if (publicServerOf(response.request) !== undefined) {
       return super.reply(response, body, statusCode);
     }
+    // A forwarded request has got the response of its target.
+    if (response.sent) return response;
     const status = replyStatus(response, statusCode ?? response.statusCode);
     if (!usesEnvelope(response.request, response) || !isEnvelopable(body, status)) {
       return super.reply(response, body, status);
