@@ -299,6 +299,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/internal/leadership',              internal, false, false, { reached: { open: ok } }),
   row('POST',   '/core/internal/leadership',              internal, false, false, { body: '{}', reached: { open: { status: 400 } } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/running-hooks',           internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/removal-evidence',        internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/split-evidence',          internal, true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/overview',                     internal, true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),

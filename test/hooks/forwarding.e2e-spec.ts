@@ -133,7 +133,7 @@ it('all requests fail once the target stops responding without closing their con
   c2.signal('SIGSTOP');
 
   for (const { status, headers, body } of await Promise.all(requests)) {
-    expect(body).toContain(`${c2.address} has not responded for 3000 ms`);
+    expect(body).toContain(`${c2.address} has not responded for 5000 ms`);
     expect([status, headers['x-microcluster-error']]).toEqual([500, 'OUTCOME_UNKNOWN']);
   }
   await expect(once(download.body.resume(), 'end')).rejects.toThrow(Error);

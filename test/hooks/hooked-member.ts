@@ -20,7 +20,7 @@ const TIMEOUT_MS = 60_000;
 export const program = testProgram('test/hooks/application');
 
 /** Shortens `timeouts.request`. A step that waits notes that it "is slow" after one and a half times this. */
-export const SHORT_TIMEOUT = { MICROCLUSTER_REQUEST_TIMEOUT: '3s' };
+export const SHORT_TIMEOUT = { MICROCLUSTER_REQUEST_TIMEOUT: '5s' };
 
 /**
  * - `wait`: until the order changes or the step's signal aborts
@@ -73,6 +73,12 @@ export async function disksAt(member: Daemon): Promise<string[]> {
   const { metadata, error } = await member.request('GET', '/1.0/disks');
   if (!Array.isArray(metadata)) throw new Error(error);
   return metadata.map((row) => row.member);
+}
+
+/** Deletes the file and the row of a member that was removed without its hook. */
+export async function forgetData(via: Daemon, member: Daemon): Promise<void> {
+  rmSync(serviceDataOf(member), { force: true });
+  await clientOf(via).sql(`DELETE FROM disks WHERE member = '${member.name}'`);
 }
 
 export function clientOf(member: Daemon): Microcluster {

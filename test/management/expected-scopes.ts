@@ -35,6 +35,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/1.0/events/recent',
     'GET /core/1.0/metrics',
     'GET /core/1.0/overview',
+    'GET /core/internal/running-hooks',
     'GET /core/features/console/history',
   ],
   leader: ['POST /core/1.0/leader'],

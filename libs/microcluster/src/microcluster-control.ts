@@ -1,6 +1,7 @@
 /** The calls that work the same over the control socket and over a management server. */
 import path from 'node:path';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
+import { timerMs } from '@microcluster/dqlite/time-limit';
 import type { HttpMethod, RequestOptions } from './client/exchange.js';
 import type { BodyOptions, MicroclusterClient } from './client/microcluster-client.js';
 import { untilReady, type WaitOptions } from './client/until-ready.js';
@@ -122,18 +123,26 @@ export abstract class MicroclusterControl<TFix = unknown> {
   }
 
   /**
-   * Removes a member. Default timeout: 5 minutes.
+   * Removes a member. Default timeout: 5 minutes. A timeout or an abort during the member's `preRemove` hook cancels the
+   * removal.
    *
    * @param options.address the `ip:port` of a member that exists only in the Raft configuration
-   * @param options.force continues if a step fails, for example because the member is unreachable
+   * @param options.force continues if a step fails, for example because the member is unreachable. Each hook then gets
+   * only `timeouts.request`, unless you pass a longer `timeoutMs`.
    * @returns the skipped steps with their reasons; usually empty without `force`
    */
   removeClusterMember(
     name: string,
     options: CallOptions & { readonly address?: string; readonly force?: boolean } = {},
   ): Promise<readonly SkippedStep[]> {
+    const { timeoutMs } = options;
+    const isFinite = timeoutMs !== undefined && timeoutMs > 0 && timeoutMs !== Infinity;
+    const query =
+      timeoutMs === undefined
+        ? {}
+        : { timeout_ms: isFinite ? String(Math.ceil(timerMs(timeoutMs))) : '0' };
     return this.withClient((client) =>
-      client.removeMember(name, { timeoutMs: REMOVE_TIMEOUT_MS, ...options }),
+      client.removeMember(name, { timeoutMs: REMOVE_TIMEOUT_MS, ...options, query }),
     );
   }
 

@@ -2,6 +2,7 @@
 import { assertAddress } from '../address.js';
 import { appOf, request } from '../connection.js';
 import { describeError } from '../errors.js';
+import { withHookProgress } from '../hook-progress.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 import { joinToken, type TokenOptions } from './join-token.js';
@@ -13,7 +14,7 @@ interface InitOptions extends TokenOptions {
   readonly config: readonly string[];
 }
 
-/** Makes the daemon the member `name` at `address`. Prints nothing on success. */
+/** Makes the daemon the member `name` at `address`. Prints only the hooks that take long. */
 export async function init(
   settings: Settings,
   name: string,
@@ -30,7 +31,8 @@ export async function init(
   const body = { bootstrap, config, join_token: token, address, name };
   const label = bootstrap ? 'Bootstrapping the cluster' : 'Joining the cluster';
   const watch = async () => databaseStatus(settings);
-  await withProgress(settings, label, () => request(settings, 'POST', '/core/control', { body }), {
+  const send = () => request(settings, 'POST', '/core/control', { body });
+  await withProgress(settings, label, (progress) => withHookProgress(settings, progress, send), {
     watch,
   });
 }

@@ -6,6 +6,7 @@ import { assertAddress } from '../address.js';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf, parseResponse, request } from '../connection.js';
+import { withHookProgress } from '../hook-progress.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -19,6 +20,8 @@ export interface RemoveOptions {
   readonly address?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  /** Whether the operator has passed `--timeout`, which the hooks of a forced removal can then use. */
+  readonly hasTimeout?: boolean;
 }
 
 /**
@@ -46,10 +49,13 @@ export async function removeMember(
   const query = {
     ...(options.force === true && { force: '1' }),
     ...(options.address !== undefined && { address: options.address }),
+    ...(options.force === true &&
+      options.hasTimeout === true && { timeout_ms: String(settings.timeoutMs) }),
   };
   const isOwn = await isMember(settings, name);
-  const response = await withProgress(settings, `Removing ${name}`, () =>
-    request(settings, 'DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
+  const path = `/core/1.0/cluster/${encodeURIComponent(name)}`;
+  const response = await withProgress(settings, `Removing ${name}`, (progress) =>
+    withHookProgress(settings, progress, () => request(settings, 'DELETE', path, { query })),
   );
   const { skipped = [] } = parseResponse(removalReplySchema, 'the removal', response);
   for (const { step, reason } of skipped) {

@@ -41,7 +41,7 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
 
 function conditionsOf({ members }: Overview): Detail[] {
   return members
-    .filter(({ condition, lag }) => condition !== undefined || lag !== undefined)
+    .filter(({ condition, lag, running_hooks: hooks }) => (condition ?? lag ?? hooks) !== undefined)
     .map(({ name, detail }) => ({ label: name, text: detail }));
 }
 

@@ -120,7 +120,12 @@ export function defineCluster(
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
         const { removeMember } = await loadOnDemand(() => import('../commands/remove.js'));
-        return removeMember(settings, name, options, withProgramName);
+        return removeMember(
+          settings,
+          name,
+          { ...options, hasTimeout: isTimeoutGiven(command) },
+          withProgramName,
+        );
       }),
     );
   leaf(cluster, 'transfer-leadership [name]', 'Make another voter the leader', '1m')

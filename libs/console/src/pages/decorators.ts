@@ -31,7 +31,7 @@ export interface ConsolePageOptions {
 
 export interface ConsoleContext {
   readonly actor: Actor;
-  /** Aborts at the time limit: 10 s for a read, and 60 s for an action. */
+  /** Aborts after 10 s for a read. For an action, it aborts once the user has left and 60 s have passed. */
   readonly signal: AbortSignal;
 }
 

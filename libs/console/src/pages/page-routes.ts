@@ -39,6 +39,7 @@ export const PAGE_TIMEOUTS = Symbol('page-timeouts');
 
 export interface PageTimeouts {
   readonly readMs: number;
+  /** How long an action may take even if its caller has left. */
   readonly actionMs: number;
 }
 
@@ -121,11 +122,14 @@ export class PageRoutes {
         ? undefined
         : await this.read(page, request, (context) => page.rowFor(action, key, view, context));
 
-    // Do not abort an action when the tab closes, which would leave it half done.
+    // An action runs for as long as its caller waits. It also gets `actionMs` if the tab closes, so as not to be left half
+    // done.
     const { actionMs } = this.timeouts;
-    const signal = timeLimit(actionMs);
-    const result = page.run(action, { row, input, actor, signal });
-    if (await this.settles(page, result, signal)) return result;
+    const limits = [timeLimit(actionMs), request.signal];
+    const abandoned = new AbortController();
+    const result = page.run(action, { row, input, actor, signal: abandoned.signal });
+    for (const limit of limits) if (await this.settles(page, result, limit)) return result;
+    abandoned.abort(limits[0]?.reason);
     const reason = `"${action.label}" did not finish within ${actionMs / 1_000} s, and may still be running`;
     throw new MicroclusterError('FAILED', { reason }, { reason: 'OUTCOME_UNKNOWN' });
   }

@@ -1,4 +1,5 @@
-import { MicroclusterModule } from '@microcluster/nest';
+import { ClusterState, MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterClient } from '@microcluster/nest/client';
 import { inject, Test } from '@microcluster/testing';
 import { ConflictException, Logger, UnauthorizedException } from '@nestjs/common';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -235,7 +236,8 @@ describe('an action', () => {
     expect(await newestAuditEntry()).toMatchObject({ outcome: 'failed' });
   });
 
-  it('has an unknown outcome while it runs, and after its time limit', async () => {
+  it('has an unknown outcome while it runs, and is aborted only after its caller has left', async () => {
+    timeouts.actionMs = 1;
     let running;
     act = async () => {
       await expect.poll(newestAuditEntry).toMatchObject({ outcome: 'unknown' });
@@ -244,10 +246,22 @@ describe('an action', () => {
     await run('scan', {});
     expect(await newestAuditEntry()).toEqual({ ...running, outcome: 'succeeded' });
 
-    timeouts.actionMs = 1;
-    act = () => new Promise(() => {});
-    expect(await run('scan', {})).toMatch(/may still be running/);
-    expect(await newestAuditEntry()).toMatchObject({
+    const caller = new AbortController();
+    const aborted = vi.fn<() => void>();
+    act = ({ signal }) => {
+      signal.addEventListener('abort', aborted);
+      caller.abort();
+      return new Promise(() => {});
+    };
+    const client = new MicroclusterClient({
+      socketPath: app.get(ClusterState).paths.controlSocket,
+    });
+    const path = '/core/features/console/pages/volumes/actions/scan';
+    await expect(client.request('POST', path, { signal: caller.signal })).rejects.toThrow(
+      'aborted',
+    );
+    await expect.poll(() => aborted.mock.calls).toHaveLength(1);
+    await expect.poll(newestAuditEntry).toMatchObject({
       outcome: 'unknown',
       detail: 'OUTCOME_UNKNOWN',
     });

@@ -5,6 +5,8 @@ import { stored } from './storage.js';
 
 const READ_TIMEOUT_MS = 10_000;
 const CHANGE_TIMEOUT_MS = 60_000;
+/** For a change that runs the application's code. The member continues for as long as the page waits. */
+export const APPLICATION_TIMEOUT_MS = 60 * 60_000;
 
 const DATABASE_REASONS = new Set(['NO_LEADER', 'DATABASE_STARTING', 'UPGRADE_IN_PROGRESS']);
 const TIMED_OUT = 'The member did not respond in time';

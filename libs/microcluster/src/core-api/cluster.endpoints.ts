@@ -1,5 +1,6 @@
 /** Lists, admits and removes members (protocol.md, "Endpoints"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { Membership } from '../cluster/join/membership.js';
@@ -11,6 +12,7 @@ import { type MicroclusterError, isMicroclusterError } from '../errors/microclus
 import { databaseNotOpen } from '../http/access/decide-access.js';
 import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-router/core-route.js';
+import { integerParameter } from '../http/core-router/query-parameters.js';
 import { Address } from '../protocol/address.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../protocol/envelope.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
@@ -23,8 +25,6 @@ import {
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { TrustStore } from '../state/trust/trust-store.js';
 
-/** The timeout of a removal, including hooks and role changes. */
-const REMOVAL_TIMEOUT_MS = 5 * 60_000;
 /** When a joining member should retry if the leader's queue is full. */
 const RETRY_AFTER_SECONDS = 5;
 /** Unauthenticated clients can send this body, and all of it is parsed. A real join request has a few kilobytes. */
@@ -94,11 +94,15 @@ export class ClusterEndpoints {
         address: 'The address that the member must have.',
         withdrawn:
           '`1` means that the member is rolling back its own join, so its token can be reused.',
+        timeout_ms:
+          'How long the caller waits, or `0` for no limit. With `force`, the hooks can use that time.',
+        prepared:
+          '`1` from a member means that it has run the `preRemove` hook while it was the leader.',
       },
       reply: removalReplySchema,
     },
   })
-  async remove({ params, query, context, socket, afterReply }: CoreRequest) {
+  async remove({ params, query, context, socket, signal, afterReply }: CoreRequest) {
     // Keep the connection, because a member that requests its own removal loses trust before the response.
     afterReply(this.trust.connections.hold(socket));
     const address = query.get('address') ?? '';
@@ -108,7 +112,9 @@ export class ClusterEndpoints {
       address: address === '' ? undefined : Address.parse(address).toString(),
       force: query.get('force') === '1',
       isWithdrawal: context.peer?.name === name || query.get('withdrawn') === '1',
-      signal: anySignal(this.daemon.signal, timeLimit(REMOVAL_TIMEOUT_MS)),
+      isPrepared: context.peer !== undefined && query.get('prepared') === '1',
+      deadline: deadlineOf(query),
+      signal,
       afterReply,
     });
     if (skipped.length === 0) return {};
@@ -124,6 +130,13 @@ export class ClusterEndpoints {
   resetMember({ afterReply }: CoreRequest): void {
     afterReply(() => this.reset.run());
   }
+}
+
+/** When the caller gives up, in milliseconds of a monotonic clock, if the request says so. */
+function deadlineOf(query: URLSearchParams): number | undefined {
+  if (query.get('timeout_ms') === '0') return Infinity;
+  const timeoutMs = integerParameter(query, 'timeout_ms', Number.MAX_SAFE_INTEGER);
+  return timeoutMs && performance.now() + timeoutMs;
 }
 
 /** Without a leader, the response is the last list that this member read. `Age` gives its age (RFC 9111 5.1). */

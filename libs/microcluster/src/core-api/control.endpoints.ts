@@ -47,7 +47,7 @@ export class ControlEndpoints {
     outlastsDrain: true,
     doc: { summary: 'Stop the daemon' },
   })
-  async shutdown({ afterReply }: CoreRequest): Promise<void> {
-    await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)));
+  async shutdown({ signal, afterReply }: CoreRequest): Promise<void> {
+    await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)), signal);
   }
 }

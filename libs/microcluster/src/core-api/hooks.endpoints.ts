@@ -1,4 +1,5 @@
 /** Runs hooks at the request of other members: `/core/internal/hooks/{hookType}` (protocol.md, "Hooks"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { callbackSchema, KEY_PROOF_HOOK, KeyProofs } from '../cluster/certificates/key-proofs.js';
@@ -42,16 +43,18 @@ export class HooksEndpoints {
     audit: 'hook.run',
     doc: { summary: 'Run a hook on this member', body: hookSchema },
   })
-  async run({ params, body, context }: CoreRequest): Promise<void> {
+  async run({ params, body, context, signal: caller }: CoreRequest): Promise<void> {
+    // The calling member disconnects when its operation gives up.
+    const signal = anySignal(this.daemon.signal, caller);
     switch (params['hookType']) {
       case 'pre-remove':
-        return this.runRemovalHook('preRemove', 'pre-remove', body);
+        return this.runRemovalHook('preRemove', 'pre-remove', body, signal);
       case 'post-remove':
-        return this.runRemovalHook('postRemove', 'post-remove', body);
+        return this.runRemovalHook('postRemove', 'post-remove', body, signal);
       case 'on-new-member':
-        return this.runNewMemberHook(body);
+        return this.runNewMemberHook(body, signal);
       case 'on-daemon-config-update':
-        return this.runConfigHook(body);
+        return this.runConfigHook(body, signal);
       case KEY_PROOF_HOOK: {
         const { nonce } = parseValue(callbackSchema, body, 'KeyProof');
         return context.peer && this.proofs.recordCallback(nonce, context.peer.name);
@@ -67,16 +70,17 @@ export class HooksEndpoints {
     hook: 'preRemove' | 'postRemove',
     type: string,
     body: unknown,
+    signal: AbortSignal,
   ): Promise<void> {
     const options = parseValue(removeMemberHookSchema, body, 'HookRemoveMemberOptions');
     await this.hooks
-      .run(hook, { signal: this.daemon.signal }, options)
+      .run(hook, { signal }, options)
       .catch(
         failedWith(`Failed to execute ${type} hook on cluster member "${this.identity.name}"`),
       );
   }
 
-  private async runNewMemberHook(body: unknown): Promise<void> {
+  private async runNewMemberHook(body: unknown, signal: AbortSignal): Promise<void> {
     // A missing member is parsed as a member without a name, for which the protocol has a message (protocol.md,
     // "Hooks").
     const { new_member: named } = parseValue(newMemberNameSchema, body, 'HookNewMemberOptions');
@@ -89,14 +93,14 @@ export class HooksEndpoints {
     // By now all members trust the new member, so it can become a voter.
     this.runtime.opened.refreshRoles();
     await this.hooks
-      .run('newMember', { signal: this.daemon.signal }, member)
+      .run('newMember', { signal }, member)
       .catch(failedWith(`Failed to run hook after system "${member.name}" has joined the cluster`));
   }
 
-  private async runConfigHook(body: unknown): Promise<void> {
+  private async runConfigHook(body: unknown, signal: AbortSignal): Promise<void> {
     const config = parseValue(daemonConfigSchema, body, 'DaemonConfig');
     await this.hooks
-      .run('daemonConfigUpdate', { signal: this.daemon.signal }, config)
+      .run('daemonConfigUpdate', { signal }, config)
       .catch(
         failedWith(
           `Failed to run hook on "${this.identity.name}" after daemon received local config update`,

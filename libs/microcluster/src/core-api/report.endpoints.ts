@@ -22,6 +22,11 @@ import { LinkProbe } from '../operations/status/link-probe.js';
 import { MemberSurvey } from '../operations/status/member-survey.js';
 import { ProblemHistory } from '../operations/status/problem-history.js';
 import { encodeValue } from '../protocol/parse-body.js';
+import {
+  RUNNING_HOOKS_PATH,
+  runningHooksSchema,
+  type RunningHook,
+} from '../protocol/running-hooks.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -94,6 +99,16 @@ export class ReportEndpoints {
   summary({ query }: CoreRequest): Promise<MemberSummary> {
     if (query.has('background')) this.election.recordDiagnosis();
     return this.survey.summary();
+  }
+
+  /** A command polls it while it waits, so it collects no reports, unlike the overview. */
+  @CoreRoute('GET', RUNNING_HOOKS_PATH, {
+    scope: 'status',
+    allowedBeforeInit: true,
+    doc: { summary: 'List the hooks that the members are running', reply: runningHooksSchema },
+  })
+  runningHooks(): Promise<RunningHook[]> {
+    return this.survey.runningHooks();
   }
 
   @CoreRoute('GET', SPLIT_EVIDENCE_PATH, {

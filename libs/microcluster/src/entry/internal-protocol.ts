@@ -6,5 +6,6 @@ export * from '../protocol/audit.js';
 export * from '../protocol/commands.js';
 export * from '../protocol/credentials.js';
 export { rawFields } from '../protocol/go-object.js';
+export * from '../protocol/running-hooks.js';
 export * from '../protocol/schemas.js';
 export * from '../protocol/users.js';

@@ -74,7 +74,9 @@ export interface OverviewMember {
     readonly missing_bytes: number;
     readonly loading_snapshot: boolean;
   };
-  /** The reason for the status and the condition, without a final period. Empty if there is nothing to add. */
+  /** The cluster hooks that the member is running, such as `preRemove`. Absent if there are none. */
+  readonly running_hooks?: readonly string[];
+  /** The reason for the status and the condition, and the running hooks, without a final period. Empty if there is nothing to add. */
   readonly detail: string;
   readonly version: string | null;
   /** The number of the application's migrations. */

@@ -1,4 +1,4 @@
-/** The requests of an application's page. Their timeouts outlast the member's, whose message is more specific. */
+/** The requests of an application's page. */
 import type {
   ActionRequest,
   ActionResult,
@@ -6,10 +6,10 @@ import type {
   PrefilledValues,
   RowDetails,
 } from '../../../src/pages/pages.types.js';
-import { path, request } from '../../api/client.js';
+import { APPLICATION_TIMEOUT_MS, path, request } from '../../api/client.js';
 
+/** It outlasts the member's timeout, whose message is more specific. */
 const READ_TIMEOUT_MS = 15_000;
-const ACTION_TIMEOUT_MS = 75_000;
 
 export interface View {
   readonly search: string;
@@ -53,7 +53,7 @@ export function runAction(
 ): Promise<ActionResult> {
   return request('POST', pathOf(table.id) + path`/actions/${action}`, {
     body: { ...view, ...call } satisfies ActionRequest,
-    timeoutMs: ACTION_TIMEOUT_MS,
+    timeoutMs: APPLICATION_TIMEOUT_MS,
   });
 }
 

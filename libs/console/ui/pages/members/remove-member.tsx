@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { MemberRemovalPlan, RemovalReply, SkippedStep } from '@microcluster/nest/client';
 import type { JSX, VNode } from 'preact';
-import { path, request } from '../../api/client.js';
+import { APPLICATION_TIMEOUT_MS, path, request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
@@ -15,12 +15,13 @@ import { microctl } from '../../format.js';
 import { AddMemberDialog } from './add-member.js';
 import { AdmitDialog, useRemovedMembers } from './removed-members.js';
 
-/** The member's own timeout of a removal, which includes hooks. */
-const REMOVAL_TIMEOUT_MS = 5 * 60_000;
-
 export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Element {
   const plan = useResource<MemberRemovalPlan>(path`core/1.0/cluster/${name}/removal-plan`);
-  const isServing = useOverview().data?.member === name;
+  const overview = useOverview().data;
+  const isServing = overview?.member === name;
+  const isInHook = overview?.members.some(
+    (member) => member.name === name && member.running_hooks?.includes('preRemove'),
+  );
   const typed = useSignal('');
   const force = plan.data?.needs_force === true;
   if (plan.error instanceof Error && plan.data === undefined) {
@@ -70,6 +71,11 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
           {name} serves this page. After the removal, log in on another member.
         </Notice>
       )}
+      {isInHook && (
+        <Notice>
+          {name} is running its preRemove hook. Closing this page cancels the removal.
+        </Notice>
+      )}
       <Field label={`Type ${name} to confirm`}>
         <input
           autocomplete="off"
@@ -85,7 +91,7 @@ async function remove(name: string, force: boolean): Promise<string | VNode> {
   const { skipped = [] } = await request<RemovalReply>(
     'DELETE',
     path`core/1.0/cluster/${name}?force=${force ? 1 : 0}`,
-    { timeoutMs: REMOVAL_TIMEOUT_MS },
+    { timeoutMs: APPLICATION_TIMEOUT_MS },
   );
   return force || skipped.length > 0 ? (
     <RemovedDialog name={name} skipped={skipped} />

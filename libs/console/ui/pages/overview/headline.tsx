@@ -92,7 +92,7 @@ export function StatusBadge({ member, overview }: MemberProps): JSX.Element {
 }
 
 function Tile(props: MemberProps): JSX.Element {
-  const { name, address, role, witness, lag, detail } = props.member;
+  const { name, address, role, witness, lag, running_hooks: hooks, detail } = props.member;
   return (
     <li>
       <div>
@@ -103,7 +103,7 @@ function Tile(props: MemberProps): JSX.Element {
         {witness === true && 'Witness · '}
         {address}
       </p>
-      {lag && <p class="muted">{detail}</p>}
+      {(lag ?? hooks) && <p class="muted">{detail}</p>}
     </li>
   );
 }

@@ -9,7 +9,7 @@ import type { HookRunner } from './hook-runner.js';
 export interface DatabaseHooksDeps {
   readonly hooks: Pick<HookRunner, 'run'>;
   readonly logger: Pick<EventLogger, 'error'>;
-  /** How long `databaseClose` may take, in milliseconds. */
+  /** How long `databaseClose` may take if no caller waits for it, in milliseconds. */
   readonly timeoutMs: number;
 }
 
@@ -37,12 +37,16 @@ export class DatabaseHooks {
     this.hasOpened = !session.signal.aborted;
   }
 
-  /** Runs `databaseClose` if `databaseOpen` has run. A failure or a timeout is logged: the database closes anyway. */
-  async close(): Promise<void> {
+  /**
+   * Runs `databaseClose` if `databaseOpen` has run. A failure or a timeout is logged: the database closes anyway.
+   *
+   * @param caller aborts when the client that has requested the shutdown leaves
+   */
+  async close(caller?: AbortSignal): Promise<void> {
     if (this.session === undefined) return;
     this.abort();
     const { hooks, logger, timeoutMs } = this.deps;
-    await runHookWithTimeout({ hook: 'databaseClose', timeoutMs }, (signal) =>
+    await runHookWithTimeout({ hook: 'databaseClose', timeoutMs, caller }, (signal) =>
       hooks.run('databaseClose', { signal }),
     ).catch((error: unknown) => {
       logger.error({ event: 'database-close-hook-failed', error });

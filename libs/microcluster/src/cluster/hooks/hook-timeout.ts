@@ -48,9 +48,9 @@ export async function runHookWithTimeout(
   const bounded = anySignal(hookSignal(limit), signal);
   if (await untilAbort(run(bounded), bounded)) return;
   signal?.throwIfAborted();
-  throw new MicroclusterError(
-    'HOOK_TIMEOUT',
-    { hook, limitMs: limit.timeoutMs },
-    { cause: bounded.reason },
-  );
+  throw hookTimeoutError(hook, limit);
+}
+
+export function hookTimeoutError(hook: HookName, { timeoutMs }: HookLimit): MicroclusterError {
+  return new MicroclusterError('HOOK_TIMEOUT', { hook, limitMs: timeoutMs });
 }

@@ -52,7 +52,7 @@ function bootstrapSteps(deps: InitializationDeps, initialization: Initialization
     {
       done: 'bootstrap:listening',
       async run() {
-        daemon.retirePreInitListener();
+        daemon.retirePreInitListener(initialization.ended);
         await runtime.openListener();
       },
     },

@@ -44,6 +44,8 @@ export interface InitializationRequest {
   readonly config: InitConfig;
   /** Aborts when the caller disconnects, for example when the operator presses Ctrl-C. Formation has no caller. */
   readonly caller: AbortSignal | undefined;
+  /** Aborts when the caller gets its result, which is after the application has started. */
+  readonly ended: AbortSignal;
 }
 
 /** One bootstrap or join. */

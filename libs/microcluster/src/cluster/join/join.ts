@@ -85,7 +85,7 @@ function joinSteps(
     {
       done: 'join:listening',
       async run() {
-        daemon.retirePreInitListener();
+        daemon.retirePreInitListener(initialization.ended);
         await runtime.openListener();
       },
     },
@@ -119,7 +119,7 @@ function joinSteps(
         await confirmReachable(deps, self(), admission.admission.trusted_member, signal);
       },
     },
-    { done: 'join:introduced', run: () => introduce(deps, reached, self()) },
+    { done: 'join:introduced', run: () => introduce(deps, reached, self(), signal) },
     { done: 'join:hook-run', run: () => hooks.run('postJoin', { signal }, config) },
     ...lastSteps(deps, initialization, () =>
       completeJoin(coreTables, identity.server.certificate, upgrades),
@@ -158,11 +158,15 @@ async function storeCertificates(
   );
 }
 
-/** Wakes members that are waiting for an upgrade, and runs the peers' new-member hook. Neither can fail the join. */
+/**
+ * Wakes members that are waiting for an upgrade, and runs the peers' new-member hook for as long as the caller waits. A
+ * peer's error does not fail the join.
+ */
 async function introduce(
   { peers }: JoinDeps,
   reached: readonly TrustedMember[],
   self: TrustedMember,
+  signal: AbortSignal,
 ): Promise<void> {
   await peers.notify(
     'upgrade-notice',
@@ -175,7 +179,7 @@ async function introduce(
       client.runHook(
         'on-new-member',
         { new_member: self },
-        { target: member.name, notification: true },
+        { target: member.name, notification: true, signal, timeoutMs: 0 },
       ),
     reached,
   );

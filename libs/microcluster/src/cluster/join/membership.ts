@@ -54,24 +54,30 @@ export class Membership {
     if (!control.bootstrap && control.join_token === '') {
       throw badRequest('Invalid options - expected either a join token or the bootstrap flag');
     }
+    const ended = new AbortController();
     const request = {
       name: parseMemberName(control.name),
       address: parseMemberAddress(control.address, ownIps(this.deps.args)).toString(),
       config: control.config,
       caller,
+      ended: ended.signal,
     };
     await this.checkAddress(request, signal);
-    // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
-    // hook.
-    await hookGate.runOutsideHook(async () => {
-      if (control.bootstrap) {
-        await bootstrapCluster(this.deps, request);
-      } else {
-        await requireReplication(this.deps.args, this.deps.state.databasePath);
-        await joinCluster(this.deps, control.join_token, request);
-      }
-    });
-    await daemon.startApplication();
+    try {
+      // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
+      // hook.
+      await hookGate.runOutsideHook(async () => {
+        if (control.bootstrap) {
+          await bootstrapCluster(this.deps, request);
+        } else {
+          await requireReplication(this.deps.args, this.deps.state.databasePath);
+          await joinCluster(this.deps, control.join_token, request);
+        }
+      });
+      await daemon.startApplication();
+    } finally {
+      ended.abort();
+    }
   }
 
   /** Handles `POST /core/internal/cluster`. The leader decides, and any other member forwards the request to it. */

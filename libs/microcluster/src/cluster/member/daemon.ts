@@ -78,6 +78,8 @@ export class Daemon implements DaemonView {
   private rolledBack: Promise<unknown> = Promise.resolve();
   /** Resolves when the client that has requested the shutdown has its response. */
   private shutdownResponse: Promise<void> | undefined;
+  /** Aborts when that client leaves. */
+  private shutdownCaller: AbortSignal | undefined;
   private readonly context = new AbortController();
   private readonly drainFinished = new AbortController();
   /** Aborts a start in progress when the member is reset. */
@@ -257,9 +259,13 @@ export class Daemon implements DaemonView {
     await this.deps.servers.openBeforeInit();
   }
 
-  /** Stops accepting connections on the pre-init listener. Its requests in flight finish. */
-  retirePreInitListener(): void {
-    this.deps.servers.retirePreInit();
+  /**
+   * Stops accepting connections on the pre-init listener. Its requests in flight finish.
+   *
+   * @param initialized aborts when the bootstrap or join has ended, which one of those requests may be waiting for
+   */
+  retirePreInitListener(initialized: AbortSignal): void {
+    this.deps.servers.retirePreInit(initialized);
   }
 
   /**
@@ -285,11 +291,13 @@ export class Daemon implements DaemonView {
    * shutdown hooks run while the database is open. Without an owner, only the daemon stops.
    *
    * @param responded resolves when the client has its response
+   * @param caller aborts when the client leaves
    * @throws MicroclusterError `SHUTTING_DOWN` for a second request; the error of the stop
    */
-  async shutDown(responded: Promise<void>): Promise<void> {
+  async shutDown(responded: Promise<void>, caller?: AbortSignal): Promise<void> {
     if (this.shutdownResponse !== undefined) throw new MicroclusterError('SHUTTING_DOWN', {});
     this.shutdownResponse = responded;
+    this.shutdownCaller = caller;
     if (this.exitListeners.size > 0) {
       await new Promise<void>((resolve) => {
         this.onTransition(({ name }) => name === 'offline' && resolve());
@@ -398,7 +406,7 @@ export class Daemon implements DaemonView {
       ]);
     } finally {
       this.drainFinished.abort(reason);
-      if (options.handover) await databaseHooks.close();
+      if (options.handover) await databaseHooks.close(this.shutdownCaller);
       else databaseHooks.abort();
     }
   }

@@ -23,10 +23,4 @@ describe('the pending responses of a self-removal', () => {
     await waiting;
     expect(isOver).toBe(true);
   });
-
-  it('let a reset proceed on timeout', async () => {
-    const responses = new PendingResponses();
-    responses.expect();
-    await expect(responses.wait(10)).resolves.toBeUndefined();
-  });
 });

@@ -1,8 +1,4 @@
 /** Delays a reset until the requests that removed this member have been responded to (protocol.md, "Reset"). */
-import { sleep } from '@microcluster/dqlite/internal/timers';
-
-/** The longest delay, in milliseconds. */
-const WAIT_TIMEOUT_MS = 30_000;
 
 /** Counts the requests in flight whose response a reset would interrupt. */
 export class PendingResponses {
@@ -21,12 +17,8 @@ export class PendingResponses {
     };
   }
 
-  /** Resolves when no such request is in flight, or after the timeout, by default 30 s. */
-  async wait(timeoutMs: number = WAIT_TIMEOUT_MS): Promise<void> {
-    if (this.held === 0) return;
-    const timer = new AbortController();
-    const timeout = sleep(timeoutMs, { signal: timer.signal }).catch(() => undefined);
-    await Promise.race([new Promise<void>((resolve) => this.released.push(resolve)), timeout]);
-    timer.abort();
+  /** Resolves when no such request is in flight. Each lasts as long as its caller waits for the `postRemove` hooks. */
+  async wait(): Promise<void> {
+    if (this.held > 0) await new Promise<void>((resolve) => this.released.push(resolve));
   }
 }

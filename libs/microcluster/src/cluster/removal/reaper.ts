@@ -4,6 +4,7 @@ import type { RuntimeRound } from '../../database/engine/database-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { HookLimit } from '../hooks/hook-timeout.js';
 import type { CoreTables } from '../records/core-tables.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
 import {
@@ -12,8 +13,9 @@ import {
   type GracePeriods,
   type Suspect,
 } from './decide-reaping.js';
+import type { RemovalTarget } from './decide-removal.js';
 import type { RemovalCallsDeps } from './removal-calls.js';
-import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
+import { RemovalSteps, type RemovalDeps } from './removal-steps.js';
 
 /** A suspect's grace periods in heartbeat rounds. */
 const ABSENT_ROUNDS = 6;
@@ -148,17 +150,25 @@ export class Reaper {
   }
 
   private async remove(suspect: Suspect, signal: AbortSignal): Promise<void> {
-    const { queue, runtime, logger } = this.deps;
+    const { args, queue, runtime, logger } = this.deps;
     const { name, address, nodeId } = suspect;
-    await queue.run(async () => {
+    const hookLimit = (): HookLimit => ({ timeoutMs: args.timeouts.request });
+    const steps = new RemovalSteps(this.deps, { force: true, signal, hookLimit });
+    const removed = await queue.run(async (): Promise<RemovalTarget | undefined> => {
       // Check again, because the member may have started a new join under the same name during the probe and the queue.
-      if (!isStillSuspect(suspect, await this.currentRecords(signal))) return;
+      if (!isStillSuspect(suspect, await this.currentRecords(signal))) return undefined;
       logger.warn({ event: 'member-reaped', member: name, address, node: nodeId });
-      if (name !== undefined) {
-        const target = { name, address, nodeId, isRetry: true };
-        await removeOtherMember(this.deps, target, true, signal);
-      } else if (nodeId !== undefined) await runtime.opened.removeMember(nodeId, signal);
+      if (name === undefined) {
+        if (nodeId !== undefined) await runtime.opened.removeMember(nodeId, signal);
+        return undefined;
+      }
+      // A retry runs no `preRemove` hook, so the preparation is only a probe.
+      const target = { name, address, nodeId, isRetry: true };
+      await steps.prepare(target);
+      await steps.remove(target);
+      return target;
     }, signal);
+    if (removed !== undefined) await steps.finish(removed);
   }
 
   private async currentRecords(signal: AbortSignal) {

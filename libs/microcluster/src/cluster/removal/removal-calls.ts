@@ -1,23 +1,34 @@
 /** The network calls of a removal, to other members and to dqlite. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { ReplicationMembers } from '../../database/engine/database-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { runHookWithTimeout } from '../hooks/hook-timeout.js';
+import { hookSignal, runHookWithTimeout, type HookLimit } from '../hooks/hook-timeout.js';
 import type { ApplicationPeers } from '../hooks/application-peers.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
 import type { RemovalTarget } from './decide-removal.js';
 
+export interface RemovalOptions {
+  /** Continues after a failed step. */
+  readonly force: boolean;
+  /** Aborts when the daemon stops. */
+  readonly signal: AbortSignal;
+  /** Aborts when the caller leaves, which cancels the removal only during its `preRemove` hook. */
+  readonly caller?: AbortSignal;
+  /** Called at the start of each hook. */
+  readonly hookLimit: () => HookLimit;
+}
+
 /** The effects of a removal other than table writes. Each method rejects on failure. */
 export interface RemovalEffects {
   /** Resolves if the member sends any response. */
   reach(target: RemovalTarget, signal: AbortSignal): Promise<void>;
+  /** Waits until the hook returns, `signal` aborts, or the member stops responding. */
   runPreRemove(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<void>;
   /** Idempotent. */
   removeNode(id: bigint, signal: AbortSignal): Promise<void>;
@@ -26,7 +37,7 @@ export interface RemovalEffects {
   /** @returns the reason if the member could not be reached */
   reset(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<string | undefined>;
   /** Runs the hook locally, then on all remaining members. @returns the members that could not be reached */
-  runPostRemove(name: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>;
+  runPostRemove(name: string, options: RemovalOptions): Promise<readonly string[]>;
 }
 
 export interface RemovalCallsDeps {
@@ -66,7 +77,7 @@ export class RemovalCalls implements RemovalEffects {
     force: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const options = { signal, target: name, notification: true };
+    const options = { signal, timeoutMs: 0, target: name, notification: true };
     await this.deps.peers.with(address, (client) =>
       client.runHook('pre-remove', { force }, options),
     );
@@ -84,16 +95,15 @@ export class RemovalCalls implements RemovalEffects {
     return resetMember(this.deps.peers, target, force, signal);
   }
 
-  /** A member that is unreachable or not ready does not block a removal. Each hook gets one request timeout. */
+  /** A member that is unreachable or not ready does not block a removal. */
   async runPostRemove(
     name: string,
-    force: boolean,
-    signal: AbortSignal,
+    { force, signal, hookLimit }: RemovalOptions,
   ): Promise<readonly string[]> {
-    const { hooks, peers, applications, identity, args, isOpen } = this.deps;
+    const { hooks, peers, applications, identity, isOpen } = this.deps;
     const missed: string[] = [];
     if (isOpen()) {
-      const timeout = { hook: 'postRemove', timeoutMs: args.timeouts.request, signal } as const;
+      const timeout = { hook: 'postRemove', ...hookLimit(), signal } as const;
       const run = (bounded: AbortSignal) => hooks.run('postRemove', { signal: bounded }, { force });
       await runHookWithTimeout(timeout, run).catch(
         failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
@@ -103,12 +113,12 @@ export class RemovalCalls implements RemovalEffects {
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);
-    const timeout = () => anySignal(signal, timeLimit(args.timeouts.request));
+    const timeout = () => anySignal(signal, hookSignal(hookLimit()));
     const replies = await applications.callEach(rest, (client, { name: peer }) =>
       client.runHook(
         'post-remove',
         { force },
-        { target: peer, notification: true, signal: timeout() },
+        { target: peer, notification: true, signal: timeout(), timeoutMs: 0 },
       ),
     );
     for (const reply of replies) {

@@ -9,7 +9,7 @@ import type { Tables } from '../records/core-tables.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';
 import { decideRemoval, type RemovalTarget } from './decide-removal.js';
 import type { RemovalEffects } from './removal-calls.js';
-import { removeOtherMember } from './removal-steps.js';
+import { RemovalSteps } from './removal-steps.js';
 
 const EFFECTS = ['runPreRemove', 'removeNode', 'distrust', 'reset', 'runPostRemove'] as const;
 type Effect = (typeof EFFECTS)[number];
@@ -86,7 +86,7 @@ class FakeCluster implements RemovalEffects {
     return this.removeTarget({ ...decision.target, isWithdrawal }, force);
   }
 
-  removeTarget(target: RemovalTarget, force: boolean) {
+  async removeTarget(target: RemovalTarget, force: boolean) {
     const deps = {
       calls: this,
       coreTables: database.coreTables,
@@ -94,7 +94,16 @@ class FakeCluster implements RemovalEffects {
       identity,
       logger: silentLogger,
     };
-    return removeOtherMember(deps, target, force, new AbortController().signal);
+    const { signal } = new AbortController();
+    const steps = new RemovalSteps(deps, {
+      force,
+      signal,
+      hookLimit: () => ({ timeoutMs: 60_000 }),
+    });
+    await steps.prepare(target);
+    await steps.remove(target);
+    await steps.finish(target);
+    return steps.skipped;
   }
 
   async records() {

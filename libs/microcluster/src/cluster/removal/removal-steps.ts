@@ -1,15 +1,17 @@
 /** The steps of a removal on the leader. Each is idempotent (protocol.md, "Removal"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { hookSignal, hookTimeoutError } from '../hooks/hook-timeout.js';
 import type { Failpoint } from '../member/failpoints.js';
 import { StepRun, type Step, type StepRunDeps } from '../member/steps.js';
 import type { Tables } from '../records/core-tables.js';
 import type { RemovalTarget } from './decide-removal.js';
-import type { RemovalEffects } from './removal-calls.js';
+import type { RemovalEffects, RemovalOptions } from './removal-calls.js';
 
 export interface RemovalDeps extends StepRunDeps {
   readonly calls: RemovalEffects;
@@ -26,147 +28,182 @@ interface RemovalStep {
   readonly name: string;
   /** Resolves with a reason if the step was skipped, because there was nothing to do or the member was unreachable. */
   readonly run: () => Promise<string | undefined>;
+  /** Whether a failure ends even a forced removal. Default: never. */
+  readonly isFatal?: () => boolean;
 }
 
 /**
- * Removes `target`, which is not this member. After any interruption, a retry on any leader completes the removal. Its
- * record is written in the transaction that deletes the member's row, and is closed after the last step.
+ * Removes a member other than this one: call {@link prepare}, {@link remove} and {@link finish} in turn. Only
+ * {@link remove} needs the membership queue. The other two wait for the application's hooks, which can take minutes.
  *
- * @param force continues after a failed step
- * @returns the steps that were skipped or, with `force`, failed
- * @throws MicroclusterError that names the failed step. Earlier steps are not rolled back.
+ * After any interruption, a retry on any leader completes the removal. Its record is written in the transaction that
+ * deletes the member's row, and is closed after the last step.
+ *
+ * Each method throws a `MicroclusterError` that names the failed step. Earlier steps are not rolled back.
  */
-export async function removeOtherMember(
-  deps: RemovalDeps,
-  target: RemovalTarget,
-  force: boolean,
-  signal: AbortSignal,
-): Promise<SkippedStep[]> {
-  const skipped: SkippedStep[] = [];
-  const steps = removalSteps(deps, target, force, signal).map(({ done, name, run }): Step => ({
-    done,
-    async run() {
-      try {
-        const reason = await run();
-        if (reason !== undefined) skipped.push({ step: name, reason });
-      } catch (error) {
-        // Never skip the row, which defines membership. The removal would only appear to succeed.
-        if (!force || name === 'row') throw error;
-        skipped.push({ step: name, reason: errorMessage(error) });
-      }
-    },
-  }));
-  await new StepRun(deps).run(steps);
-  return skipped;
-}
+export class RemovalSteps {
+  /** The steps that were skipped or, with `force`, failed. */
+  readonly skipped: SkippedStep[] = [];
+  private readonly clusterKey: string | undefined;
+  private isOffline = false;
+  private hasForgotten = false;
 
-function removalSteps(
-  { calls, coreTables, identity }: RemovalDeps,
-  target: RemovalTarget,
-  force: boolean,
-  signal: AbortSignal,
-): readonly RemovalStep[] {
-  const { name, nodeId, isRetry } = target;
-  const clusterKey = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
-  let isOffline = false;
-  let hasForgotten = false;
-  return [
-    {
-      done: 'removal:reach',
-      name: 'reach',
-      async run() {
-        // Otherwise the first step that needs the member reports that it is unreachable.
-        if (!force && !isRetry) return undefined;
-        try {
-          await calls.reach(target, signal);
-          return undefined;
-        } catch (error) {
-          isOffline = true;
-          return errorMessage(error);
-        }
+  constructor(
+    private readonly deps: RemovalDeps,
+    private readonly options: RemovalOptions,
+  ) {
+    const { identity } = deps;
+    this.clusterKey = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
+  }
+
+  /**
+   * Runs the member's `preRemove` hook. It changes no membership record.
+   *
+   * @param hasHookRun whether the previous leader has run it for the same request
+   */
+  prepare(target: RemovalTarget, hasHookRun = false): Promise<void> {
+    const { calls } = this.deps;
+    const { force, signal, caller, hookLimit } = this.options;
+    const { name, isRetry } = target;
+    return this.run([
+      {
+        done: 'removal:reach',
+        name: 'reach',
+        run: async () => {
+          // Otherwise the first step that needs the member reports that it is unreachable.
+          if (!force && !isRetry) return undefined;
+          try {
+            await calls.reach(target, signal);
+            return undefined;
+          } catch (error) {
+            this.isOffline = true;
+            return errorMessage(error);
+          }
+        },
       },
-    },
-    {
-      done: 'removal:pre-remove-hook',
-      name: 'pre-remove hook',
-      async run() {
-        if (isRetry) return 'it ran before the interruption';
-        if (isOffline) return 'the member cannot be reached';
-        await calls
-          .runPreRemove(target, force, signal)
-          .catch(
-            failedWith(`Failed to execute pre-remove hook on cluster member "${name}"`, (error) =>
+      {
+        done: 'removal:pre-remove-hook',
+        name: 'pre-remove hook',
+        isFatal: () => caller?.aborted === true,
+        run: async () => {
+          if (hasHookRun) return undefined;
+          if (isRetry) return 'it ran before the interruption';
+          if (this.isOffline) return 'the member cannot be reached';
+          const limit = hookLimit();
+          const bounded = anySignal(signal, caller, hookSignal(limit));
+          try {
+            await calls.runPreRemove(target, force, bounded);
+            return undefined;
+          } catch (error) {
+            for (const cancellation of [signal, caller]) cancellation?.throwIfAborted();
+            return failedWith(`Failed to execute pre-remove hook on cluster member "${name}"`, () =>
               isClientError(error, 'UNREACHABLE', 'UNTRUSTED')
                 ? 'REMOVAL_TARGET_UNREACHABLE'
                 : undefined,
-            ),
-          );
-        return undefined;
+            )(bounded.aborted ? hookTimeoutError('preRemove', limit) : error);
+          }
+        },
       },
-    },
-    {
-      done: 'removal:row',
-      name: 'row',
-      run: () => coreTables.write((tables) => deleteRow(tables, target, clusterKey)),
-    },
-    {
-      done: 'removal:dqlite',
-      name: 'dqlite',
-      async run() {
-        if (nodeId === undefined) return 'it is not in dqlite';
-        await calls
-          .removeNode(nodeId, signal)
-          .catch(failedWith(`Failed to remove cluster member "${name}" from dqlite`));
-        return undefined;
+    ]);
+  }
+
+  /** Deletes the member from the three membership records, and resets it. */
+  remove(target: RemovalTarget): Promise<void> {
+    const { calls, coreTables } = this.deps;
+    const { force, signal } = this.options;
+    const { name, nodeId, isRetry } = target;
+    return this.run([
+      {
+        done: 'removal:row',
+        name: 'row',
+        // The row defines membership. Without this step, the removal would only appear to succeed.
+        isFatal: () => true,
+        run: () => coreTables.write((tables) => deleteRow(tables, target, this.clusterKey)),
       },
-    },
-    {
-      done: 'removal:truststore',
-      name: 'truststore',
-      async run() {
-        // Never reported as skipped: once the row is deleted, any heartbeat may remove the member from the trust store
-        // first.
-        await calls.distrust(name);
-        return undefined;
+      {
+        done: 'removal:dqlite',
+        name: 'dqlite',
+        async run() {
+          if (nodeId === undefined) return 'it is not in dqlite';
+          await calls
+            .removeNode(nodeId, signal)
+            .catch(failedWith(`Failed to remove cluster member "${name}" from dqlite`));
+          return undefined;
+        },
       },
-    },
-    {
-      done: 'removal:reset',
-      name: 'reset',
+      {
+        done: 'removal:truststore',
+        name: 'truststore',
+        async run() {
+          // Never reported as skipped: once the row is deleted, any heartbeat may remove the member from the trust store
+          // first.
+          await calls.distrust(name);
+          return undefined;
+        },
+      },
+      {
+        done: 'removal:reset',
+        name: 'reset',
+        run: async () => {
+          if (this.isOffline) return 'the member cannot be reached; it notices at its next start';
+          try {
+            const reason = await calls.reset(target, force, signal);
+            this.hasForgotten = reason === undefined;
+            return reason;
+          } catch (error) {
+            if (isRetry) return errorMessage(error);
+            return failedWith(`Failed to reset cluster member "${name}"`)(error);
+          }
+        },
+      },
+    ]);
+  }
+
+  /** Runs the `postRemove` hooks, and closes the record of the removal. */
+  finish({ name }: RemovalTarget): Promise<void> {
+    const { calls, coreTables } = this.deps;
+    const { clusterKey, hasForgotten } = this;
+    return this.run([
+      {
+        done: 'removal:post-remove-hook',
+        name: 'post-remove hook',
+        run: async () => {
+          const missed = await calls.runPostRemove(name, this.options);
+          return missed.length === 0 ? undefined : `not reached: ${missed.join(', ')}`;
+        },
+      },
+      {
+        done: 'removal:record',
+        name: 'record',
+        async run() {
+          await coreTables.write(async ({ removals, exposedKeys }) => {
+            await removals.finish(name);
+            if (clusterKey !== undefined && hasForgotten) {
+              await exposedKeys.markDeleted(clusterKey, name);
+            }
+          });
+          return undefined;
+        },
+      },
+    ]);
+  }
+
+  private run(steps: readonly RemovalStep[]): Promise<void> {
+    const { skipped, options } = this;
+    const recorded = steps.map(({ done, name, run, isFatal }): Step => ({
+      done,
       async run() {
-        if (isOffline) return 'the member cannot be reached; it notices at its next start';
         try {
-          const reason = await calls.reset(target, force, signal);
-          hasForgotten = reason === undefined;
-          return reason;
+          const reason = await run();
+          if (reason !== undefined) skipped.push({ step: name, reason });
         } catch (error) {
-          if (isRetry) return errorMessage(error);
-          return failedWith(`Failed to reset cluster member "${name}"`)(error);
+          if (!options.force || isFatal?.() === true) throw error;
+          skipped.push({ step: name, reason: errorMessage(error) });
         }
       },
-    },
-    {
-      done: 'removal:post-remove-hook',
-      name: 'post-remove hook',
-      async run() {
-        const missed = await calls.runPostRemove(name, force, signal);
-        return missed.length === 0 ? undefined : `not reached: ${missed.join(', ')}`;
-      },
-    },
-    {
-      done: 'removal:record',
-      name: 'record',
-      async run() {
-        await coreTables.write(async ({ removals, exposedKeys }) => {
-          await removals.finish(name);
-          if (clusterKey !== undefined && hasForgotten) {
-            await exposedKeys.markDeleted(clusterKey, name);
-          }
-        });
-        return undefined;
-      },
-    },
-  ];
+    }));
+    return new StepRun(this.deps).run(recorded);
+  }
 }
 
 /**

@@ -73,10 +73,13 @@ describe('a removal whose hook hangs on the leader', () => {
   const failure =
     'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" did not finish within 50 ms and was abandoned';
 
-  it('fails after the request timeout, and unblocks the next removal', async () => {
+  it('fails once its caller has left and the request timeout has passed, and unblocks the next removal', async () => {
     const signals: AbortSignal[] = [];
-    const remove = removals(50, (signal) => signals.push(signal));
-    const [first, second] = await Promise.allSettled([remove('c2'), remove('c3')]);
+    const callers = [new AbortController(), new AbortController()];
+    const remove = removals(50, (signal) => callers[signals.push(signal) - 1]?.abort());
+    const [first, second] = await Promise.allSettled(
+      ['c2', 'c3'].map((name, at) => remove(name, { signal: callers[at]?.signal })),
+    );
     for (const outcome of [first, second]) {
       expect(outcome).toMatchObject({ reason: { status: 503, message: failure } });
     }

@@ -1,10 +1,14 @@
 /** Removes members. The leader does the work, and any other member forwards the request (protocol.md, "Removal"). */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { performance } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { HookLimit } from '../hooks/hook-timeout.js';
 import type { Daemon } from '../member/daemon.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
@@ -18,7 +22,11 @@ import { checkWaitingRemoval } from './decide-waiting-removal.js';
 import { callLeader, isSameMember, leaderAfter } from './next-leader.js';
 import type { PendingResponses } from './pending-responses.js';
 import type { RemovalCallsDeps } from './removal-calls.js';
-import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
+import { RemovalQueue } from './removal-queue.js';
+import { RemovalSteps, type RemovalDeps } from './removal-steps.js';
+
+/** The timeout for finding the leader, and for each turn in its membership queue, in milliseconds. */
+const STEP_TIMEOUT_MS = 5 * 60_000;
 
 /** A request to remove a member. */
 export interface RemovalRequest {
@@ -28,9 +36,13 @@ export interface RemovalRequest {
   readonly force: boolean;
   /** Whether the member is withdrawing its own join. Default `false`. */
   readonly isWithdrawal?: boolean;
+  /** Whether the previous leader has run the member's `preRemove` hook for this request. Default `false`. */
+  readonly isPrepared?: boolean;
+  /** When the caller gives up, in milliseconds of a monotonic clock. It extends the hooks of a forced removal. */
+  readonly deadline?: number | undefined;
   /**
-   * Aborts when the request is canceled. A queued removal is then dropped, but a removal that has started runs to
-   * completion.
+   * Aborts when the caller leaves. That cancels a removal that is queued or in its `preRemove` hook. After that hook, the
+   * removal runs to completion.
    */
   readonly signal: AbortSignal;
   /** Registers an action to run once the response has been sent. */
@@ -56,8 +68,15 @@ export interface RemovalServiceDeps extends Pick<
   readonly queue: MembershipQueue;
 }
 
+/** Another member is now the leader, and must continue the removal. */
+interface SteppedDown {
+  readonly isPrepared: boolean;
+}
+
 /** The entry point for all removals on this member. */
 export class Removal {
+  private readonly removals = new RemovalQueue();
+
   constructor(private readonly deps: RemovalServiceDeps) {}
 
   /**
@@ -65,34 +84,82 @@ export class Removal {
    *
    * @returns the steps that were skipped or, with `force`, failed. A Go leader reports none.
    * @throws MicroclusterError by the rules of protocol.md, "Removal", or naming the failed step; the reason of the
-   * request's signal if it aborts before the removal starts
+   * request's signal if it cancels the removal
    */
   async remove(request: RemovalRequest): Promise<readonly SkippedStep[]> {
     const { identity, runtime } = this.deps;
     const { opened } = runtime;
-    let leader = await this.leader(request.signal);
+    let leader = await this.leader(this.stepSignal());
+    let remaining = request;
     if (isSameMember(leader, identity.address)) {
-      const outcome = await this.deps.queue.run(() => this.lead(request), request.signal);
-      if (outcome !== 'stepped-down') return outcome;
-      // Wait outside the queue: a successor that transfers leadership back also forwards the request back.
-      leader = await leaderAfter(leader, (timeout) => opened.leader(timeout), request.signal);
+      const outcome = await this.removals.run(request, (signal) =>
+        this.lead({ ...request, signal }),
+      );
+      if (!('isPrepared' in outcome)) return outcome;
+      remaining = { ...request, ...outcome };
+      // Wait outside the queues: a successor that transfers leadership back also forwards the request back.
+      leader = await leaderAfter(leader, (timeout) => opened.leader(timeout), this.stepSignal());
     }
     return callLeader(
       leader,
-      (address) => this.forward(address, request),
-      () => opened.leader(request.signal),
+      (address) => this.forward(address, remaining),
+      () => opened.leader(this.stepSignal()),
     );
   }
 
-  /** @returns the skipped steps, or `stepped-down` if another member is now the leader and must do the removal */
-  private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | 'stepped-down'> {
-    const { logger, daemon, consistency, runtime, identity } = this.deps;
-    const { name, force, isWithdrawal = false } = request;
+  /** Holds the membership queue only between the hooks. The cluster can change during `preRemove`, so it decides twice. */
+  private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | SteppedDown> {
+    const { logger, daemon, consistency, queue } = this.deps;
+    const { name, force, isPrepared = false, signal: caller } = request;
+    const hookLimit = (): HookLimit => this.hookLimit(request);
+    const steps = new RemovalSteps(this.deps, { force, signal: daemon.signal, caller, hookLimit });
+
+    const planned = await queue.run(async () => {
+      const target = await this.targetOf(request);
+      if (typeof target === 'object' && !force && !target.isRetry && !isPrepared) {
+        await consistency.require(this.stepSignal(), target.address);
+      }
+      return target;
+    }, this.stepSignal());
+    if (typeof planned === 'string') return planned === 'done' ? [] : { isPrepared };
+    await steps.prepare(planned, isPrepared);
+
+    const removed = await queue.run(async () => {
+      const target = await this.targetOf(request);
+      if (typeof target === 'object') await steps.remove(target);
+      return target;
+    }, this.stepSignal());
+    const { skipped } = steps;
+    if (typeof removed === 'string') {
+      return removed === 'done' ? [] : { isPrepared: skipped.length === 0 };
+    }
+    await steps.finish(removed);
+    logger.log({ event: 'member-removed', member: name, address: removed.address, force, skipped });
+    if (!daemon.databaseStatus().open) await this.wakeWaiting(this.stepSignal());
+    return skipped;
+  }
+
+  /**
+   * A hook runs for as long as the caller waits. But a forced removal must succeed even if a hook hangs, so its hooks end
+   * in time for the remaining steps.
+   */
+  private hookLimit({ force, deadline = -Infinity, signal: caller }: RemovalRequest): HookLimit {
+    const { request: timeoutMs } = this.deps.args.timeouts;
+    if (!force || deadline === Infinity) return { timeoutMs, caller };
+    return { timeoutMs: Math.max(timeoutMs, Math.round(deadline - performance.now()) - timeoutMs) };
+  }
+
+  /** Call it in the membership queue. @returns the member to remove, unless it is gone or this member no longer leads */
+  private async targetOf(
+    request: RemovalRequest,
+  ): Promise<RemovalTarget | 'done' | 'stepped-down'> {
+    const { daemon, runtime, identity } = this.deps;
+    const signal = this.stepSignal();
     // Check the leader again. The previous operation may have transferred leadership to a member that is now removing
     // this one.
-    if (!isSameMember(await this.leader(request.signal), identity.address)) return 'stepped-down';
+    if (!isSameMember(await this.leader(signal), identity.address)) return 'stepped-down';
     const isWaiting = !daemon.databaseStatus().open;
-    const decision = await this.decide(request);
+    const decision = await this.decide({ ...request, signal });
     switch (decision.kind) {
       case 'reject':
         throw new MicroclusterError(
@@ -101,27 +168,23 @@ export class Removal {
           { status: decision.status, reason: decision.errorReason },
         );
       case 'done':
-        return [];
+        return 'done';
       case 'step-down':
         if (isWaiting)
           throw new MicroclusterError('DATABASE_NOT_OPEN', {
             reason: daemon.databaseStatus().text,
           });
-        await runtime.opened.transferLeadership(request.signal);
+        await runtime.opened.transferLeadership(signal);
         return 'stepped-down';
-      case 'remove': {
-        if (isWaiting) await this.requireRemovable(decision.target, request);
-        if (!force && !decision.target.isRetry) {
-          await consistency.require(request.signal, decision.target.address);
-        }
-        const target = { ...decision.target, isWithdrawal };
-        const skipped = await removeOtherMember(this.deps, target, force, daemon.signal);
-        const { address } = target;
-        logger.log({ event: 'member-removed', member: name, address, force, skipped });
-        if (isWaiting) await this.wakeWaiting(request.signal);
-        return skipped;
-      }
+      case 'remove':
+        if (isWaiting) await this.requireRemovable(decision.target, { ...request, signal });
+        return { ...decision.target, isWithdrawal: request.isWithdrawal ?? false };
     }
+  }
+
+  /** Bounds a step that runs none of the application's code. */
+  private stepSignal(): AbortSignal {
+    return anySignal(this.deps.daemon.signal, timeLimit(STEP_TIMEOUT_MS));
   }
 
   /** @throws MicroclusterError unless the target is lost and blocks the upgrade, or is withdrawing its join */
@@ -178,8 +241,13 @@ export class Removal {
 
   /** If this member is the target, the leader will reset it. The reset must wait until our response has been sent. */
   private async forward(leader: string, request: RemovalRequest): Promise<readonly SkippedStep[]> {
-    const { peers, responses, identity } = this.deps;
-    const { name, address, force, isWithdrawal, signal } = request;
+    const { peers, responses, identity, daemon } = this.deps;
+    const { name, address, force, isWithdrawal, isPrepared, deadline } = request;
+    const signal = anySignal(daemon.signal, request.signal);
+    const query = {
+      ...(isPrepared === true && { prepared: '1' }),
+      ...(deadline !== undefined && { timeout_ms: timeoutUntil(deadline) }),
+    };
     if (name === identity.name) request.afterReply(responses.expect());
     return peers.with(
       leader,
@@ -188,6 +256,7 @@ export class Removal {
           force,
           ...(address === undefined ? {} : { address }),
           ...(isWithdrawal === undefined ? {} : { isWithdrawal }),
+          query,
           signal,
           timeoutMs: 0,
         }),
@@ -203,4 +272,11 @@ export class Removal {
     }
     return leader;
   }
+}
+
+/** The value of the parameter `timeout_ms`, in which 0 means no timeout. */
+function timeoutUntil(deadline: number): string {
+  return deadline === Infinity
+    ? '0'
+    : String(Math.max(1, Math.round(deadline - performance.now())));
 }

@@ -1,6 +1,8 @@
 /** The open listeners of a daemon, by name: the control socket, the network listeners and the additional servers. */
+import { addAbortListener } from 'node:events';
 import { chmod, chown } from 'node:fs/promises';
 import type { Socket } from 'node:net';
+import { timerMs } from '@microcluster/dqlite/time-limit';
 import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
@@ -281,13 +283,17 @@ export class ListenerSet {
   /**
    * Like {@link close}, but drains in the background. The name and the address are free immediately. {@link closeAll}
    * waits for the drain, and may shorten it.
+   *
+   * @param after starts the drain timeout. Default: it starts now.
    */
-  retire(name: string, options: CloseListenerOptions = {}): void {
+  retire(name: string, options: CloseListenerOptions = {}, after?: AbortSignal): void {
     const listener = this.open.get(name);
     if (listener === undefined) return;
     this.open.delete(name);
     this.retiring.add(listener);
-    void listener.close(options.drainMs).finally(() => this.retiring.delete(listener));
+    const drainMs = after === undefined ? options.drainMs : timerMs(Infinity);
+    void listener.close(drainMs).finally(() => this.retiring.delete(listener));
+    if (after !== undefined) addAbortListener(after, () => void listener.close(options.drainMs));
   }
 
   /**

@@ -68,10 +68,14 @@ export class ServerListeners {
     await this.reconcile({});
   }
 
-  /** Stops accepting connections on the pre-init and formation listeners, and lets their in-flight requests finish. */
-  retirePreInit(): void {
+  /**
+   * Stops accepting connections on the pre-init and formation listeners, and lets their in-flight requests finish.
+   *
+   * @param after starts the drain timeout. Default: it starts now.
+   */
+  retirePreInit(after?: AbortSignal): void {
     const { args, listeners } = this.deps;
-    for (const name of BEFORE_INIT) listeners.retire(name, { drainMs: args.timeouts.ready });
+    for (const name of BEFORE_INIT) listeners.retire(name, { drainMs: args.timeouts.ready }, after);
   }
 
   /**

@@ -5,6 +5,7 @@ import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import { RunningHooks } from '../../cluster/hooks/running-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
@@ -17,6 +18,7 @@ import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
+import { describeHooks, type RunningHook } from '../../protocol/running-hooks.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -87,6 +89,7 @@ export class MemberSurvey {
     private readonly peers: Peers,
     private readonly reports: ReportBuilder,
     private readonly virtualAddress: VirtualAddress,
+    private readonly hooks: RunningHooks,
   ) {
     this.split = new SplitProbe(daemon.signal, args);
   }
@@ -95,13 +98,25 @@ export class MemberSurvey {
   async summary(): Promise<MemberSummary> {
     const { args, daemon, runtime } = this;
     const held = this.virtualAddress.status?.held;
+    const hooks = this.hooks.names;
     return {
       ...(await localSummary(
         { version: args.version, daemon, runtime },
         this.limitMs('localNode'),
       )),
       ...(held !== undefined && { holds_virtual_address: held }),
+      ...(hooks.length > 0 && { running_hooks: hooks }),
     };
+  }
+
+  /** The hooks that are running on this member, and on the others that respond. It needs neither a cluster nor a leader. */
+  async runningHooks(): Promise<RunningHook[]> {
+    const own = this.hooks.names.map((hook) => ({ member: this.identity.name, hook }));
+    const others = await mapWithLimit(this.peers.others(), async (member) => {
+      const { summary } = await this.askSummary(member, false);
+      return (summary?.running_hooks ?? []).map((hook) => ({ member: member.name, hook }));
+    });
+    return [...own, ...others.flat()];
   }
 
   /** Returns those of the named members that respond to this one. */
@@ -124,7 +139,8 @@ export class MemberSurvey {
     if (!this.daemon.isMember) return { self: undefined, rows: undefined, members: [] };
     if (!this.identity.hasCluster) {
       const { text, reason } = this.daemon.databaseStatus();
-      throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
+      const detail = [text, describeHooks(this.hooks.names)].filter(Boolean).join('. ');
+      throw new MicroclusterError('UNAVAILABLE', { reason: detail }, { reason });
     }
     const [table, summary, others] = await Promise.all([
       this.readRows(this.limit('summary')),

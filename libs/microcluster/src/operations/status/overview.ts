@@ -2,6 +2,7 @@
 import { sameAddress } from '../../protocol/address.js';
 import { describeLag } from '../../protocol/lagging-node.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
+import { describeHooks } from '../../protocol/running-hooks.js';
 import { isZeroTime } from '../../protocol/time.js';
 import { virtualAddressesOf } from '../doctor/check-virtual-address.js';
 import { releasesOf } from '../doctor/describe-releases.js';
@@ -189,10 +190,11 @@ function describeMember(
 function stateOf(
   facts: Facts,
   member: MemberFacts,
-): Pick<OverviewMember, 'status' | 'detail' | 'condition' | 'lag'> {
+): Pick<OverviewMember, 'status' | 'detail' | 'condition' | 'lag' | 'running_hooks'> {
   const { status, detail } = statusOf(facts, member);
   if (status === 'offline') return { status, detail };
   const lag = lagOf(facts, member);
+  const hooks = member.summary?.running_hooks;
   const failed = failedChecksOf(facts, member).map(({ name }) => name);
   const conditions = Object.entries({
     'not-ready': failed.length > 0 && `Failing readiness checks: ${failed.join(', ')}`,
@@ -201,8 +203,11 @@ function stateOf(
   }).flatMap(([name, text]) => (text ? { name, text } : []));
   return {
     status,
-    detail: [detail, ...conditions.map(({ text }) => text)].filter(Boolean).join('. '),
+    detail: [detail, ...conditions.map(({ text }) => text), describeHooks(hooks ?? [])]
+      .filter(Boolean)
+      .join('. '),
     ...(status === 'online' && conditions[0] && { condition: conditions[0].name }),
+    ...(hooks && { running_hooks: hooks }),
     ...(lag && {
       lag: {
         ms: lag.lag_ms,
