@@ -19,6 +19,7 @@ import {
   MicroclusterModule,
   OnNewMember,
   OnPostBootstrap,
+  OnPostJoin,
   ServeUnix,
   Server,
   requestContext,
@@ -122,6 +123,20 @@ export class HookLog {
   }
 }
 
+/** Stores the `item` of a bootstrap's or join's configuration. */
+@Injectable()
+class InitialItems {
+  constructor(@InjectRepository(Item) private readonly items: Repository<Item>) {}
+
+  @OnPostBootstrap() async store(_context: HookContext, { item }: InitConfig): Promise<void> {
+    if (item !== undefined) await this.items.save({ name: item });
+  }
+
+  @OnPostJoin() storeAfterJoin(context: HookContext, config: InitConfig): Promise<void> {
+    return this.store(context, config);
+  }
+}
+
 /** It has a production directory and production addresses, none of which a test may use. */
 @Module({
   imports: [
@@ -145,6 +160,6 @@ export class HookLog {
     TypeOrmModule.forFeature([Item]),
   ],
   controllers: [ItemsController, ReportsController],
-  providers: [HookLog],
+  providers: [HookLog, InitialItems],
 })
 export class ItemsAppModule {}

@@ -208,22 +208,34 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     );
   }
 
-  /** Bootstraps a new cluster on a started member. Use it only with `form: false`. */
-  async bootstrap(number: number): Promise<void> {
+  /**
+   * Bootstraps a new cluster on a started member. Use it only with `form: false`.
+   *
+   * @param options.config the configuration that is passed to the hooks, instead of the cluster's
+   */
+  async bootstrap(number: number, options: Pick<ClusterOptions, 'config'> = {}): Promise<void> {
+    const { config = this.config } = options;
     const { name, address, client } = this.member(number);
-    const control = { bootstrap: true, join_token: '', name, address, config: this.config };
+    const control = { bootstrap: true, join_token: '', name, address, config };
     await client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS });
   }
 
   /**
    * Joins a started member to the cluster.
    *
-   * @param through the member that issues the join token. Default 1.
+   * @param options a number is short for `{ through }`
+   * @param options.through the member that issues the join token. Default 1.
+   * @param options.config the configuration that is passed to the hooks, instead of the cluster's
    */
-  async join(number: number, through = 1): Promise<void> {
+  async join(
+    number: number,
+    options: number | (Pick<ClusterOptions, 'config'> & { readonly through?: number }) = {},
+  ): Promise<void> {
+    const { through = 1, config = this.config } =
+      typeof options === 'number' ? { through: options } : options;
     const { name, address, client } = this.member(number);
     const token = await this.member(through).client.issueToken({ name, expire_after: 0n });
-    const control = { bootstrap: false, join_token: token, name, address, config: this.config };
+    const control = { bootstrap: false, join_token: token, name, address, config };
     await client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS });
   }
 
