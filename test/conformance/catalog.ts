@@ -355,4 +355,9 @@ export const catalog: readonly Row[] = [
     body: '{}',
     reached: { open: { status: 404, error: /^Command "audit list" / } },
   }),
+  row('POST',   '/core/internal/commands/{group}/{command}', internal, false, false, {
+    sent: '/core/internal/commands/audit/list',
+    body: '{}',
+    reached: { open: { status: 404, error: /^Command "audit list" / } },
+  }),
 ];

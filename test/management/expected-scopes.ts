@@ -23,6 +23,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/features/console/pages/{page}/actions/{action}',
     'POST /core/features/console/pages/{page}/actions/{action}',
     'POST /core/control/commands/{group}/{command}',
+    'POST /core/internal/commands/{group}/{command}',
   ],
   status: [
     'GET /core/1.0/cluster',

@@ -20,6 +20,14 @@ export function leaf(
   return strict(command).addOption(limit);
 }
 
+/** Adds `--target`. It rejects an empty name, with which the daemon would run the command itself. */
+export function withTargetOption(command: Command): Command {
+  return command.option('--target <member>', 'run the command on this member', (name) => {
+    if (name === '') throw new InvalidArgumentError('Pass the name of a member');
+    return name;
+  });
+}
+
 /** Makes excess arguments a usage error. A command would otherwise inherit its group's tolerance for them. */
 export function strict(command: Command): Command {
   return command.allowExcessArguments(false);

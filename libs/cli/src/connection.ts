@@ -138,6 +138,33 @@ export async function requestCurrent(
   });
 }
 
+/** Sends a request that the daemon forwards to `member`. The endpoint must support `?target=` in every release that has it. */
+export async function requestOnMember(
+  settings: Settings,
+  member: string,
+  ...[method, path, options]: RequestArguments
+): Promise<unknown> {
+  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const query = { ...options?.query, target: member };
+  return request(settings, method, path, { ...options, query }).catch((cause: unknown) => {
+    if (!isClientError(cause, 'REPLIED')) throw cause;
+    if (cause.status === 400 && cause.message.endsWith(': CoreClusterMember not found')) {
+      throw new Error(
+        `There is no member "${member}". To see the names, run: microctl cluster list`,
+        { cause },
+      );
+    }
+    // Keep the daemon's message, because a command of the application can fail with the same one.
+    if (cause.status === 404 && /(?:^|: )not found$/i.test(cause.message)) {
+      throw new Error(
+        `${cause.message}. Go members and earlier releases do not support this command with --target. If this daemon or "${member}" is one, upgrade it first`,
+        { cause },
+      );
+    }
+    throw cause;
+  });
+}
+
 /**
  * Says what a daemon with formation settings is waiting for. The protocol fixes the message of `rejection`, and its usual
  * hint to run `init` would be wrong.

@@ -4,11 +4,12 @@ import {
   commandGroupsSchema,
   commandResultSchema,
   COMMANDS_PATH,
+  TARGETED_COMMANDS_PATH,
   type CommandGroup,
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
-import { parseResponse, request } from '../connection.js';
+import { parseResponse, request, requestOnMember } from '../connection.js';
 import { assertFormat, printListing } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
@@ -19,6 +20,8 @@ export interface LibraryCall {
   readonly options: Readonly<Record<string, unknown>>;
   readonly format: string;
   readonly yes: boolean;
+  /** The member that runs the command, if it is not the daemon itself. */
+  readonly member: string | undefined;
 }
 
 /** A Go daemon or an earlier release has no such commands. */
@@ -35,13 +38,14 @@ export async function listLibraryCommands(settings: Settings): Promise<CommandGr
 export async function runLibraryCommand(
   settings: Settings,
   { columns, confirm: question }: CommandGroup['commands'][number],
-  { group, name, args, options, format, yes }: LibraryCall,
+  { group, name, args, options, format, yes, member }: LibraryCall,
 ): Promise<void> {
   assertFormat(format);
   if (question !== undefined) await confirm(settings, question, yes);
-  const response = await request(settings, 'POST', `${COMMANDS_PATH}/${group}/${name}`, {
-    body: { args, options },
-  });
+  const [path, body] = [`${group}/${name}`, { args, options }];
+  const response = await (member === undefined
+    ? request(settings, 'POST', `${COMMANDS_PATH}/${path}`, { body })
+    : requestOnMember(settings, member, 'POST', `${TARGETED_COMMANDS_PATH}/${path}`, { body }));
   const { message, rows } = parseResponse(commandResultSchema, `${group} ${name}`, response);
   if (message !== undefined) settings.terminal.out(`${visible(message)}\n`);
   if (rows === undefined) return;

@@ -2,7 +2,7 @@
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { CommandGroup } from '@microcluster/nest/client';
 import { Command } from 'commander';
-import { groupOf, leaf } from '../command-line.js';
+import { groupOf, leaf, withTargetOption } from '../command-line.js';
 import { describeError } from '../errors.js';
 import { TARGET_OPTIONS, type TargetFlags, type TargetResolver } from '../target.js';
 import type { Terminal } from '../terminal.js';
@@ -89,12 +89,17 @@ function defineGroup(program: Command, { perform }: Definitions, group: CommandG
       command.option(flags, meaning);
     if (declared.columns !== undefined) command.option('-f, --format <format>', FORMATS, 'table');
     if (declared.confirm !== undefined) command.option('-y, --yes', 'do not ask for confirmation');
+    // A command that declares `--target` keeps its own meaning of the option.
+    const ownsTarget = command.options.some(({ flags }) => /--(?:no-)?target(?![\w-])/.test(flags));
+    if (!ownsTarget) withTargetOption(command);
     command.action(() =>
       perform(command, async (settings) => {
         const { runLibraryCommand } = await loadOnDemand(() => import('../commands/libraries.js'));
-        const { timeout: _, format = 'table', yes = false, ...options } = command.opts();
+        const { timeout: _, format = 'table', yes = false, ...given } = command.opts();
+        const { target, ...others } = given;
+        const [member, options] = ownsTarget ? [undefined, given] : [target, others];
         const call = { group: group.name, name: command.name(), args: command.args, options };
-        return runLibraryCommand(settings, declared, { ...call, format, yes });
+        return runLibraryCommand(settings, declared, { ...call, format, yes, member });
       }),
     );
   }

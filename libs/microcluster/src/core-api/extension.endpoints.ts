@@ -9,7 +9,7 @@ import {
   type CoreRequest,
   type CoreRouteDefinition,
 } from '../http/core-router/core-route.js';
-import type { ManagementRequest, MemberRequest } from '../extension-api/decorators.js';
+import type { CliCall, ManagementRequest, MemberRequest } from '../extension-api/decorators.js';
 import { ExtensionCommands } from '../extension-api/extension-commands.js';
 import type { ExtensionMethod } from '../extension-api/extension-methods.js';
 import {
@@ -17,6 +17,7 @@ import {
   commandGroupsSchema,
   commandResultSchema,
   COMMANDS_PATH,
+  TARGETED_COMMANDS_PATH,
 } from '../protocol/commands.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { AUTHENTICATED } from '../protocol/scopes.js';
@@ -57,10 +58,30 @@ export class ExtensionEndpoints {
     },
   })
   runCommand(request: CoreRequest) {
-    const { params, body, signal } = request;
-    const call = { ...parseValue(commandCallSchema, body, 'CommandCall'), signal };
-    return this.commands.run(params['group'] ?? '', params['command'] ?? '', call, request);
+    return this.commands.run(...commandOf(request), request);
   }
+
+  @CoreRoute('POST', `${TARGETED_COMMANDS_PATH}/{group}/{command}`, {
+    scope: AUTHENTICATED,
+    audit: 'command.run',
+    proxyTarget: true,
+    auditForwarding(this: ExtensionEndpoints, request) {
+      this.commands.authorize(...commandOf(request), request);
+    },
+    doc: {
+      summary: 'Run a command of a library on any member',
+      body: commandCallSchema,
+      reply: commandResultSchema,
+    },
+  })
+  runCommandOnTarget(request: CoreRequest) {
+    return this.runCommand(request);
+  }
+}
+
+function commandOf({ params, body, signal }: CoreRequest): [string, string, CliCall] {
+  const call = { ...parseValue(commandCallSchema, body, 'CommandCall'), signal };
+  return [params['group'] ?? '', params['command'] ?? '', call];
 }
 
 /** The endpoint of a `@MemberRoute()` method. */

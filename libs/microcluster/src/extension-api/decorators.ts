@@ -96,7 +96,10 @@ export interface CheckFinding {
 
 export interface CliCommandOptions {
   readonly description: string;
-  /** Option descriptions, keyed by their flags: `{ '--limit <count>': 'how many' }`. */
+  /**
+   * Option descriptions, keyed by their flags: `{ '--limit <count>': 'how many' }`. The command also has
+   * `--target <member>`, which runs it on that member, unless you declare a `--target` here.
+   */
   readonly options?: Readonly<Record<string, string>>;
   /**
    * The properties to print as a table, if the method returns an array. The command then has `--format`. An empty list

@@ -67,13 +67,12 @@ export class ExtensionCommands {
     );
   }
 
-  /** @throws MicroclusterError 404 for an unknown command, 403 without its scope, or 400 for a wrong number of arguments */
-  async run(
-    group: string,
-    name: string,
-    call: CliCall,
-    caller: RequestAuthorization,
-  ): Promise<CommandResult> {
+  /**
+   * Finds a command, names its audit entry, and checks its scope.
+   *
+   * @throws MicroclusterError 404 for an unknown command, or 403 without its scope
+   */
+  authorize(group: string, name: string, call: CliCall, caller: RequestAuthorization): Command {
     const command = this.groups.get(group)?.commands.get(name);
     if (command === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Command "${group} ${name}"` });
@@ -82,6 +81,17 @@ export class ExtensionCommands {
     const [target] = call.args;
     caller.audit(command.readOnly !== true && { action: `${group}.${name}`, target: target ?? '' });
     caller.requireScope(command.scope ?? DEFAULT_SCOPE);
+    return command;
+  }
+
+  /** @throws MicroclusterError as {@link authorize} does, or 400 for a wrong number of arguments */
+  async run(
+    group: string,
+    name: string,
+    call: CliCall,
+    caller: RequestAuthorization,
+  ): Promise<CommandResult> {
+    const command = this.authorize(group, name, call, caller);
     const parameters = command.usage.split(' ').slice(1);
     const required = parameters.filter((parameter) => parameter.startsWith('<'));
     if (call.args.length < required.length || call.args.length > parameters.length) {

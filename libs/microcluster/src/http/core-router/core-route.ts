@@ -99,6 +99,12 @@ export interface CoreRouteOptions<Reply extends z.ZodType = z.ZodType> {
   readonly allowUntrusted?: boolean;
   /** Forward trusted requests with `?target=` to that member. Default `false`. */
   readonly proxyTarget?: boolean;
+  /**
+   * With `proxyTarget`, the member that the client has called writes the audit entry, and the target writes none. A
+   * function runs before the request is forwarded, with the provider as `this`. It can refine the entry or reject the
+   * request. Default: the target writes the entry.
+   */
+  readonly auditForwarding?: true | ((request: CoreRequest) => void);
   /** Check trust before reporting a missing handler, as the database path requires. Default `false`. */
   readonly trustBeforeHandler?: boolean;
   /** While the database is closed, give a client with an unknown certificate 503 instead of 403. Default `false`. */
@@ -129,6 +135,7 @@ export interface CoreRouteDefinition {
   readonly rule: AccessRule;
   readonly scope?: string | undefined;
   readonly audit?: string | false | undefined;
+  readonly auditForwarding?: ((request: CoreRequest) => void) | undefined;
   readonly trustBeforeHandler: boolean;
   readonly stateBeforeTrust?: boolean | undefined;
   readonly maxBodyBytes: number;
@@ -177,16 +184,17 @@ export function CoreRoute<Reply extends z.ZodType>(
 
 /** The endpoints that `provider` declares with `@CoreRoute()`. */
 export function coreRoutesOf(provider: object): readonly CoreRouteDefinition[] {
-  return declaredOn(Object.getPrototypeOf(provider)).map(({ key, method, path, options }) =>
-    defineCoreRoute(method, path, options, (request) => {
+  return declaredOn(Object.getPrototypeOf(provider)).map(({ key, method, path, options }) => {
+    const route = defineCoreRoute(method, path, options, (request) => {
       const handler: unknown = Reflect.get(provider, key);
       if (typeof handler !== 'function') {
         throw new TypeError(`The endpoint ${method} ${path} has no method "${key}" any more`);
       }
       const result: unknown = Reflect.apply(handler, provider, [request]);
       return result;
-    }),
-  );
+    });
+    return { ...route, auditForwarding: route.auditForwarding?.bind(provider) };
+  });
 }
 
 /** Creates an endpoint definition, filling in the default options. */
@@ -196,13 +204,14 @@ export function defineCoreRoute(
   options: CoreRouteOptions,
   handler: CoreHandler,
 ): CoreRouteDefinition {
-  const { scope, audit } = options;
+  const { scope, audit, auditForwarding } = options;
   return {
     method,
     path,
     handler,
     scope,
     audit,
+    auditForwarding: auditForwarding === true ? () => undefined : auditForwarding,
     rule: {
       listeners: listenersOf(path, options),
       allowedBeforeInit: options.allowedBeforeInit ?? false,

@@ -157,6 +157,7 @@ export class CoreRouter {
           after.push(action);
         },
       };
+      access.recordForwarding(coreRequest);
       const result = await this.run(route, coreRequest, access);
       // Record first, so that a client never has a result that the audit log lacks.
       await access.record({ status: result instanceof RawReply ? result.status : 200 });

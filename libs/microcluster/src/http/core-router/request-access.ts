@@ -21,7 +21,7 @@ import {
 } from '../authorization/request-audit.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
-import type { CoreRouteDefinition, RequestAuthorization } from './core-route.js';
+import type { CoreRequest, CoreRouteDefinition, RequestAuthorization } from './core-route.js';
 
 /** How long a transfer may continue after its credential has ended, in milliseconds. */
 const ENDED_GRACE_MS = 1_000;
@@ -41,7 +41,7 @@ export class RequestAccess {
 
   constructor(
     private readonly authorizer: Authorizer | undefined,
-    private readonly route: AuditedRoute & Pick<CoreRouteDefinition, 'scope'>,
+    private readonly route: AuditedRoute & Pick<CoreRouteDefinition, 'scope' | 'auditForwarding'>,
     params: Readonly<Record<string, string>>,
     private readonly response: ServerResponse,
   ) {
@@ -83,8 +83,9 @@ export class RequestAccess {
    */
   adopt(request: IncomingMessage, context: RequestContext): void {
     this.caller = callerOnClusterListener(request, context);
-    const { scope } = this.route;
+    const { scope, auditForwarding } = this.route;
     const isForwarded = context.peer !== undefined && this.caller.actor.kind !== 'member';
+    if (isForwarded && auditForwarding) this.caller = { ...this.caller, isAudited: false };
     if (scope !== undefined && isForwarded) this.requireScope(scope);
   }
 
@@ -110,16 +111,21 @@ export class RequestAccess {
     return this.route.scope === undefined ? received : headersFor(this.caller, received);
   }
 
+  /** Writes the entry of a request with `?target=` before it is forwarded, if the route has `auditForwarding`. */
+  recordForwarding(request: CoreRequest): void {
+    const target = request.query.get('target');
+    if (!target || this.route.auditForwarding === undefined) return;
+    this.audit.update({ detail: `on member ${target}` });
+    this.route.auditForwarding(request);
+    this.begin();
+  }
+
   /**
    * Call it before the handler. The entry is written when the handler first waits for I/O, because until then the
    * handler may name its action, drop the entry, or fail without having changed anything.
    */
   recordStart(): void {
-    if (!this.caller.isAudited) return;
-    setImmediate(() => {
-      const entry = this.entry('running');
-      if (entry !== undefined) this.replaceEntry = this.authorizer?.begin(entry);
-    });
+    if (this.caller.isAudited) setImmediate(() => this.begin());
   }
 
   /** Writes the audit entry, if the request has one. Later calls do nothing. */
@@ -147,6 +153,11 @@ export class RequestAccess {
   /** Whether the client is unauthenticated on the management server, and must not see the message of a defect. */
   get isUnauthenticated(): boolean {
     return this.closing !== undefined && this.caller.actor.kind === 'anonymous';
+  }
+
+  private begin(): void {
+    const entry = this.entry('running');
+    if (entry !== undefined) this.replaceEntry ??= this.authorizer?.begin(entry);
   }
 
   private entry(result: RequestResult): AuditRecord | undefined {
