@@ -59,6 +59,10 @@ const notABus: Reached = {
 };
 const invalid: Reached = { status: 400, error: /^Invalid / };
 const noSession: Reached = { status: 400, error: /session/ };
+const noServer: Reached = {
+  status: 400,
+  error: 'No matching additional listener found for "none"',
+};
 const usersOff: Reached = { status: 409, error: /^Built-in users are off/ };
 const notFound: Reached = { status: 404, error: 'not found' };
 const noFounders: Reached = { status: 409, error: /^This daemon has no list of founders/ };
@@ -130,7 +134,16 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/1.0/daemon/servers',               all,      false, false, { reached: { open: ok } }),
   row('PUT',    '/core/1.0/daemon/servers',               all,      false, false, {
     body: '{"none":{"address":"127.0.0.1:9"}}',
-    reached: { open: { status: 400, error: 'No matching additional listener found for "none"' } },
+    reached: { open: noServer },
+  }),
+  // Our additions.
+  row('PUT',    '/core/1.0/daemon/servers/{name}',        internal, false, false, {
+    sent: '/core/1.0/daemon/servers/none',
+    reached: { open: noServer },
+  }),
+  row('DELETE', '/core/1.0/daemon/servers/{name}',        internal, false, false, {
+    sent: '/core/1.0/daemon/servers/none',
+    reached: { open: noServer },
   }),
   // Since 3.1.
   row('GET',    '/core/1.0/daemon/config',                all,      false, false, { reached: { open: ok } }),
@@ -140,7 +153,7 @@ export const catalog: readonly Row[] = [
   }),
   row('PATCH',  '/core/1.0/daemon/config',                all,      false, false, {
     body: '{"name":"c7","servers":{"none":{"address":"127.0.0.1:9"}}}',
-    reached: { open: { status: 400, error: 'No matching additional listener found for "none"' } },
+    reached: { open: noServer },
   }),
   row('DELETE', '/core/1.0/tokens/{name}',                all,      false, false, {
     sent: '/core/1.0/tokens/nobody',

@@ -2,13 +2,14 @@
  * Mixed clusters of Nest members and Go members. Each kind bootstraps, joins, leads, removes and recovers the other,
  * serves the other's `microctl`, and takes over its state directories (docs/how-to/take-over-from-go.md).
  */
-import { copyFile } from 'node:fs/promises';
+import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
   clusterMembersSchema,
   serverSchema,
 } from '../../libs/microcluster/src/protocol/schemas.js';
+import { freeAddresses } from '../support/addresses.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
@@ -118,6 +119,20 @@ async function operate(by: Kind, member: Member): Promise<void> {
   expect(await run('tokens', 'list')).not.toContain('guest');
 }
 
+/** Go's example declares no server with its own listener, so the addresses can only be stored in the member's file. */
+async function storeServers(member: Member): Promise<object> {
+  const [one, two] = await freeAddresses(2);
+  const servers = { one: { address: one }, two: { address: two } };
+  const { name, address, stateDir } = member.daemon;
+  await member.stop();
+  await writeFile(join(stateDir, 'daemon.yaml'), JSON.stringify({ name, address, servers }));
+  await member.start();
+  return servers;
+}
+
+const storedServers = async ({ daemon }: Member) =>
+  (await daemon.request('GET', '/core/1.0/daemon/servers')).metadata;
+
 const withHostName = ({ daemon }: Member) => daemon.address.replace('127.0.0.1', 'localhost');
 const LITERAL_REQUIRED = 'a cluster with Go members needs literal addresses';
 
@@ -214,6 +229,42 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
         control('ours', joiner, ['init', 'named', address, '--token', token ?? '']);
       await expect(init(withHostName(joiner))).rejects.toThrow(LITERAL_REQUIRED);
       await init(joiner.daemon.address);
+    },
+  );
+
+  it.each(['Go', 'ours'] as const)(
+    'a PATCH of the configuration replaces the whole map of servers (%s)',
+    { timeout: TEST_TIMEOUT_MS },
+    async (kind) => {
+      const [member] = await form(kind);
+      if (!member) throw new Error('there is a member');
+      const servers = await storeServers(member);
+      const patch = async (body: object) => {
+        const { status } = await member.daemon.request('PATCH', '/core/1.0/daemon/config', body);
+        return [status, await storedServers(member)];
+      };
+      expect(await patch({ 'failure-domain': 3 })).toEqual([200, servers]);
+      expect(await patch({ servers })).toEqual([400, servers]);
+      expect(await patch({ servers: {} })).toEqual([200, {}]);
+    },
+  );
+
+  it(
+    'a Go member rejects a change of one server and a forwarded command, and keeps its servers',
+    { timeout: TEST_TIMEOUT_MS },
+    async () => {
+      const [ours, go] = await form('ours', 'Go');
+      if (!ours || !go) throw new Error('there are two members');
+      const servers = await storeServers(go);
+      await expect(control('ours', go, ['cluster', 'open-server', 'one'])).rejects.toThrow(
+        'This daemon does not support the command',
+      );
+      await expect(
+        control('ours', ours, ['cluster', 'close-server', 'one', '--target', go.name]),
+      ).rejects.toThrow('Go members and earlier releases');
+      expect(await storedServers(go)).toEqual(servers);
+      const command = `/core/internal/commands/locks/list?target=${go.name}`;
+      expect((await go.daemon.requestTls(ours.daemon, 'POST', command, {})).status).toBe(404);
     },
   );
 

@@ -92,6 +92,8 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'PUT /core/1.0/daemon/config',
     'PATCH /core/1.0/daemon/config',
     'PUT /core/1.0/daemon/servers',
+    'PUT /core/1.0/daemon/servers/{name}',
+    'DELETE /core/1.0/daemon/servers/{name}',
     'POST /core/control/shutdown',
     'GET /core/internal/report',
     'GET /core/internal/support',

@@ -1,5 +1,6 @@
 /** Commands that the previous release does not support, in a cluster with one member of each release. */
 import { join } from 'node:path';
+import { Microcluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import { hasHistory, previousRelease } from '../support/previous-release.js';
@@ -32,5 +33,17 @@ describe.runIf(hasHistory)('a member of the previous release', () => {
         err: expect.stringContaining('Go members and earlier releases'),
       });
     }
+  });
+
+  it('rejects a change of one server, and keeps its configuration', async () => {
+    const previous = cluster.member(2);
+    const before = await previous.file('daemon.yaml');
+    await expect(
+      new Microcluster(previous.stateDir).closeServer('additional-api'),
+    ).rejects.toMatchObject({ status: 404 });
+    expect((await previous.tryControl('cluster', 'open-server', 'additional-api')).err).toContain(
+      'Upgrade it first',
+    );
+    expect(await previous.file('daemon.yaml')).toBe(before);
   });
 });

@@ -22,7 +22,7 @@ export function leaf(
 
 /** Adds `--target`. It rejects an empty name, with which the daemon would run the command itself. */
 export function withTargetOption(command: Command): Command {
-  return command.option('--target <member>', 'run the command on this member', (name) => {
+  return command.option('--target <member>', 'name of the member that runs the command', (name) => {
     if (name === '') throw new InvalidArgumentError('Pass the name of a member');
     return name;
   });

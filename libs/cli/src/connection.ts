@@ -129,7 +129,7 @@ export async function requestCurrent(
   const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
   return request(settings, ...args).catch((error: unknown) => {
     const isUnknownPath =
-      isClientError(error) && error.status === 404 && error.message === 'not found';
+      isClientError(error) && error.status === 404 && /^not found$/i.test(error.message);
     // Report the original error with `--url`, where a wrong port or path is the likelier cause.
     if (!isUnknownPath || settings.remote !== undefined) throw error;
     throw new Error('This daemon does not support the command. Upgrade it first.', {

@@ -198,6 +198,21 @@ export abstract class MicroclusterControl<TFix = unknown> {
   }
 
   /**
+   * Opens or moves one of this member's servers, and leaves the others as they are. The change persists.
+   *
+   * @param options.address the `ip:port` to listen on. Default: the address that the application declares.
+   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   */
+  openServer(name: string, options?: CallOptions & { readonly address?: string }): Promise<void> {
+    return this.withClient((client) => client.openServer(name, options));
+  }
+
+  /** Closes one of this member's servers until {@link openServer}, and leaves the others as they are. */
+  closeServer(name: string, options?: CallOptions): Promise<void> {
+    return this.withClient((client) => client.closeServer(name, options));
+  }
+
+  /**
    * Stops the daemon. Resolves once it has transferred its roles and closed its database. Default timeout: 2 minutes.
    */
   shutdown(options?: CallOptions): Promise<void> {

@@ -1,7 +1,7 @@
 /** The commands that create a cluster and change its membership. */
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
-import { commaList, groupOf, isTimeoutGiven, leaf } from '../command-line.js';
+import { commaList, groupOf, isTimeoutGiven, leaf, withTargetOption } from '../command-line.js';
 import type { RemoveOptions } from '../commands/remove.js';
 import type { Settings } from '../settings.js';
 import { needsFor, withAddress, FORMATS, type Definitions } from './definitions.js';
@@ -133,6 +133,17 @@ export function defineCluster(
     .action(
       lazy(async () => (await import('../commands/transfer-leadership.js')).transferLeadership),
     );
+  withTargetOption(
+    leaf(cluster, 'open-server <name> [address]', 'Open or move one server of a member', '30s'),
+  )
+    .addHelpText(
+      'after',
+      '\nWithout an address, the server listens on the one that the application declares.',
+    )
+    .action(lazy(async () => (await import('../commands/servers.js')).openServer));
+  withTargetOption(leaf(cluster, 'close-server <name>', 'Close one server of a member', '30s'))
+    .addHelpText('after', '\nThe server stays closed after a restart.')
+    .action(lazy(async () => (await import('../commands/servers.js')).closeServer));
 }
 
 /** The default timeout is meant for a single list, so it does not apply to a watch. */

@@ -277,9 +277,32 @@ export class MicroclusterClient {
     return this.#get('/core/1.0/daemon/servers', 'serverConfigsSchema', options);
   }
 
-  /** `PUT /core/1.0/daemon/servers`: replaces the whole map. */
+  /** `PUT /core/1.0/daemon/servers`: replaces the whole map, and closes the servers that it omits. */
   async updateDaemonServers(servers: types.ServerConfigs, options?: RequestOptions): Promise<void> {
     await this.#send('PUT', '/core/1.0/daemon/servers', 'serverConfigsSchema', servers, options);
+  }
+
+  /**
+   * `PUT /core/1.0/daemon/servers/{name}`: opens or moves one server, and leaves the others as they are.
+   *
+   * @param options.address the `ip:port` to listen on. Default: the address that the application declares.
+   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   */
+  async openServer(
+    name: string,
+    options: RequestOptions & { readonly address?: string } = {},
+  ): Promise<void> {
+    const { address, ...rest } = options;
+    await this.request('PUT', serverPath(name), { ...rest, body: { address } });
+  }
+
+  /**
+   * `DELETE /core/1.0/daemon/servers/{name}`: closes one server, and leaves the others as they are.
+   *
+   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   */
+  async closeServer(name: string, options?: RequestOptions): Promise<void> {
+    await this.request('DELETE', serverPath(name), options);
   }
 
   /** `GET /core/1.0/daemon/config`. Go members support it from release 3.1. */
@@ -301,7 +324,10 @@ export class MicroclusterClient {
     );
   }
 
-  /** `PATCH /core/1.0/daemon/config`: changes only the keys that are given. */
+  /**
+   * `PATCH /core/1.0/daemon/config`: replaces only the keys that are given. `servers` replaces the whole map, and closes
+   * the servers that it omits. To change one server, use {@link openServer} or {@link closeServer}.
+   */
   async updateDaemonConfig(
     config: types.DaemonConfigPatch,
     options?: RestartOptions,
@@ -485,6 +511,10 @@ const HOOK_SCHEMAS = {
   'on-new-member': 'newMemberHookSchema',
   'on-daemon-config-update': 'daemonConfigSchema',
 } as const;
+
+function serverPath(name: string): string {
+  return `/core/1.0/daemon/servers/${encodeURIComponent(name)}`;
+}
 
 function restarting({ restart, ...options }: RestartOptions = {}): RequestOptions {
   if (restart !== true) return options;

@@ -9,6 +9,7 @@ import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import {
   daemonConfigPatchSchema,
   daemonConfigSchema,
+  openServerSchema,
   serverConfigsSchema,
   serverListenConfigsSchema,
   serversBodySchema,
@@ -53,6 +54,29 @@ export class DaemonEndpoints {
     await this.configuration.change({ servers });
   }
 
+  @CoreRoute('PUT', '/core/1.0/daemon/servers/{name}', {
+    scope: 'daemon',
+    audit: 'server.open',
+    proxyTarget: true,
+    auditForwarding: true,
+    doc: { summary: 'Open or move one additional server', body: openServerSchema },
+  })
+  async openServer({ params, body }: CoreRequest): Promise<void> {
+    const { address } = parseValue(openServerSchema, body ?? {}, 'ServerConfig');
+    await this.configuration.openServer(params['name'] ?? '', address);
+  }
+
+  @CoreRoute('DELETE', '/core/1.0/daemon/servers/{name}', {
+    scope: 'daemon',
+    audit: 'server.close',
+    proxyTarget: true,
+    auditForwarding: true,
+    doc: { summary: 'Close one additional server' },
+  })
+  async closeServer({ params }: CoreRequest): Promise<void> {
+    await this.configuration.closeServer(params['name'] ?? '');
+  }
+
   @CoreRoute('GET', '/core/1.0/daemon/config', {
     scope: 'status',
     listeners: CLUSTER_LISTENERS,
@@ -89,7 +113,7 @@ export class DaemonEndpoints {
     await this.configuration.replace(config, { restart: booleanParameter(query, 'restart') });
   }
 
-  /** Replaces only the keys in the request. */
+  /** Replaces only the keys in the request. As in Go, `servers` is one key, so the servers that it omits are closed. */
   @CoreRoute('PATCH', '/core/1.0/daemon/config', {
     scope: 'daemon',
     audit: 'daemon.configure',

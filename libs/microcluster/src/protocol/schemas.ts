@@ -217,6 +217,16 @@ export const serversBodySchema = z.pipe(
   serverListenConfigsSchema,
 );
 
+/** Body of `PUT daemon/servers/{name}`. Without an address, the server opens at its declared one. */
+export const openServerSchema = goObject({
+  address: listenAddressSchema
+    .unwrap()
+    .refine((address) => address !== '', {
+      error: 'must not be empty; omit it to use the declared address',
+    })
+    .optional(),
+});
+
 /** The content of `daemon.yaml`. */
 export const daemonConfigSchema = goObject({
   name: textSchema,

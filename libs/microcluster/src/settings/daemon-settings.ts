@@ -23,7 +23,7 @@ export interface ServerListenConfig {
 /** The settings of a server that a `forRootAsync` factory can provide. */
 export interface ServerSettings {
   /**
-   * The listener's default address, which `PUT /core/1.0/daemon/servers` overrides. Without an address, the listener
+   * The listener's default address, which `microctl cluster open-server` can override. Without an address, the listener
    * stays closed. Cannot be combined with `coreApi`.
    */
   readonly serverConfig?: ServerListenConfig;

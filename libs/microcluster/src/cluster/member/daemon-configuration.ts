@@ -56,8 +56,8 @@ export class DaemonConfiguration {
   }
 
   /**
-   * Updates the fields in `change`. Unchanged listeners stay open. The name and address are immutable, and are ignored
-   * here as in Go.
+   * Replaces the fields in `change`, so a map of servers closes those that it omits. Unchanged listeners stay open. The
+   * name and address are immutable, and are ignored. Go does the same.
    *
    * @throws MicroclusterError 400 for an invalid change, or any error from opening a listener or restarting the
    * database. Nothing has changed in these cases. `FAILED` if another member's hook failed, in which case the change is
@@ -76,6 +76,40 @@ export class DaemonConfiguration {
       this.requireSameMember(config);
       const { 'failure-domain': _domain, ...stored } = await this.stored();
       await this.apply({ servers: {}, ...config }, stored, options);
+    });
+  }
+
+  /**
+   * Opens or moves one server, and leaves the others as they are.
+   *
+   * @param address Default: the declared address, which the server then follows in later releases too
+   * @throws MicroclusterError as {@link change} does
+   */
+  async openServer(name: string, address?: string): Promise<void> {
+    if (this.deps.args.witness) {
+      throw badRequest('This member is a witness, which opens no servers; choose another member');
+    }
+    await this.changeServer(name, address);
+  }
+
+  /** Closes one server, and leaves the others as they are. */
+  closeServer(name: string): Promise<void> {
+    return this.changeServer(name, '');
+  }
+
+  /** @param override the server's entry in `daemon.yaml`: an address, `''` for closed, or none for "as declared" */
+  private changeServer(name: string, override: string | undefined): Promise<void> {
+    const { declared, identity } = this.deps;
+    return this.applyAndNotify(async () => {
+      const address = override ?? declared.additionalNamed(name)?.address ?? '';
+      checkServerConfigs(declared, { ...this.listening(), [name]: { address } }, identity.address);
+      if (override === undefined && address === '') {
+        throw badRequest(`The server "${name}" has no declared address; pass an address`);
+      }
+      const stored = await this.stored();
+      const { [name]: _previous, ...others } = stored.servers;
+      const servers = override === undefined ? others : { ...others, [name]: { address } };
+      await this.apply({}, { ...stored, servers }, {});
     });
   }
 
