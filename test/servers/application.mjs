@@ -113,6 +113,7 @@ Module({
       logger,
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       networkLatencyMs: 100,
+      witness: process.env['TEST_WITNESS'] === '1',
       ...(settings.preInit === undefined ? {} : { preInitListenAddress: settings.preInit }),
       ...(settings.allowPreInitCertificateChanges === true
         ? { allowPreInitCertificateChanges: true }

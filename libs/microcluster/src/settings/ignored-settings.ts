@@ -107,6 +107,15 @@ export function allIgnoredSettings(
   ];
 }
 
+/** The declared address of a public server has no effect while that server is closed. */
+export function closedServer(server: string, member: string): IgnoredSetting {
+  return {
+    severity: 'warning',
+    problem: `The public server "${server}" is closed on ${member}, although the application declares an address for it`,
+    repair: `To open it, run: microctl cluster open-server ${server} --target ${member}. If it should stay closed, remove its serverConfig on that member`,
+  };
+}
+
 /**
  * The variables that only `runDaemon` reads. If it has read one, the option is set. An option that the application has
  * set takes precedence anyway, and so does its own logger.

@@ -37,12 +37,21 @@ export class ServerListeners {
   private readonly open = new Map<string, string>();
   private readonly queue = new SerialQueue();
   private initialized = false;
+  private closedPublic: readonly string[] = [];
 
   constructor(private readonly deps: ServerListenersDeps) {}
 
   /** The servers that are listening now, at a declared or a configured address. */
   get listening(): ServerConfigs {
     return Object.fromEntries([...this.open].map(([name, address]) => [name, { address }]));
+  }
+
+  /**
+   * The public servers that would be open at their declared address, but are closed. It is updated after each change,
+   * so it never lists a server that is only moving or shutting down.
+   */
+  get closedPublicServers(): readonly string[] {
+    return this.closedPublic;
   }
 
   /** @throws MicroclusterError `SERVER_SETTINGS` if a declared address equals the Core API's address */
@@ -100,7 +109,15 @@ export class ServerListeners {
     configured: ServerConfigs,
     commit: () => Promise<void> = async () => undefined,
   ): Promise<void> {
-    return this.queue.run(() => this.change(this.planned(configured), commit));
+    return this.queue.run(async () => {
+      try {
+        await this.change(this.planned(configured), commit);
+      } finally {
+        this.closedPublic = [...this.planned({}).keys()].filter(
+          (name) => !this.open.has(name) && this.deps.declared.additionalNamed(name)?.isPublic,
+        );
+      }
+    });
   }
 
   /**

@@ -7,6 +7,7 @@ import { CoreTables } from '../../cluster/records/core-tables.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
+import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { EntityCheck } from '../../operations/doctor/entity-check.js';
 import { ReportBuilder } from '../../operations/doctor/report-builder.js';
@@ -48,6 +49,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     backups: ScheduledBackups,
     writes: WriteMonitor,
     management: ManagementServer,
+    servers: ServerListeners,
     entities: EntityCheck,
     virtualAddress: VirtualAddress,
   }),

@@ -20,9 +20,10 @@ import type { RaftView } from '../../database/engine/database-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
+import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { WriteLoadReport } from '../../protocol/write-load.js';
-import { allIgnoredSettings } from '../../settings/ignored-settings.js';
+import { allIgnoredSettings, closedServer } from '../../settings/ignored-settings.js';
 import { fingerprintOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { EntityCheck } from './entity-check.js';
@@ -94,6 +95,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly backups: { readonly status: BackupStatus[] };
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
+  readonly servers: Pick<ServerListeners, 'closedPublicServers'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
   readonly virtualAddress: { readonly status: MemberReport['virtual_address'] };
 }
@@ -149,7 +151,12 @@ export class ReportBuilder {
       ...exposures.flatMap(({ member: name, address }) => (address ? [{ name, address }] : [])),
     ];
     const formation = [...this.deps.formation.findings];
-    const settings = allIgnoredSettings(this.deps.args, this.deps.management);
+    const settings = [
+      ...allIgnoredSettings(this.deps.args, this.deps.management),
+      ...this.deps.servers.closedPublicServers.map((name) =>
+        closedServer(name, this.deps.identity.name),
+      ),
+    ];
     const backups = this.deps.backups.status;
     const status = this.deps.daemon.databaseStatus();
     const features = [...this.deps.upgrades.featureVersions.keys()];
