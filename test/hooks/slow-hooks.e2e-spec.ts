@@ -211,6 +211,16 @@ describe('in a cluster', () => {
     expect(result.err).toContain('Waiting for the newMember hook on c2\n');
   });
 
+  it('a change of the configuration waits for daemonConfigUpdate', async () => {
+    const change = (signal?: AbortSignal) =>
+      clientOf(c1).withClient((client) => client.updateDaemonConfig({}, { signal, timeoutMs: 0 }));
+
+    await withSlow(c2, 'daemonConfigUpdate', change);
+
+    clear(c2);
+    await expectAborted(c2, 'daemonConfigUpdate', change);
+  });
+
   it('a shutdown waits for databaseClose', async () => {
     await withSlow(c4, 'databaseClose', () => clientOf(c4).shutdown());
 

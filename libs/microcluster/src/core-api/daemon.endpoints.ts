@@ -49,9 +49,9 @@ export class DaemonEndpoints {
       body: serverListenConfigsSchema,
     },
   })
-  async replaceServers({ body }: CoreRequest): Promise<void> {
+  async replaceServers({ body, signal: caller }: CoreRequest): Promise<void> {
     const servers = parseValue(serversBodySchema, body, 'ServerConfig');
-    await this.configuration.change({ servers });
+    await this.configuration.change({ servers }, { caller });
   }
 
   @CoreRoute('PUT', '/core/1.0/daemon/servers/{name}', {
@@ -61,9 +61,9 @@ export class DaemonEndpoints {
     auditForwarding: true,
     doc: { summary: 'Open or move one additional server', body: openServerSchema },
   })
-  async openServer({ params, body }: CoreRequest): Promise<void> {
+  async openServer({ params, body, signal: caller }: CoreRequest): Promise<void> {
     const { address } = parseValue(openServerSchema, body ?? {}, 'ServerConfig');
-    await this.configuration.openServer(params['name'] ?? '', address);
+    await this.configuration.openServer(params['name'] ?? '', address, { caller });
   }
 
   @CoreRoute('DELETE', '/core/1.0/daemon/servers/{name}', {
@@ -73,8 +73,8 @@ export class DaemonEndpoints {
     auditForwarding: true,
     doc: { summary: 'Close one additional server' },
   })
-  async closeServer({ params }: CoreRequest): Promise<void> {
-    await this.configuration.closeServer(params['name'] ?? '');
+  async closeServer({ params, signal: caller }: CoreRequest): Promise<void> {
+    await this.configuration.closeServer(params['name'] ?? '', { caller });
   }
 
   @CoreRoute('GET', '/core/1.0/daemon/config', {
@@ -108,9 +108,12 @@ export class DaemonEndpoints {
       query: RESTART,
     },
   })
-  async replaceConfig({ body, query }: CoreRequest): Promise<void> {
+  async replaceConfig({ body, query, signal: caller }: CoreRequest): Promise<void> {
     const config = parseValue(daemonConfigPatchSchema, body, 'DaemonConfig');
-    await this.configuration.replace(config, { restart: booleanParameter(query, 'restart') });
+    await this.configuration.replace(config, {
+      restart: booleanParameter(query, 'restart'),
+      caller,
+    });
   }
 
   /** Replaces only the keys in the request. As in Go, `servers` is one key, so the servers that it omits are closed. */
@@ -124,9 +127,12 @@ export class DaemonEndpoints {
       query: RESTART,
     },
   })
-  async patchConfig({ body, query }: CoreRequest): Promise<void> {
+  async patchConfig({ body, query, signal: caller }: CoreRequest): Promise<void> {
     const config = parseValue(daemonConfigPatchSchema, body, 'DaemonConfig');
-    await this.configuration.change(config, { restart: booleanParameter(query, 'restart') });
+    await this.configuration.change(config, {
+      restart: booleanParameter(query, 'restart'),
+      caller,
+    });
   }
 }
 

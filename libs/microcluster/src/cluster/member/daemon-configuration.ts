@@ -10,6 +10,7 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { ApplicationPeers } from '../hooks/application-peers.js';
+import { hookSignal } from '../hooks/hook-timeout.js';
 import type { Peers } from '../peers/peers.js';
 import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
@@ -29,6 +30,8 @@ export interface DaemonConfigurationDeps {
 export interface ChangeOptions {
   /** Whether to apply the failure domain immediately, which may restart the database. Default `false`. */
   readonly restart?: boolean;
+  /** Aborts when the caller leaves. Until then, the other members' hooks have no timeout. */
+  readonly caller?: AbortSignal;
 }
 
 /** Changes are serialized, and each is atomic. */
@@ -64,7 +67,10 @@ export class DaemonConfiguration {
    * kept.
    */
   change(change: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
-    return this.applyAndNotify(async () => this.apply(change, await this.stored(), options));
+    return this.applyAndNotify(
+      async () => this.apply(change, await this.stored(), options),
+      options,
+    );
   }
 
   /**
@@ -76,7 +82,7 @@ export class DaemonConfiguration {
       this.requireSameMember(config);
       const { 'failure-domain': _domain, ...stored } = await this.stored();
       await this.apply({ servers: {}, ...config }, stored, options);
-    });
+    }, options);
   }
 
   /**
@@ -85,20 +91,28 @@ export class DaemonConfiguration {
    * @param address Default: the declared address, which the server then follows in later releases too
    * @throws MicroclusterError as {@link change} does
    */
-  async openServer(name: string, address?: string): Promise<void> {
+  async openServer(
+    name: string,
+    address: string | undefined,
+    options: ChangeOptions,
+  ): Promise<void> {
     if (this.deps.args.witness) {
       throw badRequest('This member is a witness, which opens no servers; choose another member');
     }
-    await this.changeServer(name, address);
+    await this.changeServer(name, address, options);
   }
 
   /** Closes one server, and leaves the others as they are. */
-  closeServer(name: string): Promise<void> {
-    return this.changeServer(name, '');
+  closeServer(name: string, options: ChangeOptions): Promise<void> {
+    return this.changeServer(name, '', options);
   }
 
   /** @param override the server's entry in `daemon.yaml`: an address, `''` for closed, or none for "as declared" */
-  private changeServer(name: string, override: string | undefined): Promise<void> {
+  private changeServer(
+    name: string,
+    override: string | undefined,
+    options: ChangeOptions,
+  ): Promise<void> {
     const { declared, identity } = this.deps;
     return this.applyAndNotify(async () => {
       const address = override ?? declared.additionalNamed(name)?.address ?? '';
@@ -110,13 +124,16 @@ export class DaemonConfiguration {
       const { [name]: _previous, ...others } = stored.servers;
       const servers = override === undefined ? others : { ...others, [name]: { address } };
       await this.apply({}, { ...stored, servers }, {});
-    });
+    }, options);
   }
 
-  private async applyAndNotify(change: () => Promise<void>): Promise<void> {
+  private async applyAndNotify(
+    change: () => Promise<void>,
+    { caller }: ChangeOptions,
+  ): Promise<void> {
     await this.queue.run(change);
     await this.deps.failpoints.reach('configuration:applied');
-    await this.announce();
+    await this.announce(caller);
     await this.deps.failpoints.reach('configuration:completed');
   }
 
@@ -167,13 +184,15 @@ export class DaemonConfiguration {
     }
   }
 
-  private async announce(): Promise<void> {
-    const { peers, applications } = this.deps;
+  private async announce(caller: AbortSignal | undefined): Promise<void> {
+    const { args, peers, applications } = this.deps;
     const config = await this.read();
     const replies = await applications.callEach(peers.others(), (client, member) =>
       client.runHook('on-daemon-config-update', config, {
         target: member.name,
         notification: true,
+        signal: hookSignal({ timeoutMs: args.timeouts.request, caller }),
+        timeoutMs: 0,
       }),
     );
     const failures = replies.flatMap((reply) =>
