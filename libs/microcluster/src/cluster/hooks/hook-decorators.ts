@@ -2,7 +2,7 @@
 import { SetMetadata } from '@nestjs/common';
 import type { HookArguments, HookName } from './lifecycle-hooks.js';
 
-/** The metadata key of a hook method. Its value is the hook's name. */
+/** The metadata key of a hook method. Its value is the hook's name, or a list if the method has several hooks. */
 export const HOOK_METADATA = Symbol.for('@microcluster/nest:hook');
 
 type HookMethod<Name extends HookName> = (...args: HookArguments[Name]) => void | Promise<void>;
@@ -16,7 +16,9 @@ export type HookDecorator<Name extends HookName> = <Method extends HookMethod<Na
 
 function hookDecorator<Name extends HookName>(name: Name): () => HookDecorator<Name> {
   return () => (target, key, descriptor) => {
-    SetMetadata(HOOK_METADATA, name)(target, key, descriptor);
+    const others: unknown = Reflect.getMetadata(HOOK_METADATA, Object(descriptor.value));
+    const value = others === undefined ? name : [others, name].flat();
+    SetMetadata(HOOK_METADATA, value)(target, key, descriptor);
   };
 }
 

@@ -7,7 +7,7 @@ import { parseDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.j
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { ActiveProviders } from './active-providers.js';
 import { ClusterState } from './cluster-state.js';
-import { OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
+import { OnDatabaseOpen, OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
 import { HookRunner } from './hook-runner.js';
 import type { HookContext, InitConfig, LifecycleHooks } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
@@ -28,6 +28,7 @@ class Steps {
   }
 
   @OnStart()
+  @OnDatabaseOpen()
   second(): void {
     this.calls.push('second');
   }
@@ -84,6 +85,12 @@ describe('hooks', () => {
     await hooks.run('preInit', context, { bootstrap: true, config: { a: 'b' } });
     await hooks.run('postBootstrap', context, {});
     expect(calls).toEqual(['prepare true b']);
+  });
+
+  it('can share a method', async () => {
+    const { calls, hooks } = await runner({}, { providers: [Steps] });
+    await hooks.run('databaseOpen', context);
+    expect(calls).toEqual(['second']);
   });
 
   it('are inherited', async () => {

@@ -71,7 +71,10 @@ export class HookRunner {
     }
     for (const key of this.scanner.getAllMethodNames(prototype)) {
       const method: unknown = Reflect.get(prototype, key);
-      if (typeof method === 'function' && Reflect.getMetadata(HOOK_METADATA, method) === name) {
+      if (
+        typeof method === 'function' &&
+        [Reflect.getMetadata(HOOK_METADATA, method)].flat().includes(name)
+      ) {
         yield async (...args) => {
           await Reflect.apply(method, provider, args);
         };
