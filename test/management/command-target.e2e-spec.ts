@@ -8,6 +8,7 @@ import {
   CliGroup,
   ClusterState,
   ManagementServer,
+  MicroclusterError,
   MicroclusterModule,
   type CliCall,
 } from '@microcluster/nest';
@@ -33,6 +34,8 @@ class Disks {
   @CliCommand('erase <disk>', { description: 'Erase', options: { '--quick': 'skip the check' } })
   async erase({ args: [disk], options, signal }: CliCall): Promise<string> {
     if (disk === 'broken') throw new Error('The disk is broken');
+    if (disk === 'lost')
+      throw new MicroclusterError('FAILED', { reason: 'No result' }, { reason: 'OUTCOME_UNKNOWN' });
     if (disk === 'slow') await once(signal, 'abort');
     effects.push(`${this.cluster.name} ${disk}`);
     return `${this.cluster.name} ${JSON.stringify(options)}`;
@@ -113,9 +116,11 @@ it('records each outcome once, even if the target has no audit log', async () =>
     err: expect.stringContaining('The disk is broken'),
   });
   expect((await microctl('disks', 'erase', 'slow', '--target', 'n2', '-t', '3s')).code).toBe(1);
+  expect((await microctl('disks', 'erase', 'lost', '--target', 'n2')).code).toBe(1);
   await expect.poll(() => effects).toEqual(['n3 sda', 'n2 slow']);
   expect(await auditOf('alice')).toEqual([
     'n1 disks.erase broken failed on member n2',
+    'n1 disks.erase lost unknown on member n2',
     'n1 disks.erase sda succeeded on member n3',
     'n1 disks.erase slow unknown on member n2',
   ]);

@@ -13,7 +13,7 @@ export interface AuditedRoute {
 /** How a request ended, if it has. */
 export type RequestResult =
   | 'running'
-  | { readonly status: number }
+  | { readonly status: number; readonly code?: string | undefined }
   | { readonly error: unknown; readonly handler: 'not-run' | 'failed' | 'aborted' };
 
 export class RequestAudit {
@@ -56,7 +56,8 @@ function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: strin
   if (result === 'running') return { outcome: 'unknown' };
   if ('status' in result) {
     if (result.status < 400) return { outcome: 'succeeded' };
-    return { outcome: 'failed', code: `HTTP ${result.status}` };
+    const { code = `HTTP ${result.status}` } = result;
+    return { outcome: INTERRUPTED.has(code) ? 'unknown' : 'failed', code };
   }
   const { status, reason, code = `HTTP ${status}` } = describeError(result.error);
   if (code === 'SCOPE_MISSING') return { outcome: 'denied', code };

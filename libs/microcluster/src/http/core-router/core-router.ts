@@ -5,12 +5,18 @@ import { hookCallOf } from '../../client/hook-call.js';
 import { errorMessage } from '../../errors/causes.js';
 import { DEFECT_TEXT, describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { respondWithReport, respondWithSuccess } from '../../protocol/raw-response.js';
+import {
+  ERROR_CODE_HEADER,
+  ERROR_REASON_HEADER,
+  respondWithReport,
+  respondWithSuccess,
+} from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
 import type { Authorizer } from '../authorization/authorizer.js';
+import type { RequestResult } from '../authorization/request-audit.js';
 import { INJECTED, listenerOf } from '../listeners/listener-identity.js';
 import { exemptFromDrain } from '../listeners/long-lived-requests.js';
 import { recordRoute } from '../listeners/request-observer.js';
@@ -160,7 +166,7 @@ export class CoreRouter {
       access.recordForwarding(coreRequest);
       const result = await this.run(route, coreRequest, access);
       // Record first, so that a client never has a result that the audit log lacks.
-      await access.record({ status: result instanceof RawReply ? result.status : 200 });
+      await access.record(resultOf(result));
       if (result instanceof RawReply) await sendRaw(response, result);
       else respondWithSuccess(response, result);
     } catch (error) {
@@ -182,7 +188,7 @@ export class CoreRouter {
       const proxied = await this.proxy(target, { ...request, headers });
       if (proxied !== undefined) {
         // The target has recorded the change if it was told the actor, which needs a scope.
-        if (route.scope !== undefined) request.audit(false);
+        if (route.scope !== undefined && proxied.status < 400) request.audit(false);
         return proxied;
       }
     }
@@ -243,6 +249,15 @@ export class CoreRouter {
       }
     }
   }
+}
+
+/** A forwarded response has the code of its error in a header. */
+function resultOf(result: unknown): RequestResult {
+  if (!(result instanceof RawReply)) return { status: 200 };
+  const { status, headers } = result;
+  const code =
+    headers[ERROR_REASON_HEADER.toLowerCase()] ?? headers[ERROR_CODE_HEADER.toLowerCase()];
+  return { status, code: code?.toString() };
 }
 
 /** Resolves once the response has been flushed or its connection has closed. */

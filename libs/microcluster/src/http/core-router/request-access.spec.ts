@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it, vi } from 'vitest';
 import { injectRequest } from '../../compat/fastify/inject-request.js';
+import { successEnvelope } from '../../protocol/envelope.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { DETACHED_VIEW } from '../access/daemon-view.js';
@@ -9,7 +10,7 @@ import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { Authorizer } from '../authorization/authorizer.js';
 import { INJECTED, markRequest } from '../listeners/listener-identity.js';
 import { MicroclusterAdapter } from '../routing/microcluster-adapter.js';
-import { defineCoreRoute } from './core-route.js';
+import { defineCoreRoute, RawReply } from './core-route.js';
 
 const PATH = '/core/1.0/things';
 const VIEWER = { name: 'ops', kind: 'session', scopes: ['viewer'] };
@@ -25,7 +26,9 @@ const onBehalfOf = (actor) => ({
 function serve(options, handler = ({ actor }) => actor.name, database = { open: true, text: '' }) {
   const adapter = new MicroclusterAdapter();
   const session = new AbortController();
-  const forward = vi.fn<() => Promise<object>>(async () => ({ metadata: 'forwarded' }));
+  const forward = vi.fn<() => Promise<object>>(
+    async () => new RawReply(200, successEnvelope('forwarded')),
+  );
   const authorizer = new Authorizer({
     scopes: new ScopeCatalog(),
     credentials: { authenticate: () => ({ actor: VIEWER, ended: session.signal }) },
