@@ -317,6 +317,7 @@ it('delays neither the reconcilers nor the Socket.IO clients of an upgraded memb
 it('runs no shutdown hook, and is not among the members that handlers are awaited on', async () => {
   await cluster.stop(3);
   expect(ranOn(3)).toEqual([]);
+  expect(await cluster.member(1).get(ClusterState).witnesses()).toMatchObject([{ name: 'n3' }]);
   const results = await cluster.member(1).get(ChangeFeed).waitForHandlers(Device);
   expect(results).toEqual({ applied: ['n1', 'n2'], failed: [], timedOut: [], offline: [] });
 });

@@ -51,6 +51,12 @@ export class ApplicationPeers {
     return (await (atOnce ? Promise.all(members.map(ask)) : mapWithLimit(members, ask))).flat();
   }
 
+  /** Those of `members` that were witnesses at their last start. Concurrent callers share one read. */
+  async witnessesAmong(members: readonly TrustedMember[]): Promise<TrustedMember[]> {
+    const layout = await this.layout.result(timeLimit(this.deps.args.timeouts.request));
+    return members.filter(({ address }) => isWitnessAt(layout, address));
+  }
+
   private async ask<T>(member: TrustedMember, call: Call<T>): Promise<PeerAnswer<T>[]> {
     const timers: NodeJS.Timeout[] = [];
     let omitsLastRequest: (() => Promise<boolean>) | undefined;
@@ -77,14 +83,13 @@ export class ApplicationPeers {
     }
   }
 
-  private async omits({ address }: TrustedMember, method: string, url: string): Promise<boolean> {
+  private async omits(member: TrustedMember, method: string, url: string): Promise<boolean> {
     const [path = ''] = url.split('?');
     const isHook = path.startsWith(HOOKS_PATH);
     if (!isHook && this.isServedByWitness(method, path)) return false;
-    const layout = await this.layout.result(timeLimit(this.deps.args.timeouts.request));
-    if (!isWitnessAt(layout, address)) return false;
+    if ((await this.witnessesAmong([member])).length === 0) return false;
     // A witness that is online runs the hooks of the framework, and of providers with `@RunsOnWitness()`.
-    return !isHook || this.isOffline(address);
+    return !isHook || this.isOffline(member.address);
   }
 
   private isServedByWitness(method: string, path: string): boolean {

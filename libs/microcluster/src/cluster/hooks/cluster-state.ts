@@ -147,6 +147,14 @@ export class ClusterState {
     return this.deps.trust.list();
   }
 
+  /**
+   * The members that were witnesses at their last start, including offline ones. It reads the database. Without a
+   * quorum, it returns the result of the last read.
+   */
+  witnesses(): Promise<TrustedMember[]> {
+    return this.deps.applications.witnessesAmong(this.trustedMembers);
+  }
+
   /** The names of the servers whose listeners can be configured at run time (protocol.md, "Configuration"). */
   get additionalServers(): readonly string[] {
     return this.deps.declared.additional.map((server) => server.name);

@@ -43,11 +43,11 @@ export class SharedLayout {
 
   /** Reads the layout. If the database does not respond, it returns the layout that was read last. */
   async read(signal: AbortSignal): Promise<ClusterLayout> {
-    const { app } = this.deps;
     this.rows = await this.table({ signal })
       .read()
       .catch(() => this.rows);
-    const nodes = app.knownMembers.map(({ id, address }) => ({ address, ...this.settingsOf(id) }));
+    const members = await this.membersOfRows(signal);
+    const nodes = members.map(({ id, address }) => ({ address, ...this.settingsOf(id) }));
     return { voters: this.voters, nodes };
   }
 
@@ -79,8 +79,21 @@ export class SharedLayout {
     return this.rows === undefined ? this.deps.args.voters : this.settingsOf(CLUSTER_ROW).voters;
   }
 
+  /** The IDs of the nodes that have a row. */
+  private get nodes(): string[] {
+    return [...(this.rows?.keys() ?? [])].filter((node) => node !== CLUSTER_ROW);
+  }
+
   private settingsOf(node: bigint | string): NodeSettings {
     return this.rows?.get(String(node)) ?? DEFAULTS;
+  }
+
+  /** Asks the leader if a row is newer than the cached members, which lack a joiner until the next round. */
+  private async membersOfRows(signal: AbortSignal): Promise<readonly NodeInfo[]> {
+    const { app } = this.deps;
+    if (missingFrom(app.knownMembers, this.nodes).length === 0) return app.knownMembers;
+    const current = await app.members(signal).catch(() => []);
+    return current.length > 0 ? current : app.knownMembers;
   }
 
   private async adoptAgreement(table: LayoutTable, members: readonly NodeInfo[]): Promise<void> {
@@ -96,12 +109,11 @@ export class SharedLayout {
     members: readonly NodeInfo[],
     signal: AbortSignal,
   ): Promise<void> {
-    const nodes = [...(this.rows?.keys() ?? [])].filter((node) => node !== CLUSTER_ROW);
-    const missingFrom = (listed: readonly NodeInfo[]): string[] =>
-      nodes.filter((node) => !listed.some(({ id }) => String(id) === node));
-    if (missingFrom(members).length === 0) return;
+    const { nodes } = this;
+    if (missingFrom(members, nodes).length === 0) return;
     const current = await this.deps.app.members(signal);
-    if (current.length > 0) for (const node of missingFrom(current)) await table.delete(node);
+    if (current.length > 0)
+      for (const node of missingFrom(current, nodes)) await table.delete(node);
   }
 
   private async update(
@@ -125,4 +137,8 @@ export class SharedLayout {
   private table(wait: SqlCallOptions): LayoutTable {
     return new LayoutTable(this.deps.sql, { ...wait, internal: true });
   }
+}
+
+function missingFrom(members: readonly NodeInfo[], nodes: readonly string[]): string[] {
+  return nodes.filter((node) => !members.some(({ id }) => String(id) === node));
 }
