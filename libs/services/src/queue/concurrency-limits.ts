@@ -1,4 +1,5 @@
 /** The cluster-wide limits, as SQL. Active jobs count toward them, and so do the leases of timed-out handlers. */
+import { isJobOf } from './stored-names.js';
 
 type Limit = 'name' | 'key';
 
@@ -14,7 +15,7 @@ function reservations(limit: Limit, value: string): string {
 
 /** How many handlers of a name run in the cluster. */
 export function runningCount(name: string): string {
-  return `((SELECT count(*) FROM cluster_jobs WHERE state = 'active' AND name = ${name})
+  return `((SELECT count(*) FROM cluster_jobs WHERE state = 'active' AND ${isJobOf(name)})
     + (SELECT count(*) FROM ${reservations('name', name)}))`;
 }
 
@@ -26,7 +27,7 @@ const SAME_QUEUE = `${SAME_KEY} AND name = job.name AND state IN ('waiting', 'bl
 export const IS_KEY_BUSY = `(job.concurrency_key IS NOT NULL AND (
   EXISTS (${SAME_KEY} AND state = 'active') OR EXISTS (SELECT 1 FROM ${reservations('key', 'job.concurrency_key')})))`;
 
-/** Whether the key of the row `job` lets it start. That is true for at most one job of each name and key. */
+/** Whether the key of the row `job` lets it start. That is true for at most one job of each stored name and key. */
 export const IS_STARTABLE = `(job.concurrency_key IS NULL OR NOT (${IS_KEY_BUSY}
   OR EXISTS (${SAME_QUEUE} AND priority > job.priority)
   OR EXISTS (${SAME_QUEUE} AND priority = job.priority AND number < job.number)

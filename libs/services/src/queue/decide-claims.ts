@@ -34,18 +34,32 @@ export function decideClaims(
   );
   if (separated.some(({ job }) => job.attempt >= job.maxAttempts)) return [];
   const open = candidates.filter(({ freeSlots }) => freeSlots > 0);
-  for (const { suspect, handler } of open) {
+  for (const queue of open) {
+    const { suspect, handler } = queue;
     if (suspect === null || suspect.running >= (handler.clusterConcurrency ?? Infinity)) continue;
     if ((suspect.crashes > 1 ? suspects : separated).length > 0) continue;
     const mustDrain =
       suspect.isLastAttempt && running.some(({ startedAt }) => now - startedAt < DRAIN_MS);
-    return mustDrain ? [] : [{ handler, count: 1, suspect: suspect.number }];
+    return mustDrain
+      ? []
+      : [{ handler, count: 1, suspect: suspect.number, boundName: boundNameOf(queue) }];
   }
   // The name with the oldest job goes first, so that one name cannot keep a concurrency key from the others.
-  return open
+  const due = open
     .filter((queue) => firstNumber(queue) < Infinity)
-    .toSorted((a, b) => firstNumber(a) - firstNumber(b))
-    .map(({ handler, freeSlots }) => ({ handler, count: freeSlots }));
+    .toSorted((a, b) => firstNumber(a) - firstNumber(b));
+  // A handler's bound jobs share its slots with the others, so one claim covers both.
+  const claims = new Map<HandlerSettings, Claim>();
+  for (const queue of due) {
+    const { handler, freeSlots } = queue;
+    const boundName = boundNameOf(queue) ?? claims.get(handler)?.boundName;
+    claims.set(handler, { handler, count: freeSlots, boundName });
+  }
+  return [...claims.values()];
+}
+
+function boundNameOf({ member, storedName }: ReadyQueue): string | undefined {
+  return member === undefined ? undefined : storedName;
 }
 
 function firstNumber({ waiting, blocked }: ReadyQueue): number {

@@ -4,7 +4,7 @@
  */
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
-import { checkedNow, NOW, ServiceDatabase } from '../common/service-database.js';
+import { checkedNow, NOW, ServiceDatabase, type Statement } from '../common/service-database.js';
 import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
 import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
 import {
@@ -17,7 +17,9 @@ import {
   READY_STATE,
   UNLIMITED_ATTEMPTS,
 } from './job-schema.js';
+import { isOrphaned } from './member-identities.js';
 import type { HandlerSettings } from './queue-options.js';
+import { jobNameIn } from './stored-names.js';
 
 /** The row of an active job. `id`, `number`, `lease` and `attempt` together identify the attempt. */
 export interface ActiveJob {
@@ -43,6 +45,8 @@ export interface AbandonedJob extends ActiveJob {
   /** The handler's options, which the recovering member may not have. An older release does not store them. */
   readonly backoffMs: number | null;
   readonly maxBackoffMs: number | null;
+  /** Whether the job is bound to a member that was removed. */
+  readonly isOrphaned: 0 | 1;
 }
 
 /** How an attempt has ended. `result`, `resultError` and `progress` are JSON. */
@@ -70,6 +74,8 @@ export interface Claim {
   readonly handler: HandlerSettings;
   readonly count: number;
   readonly suspect?: number;
+  /** The stored name of the jobs that are bound to this member, if the claim includes those. */
+  readonly boundName?: string | undefined;
 }
 
 /** A restore keeps the leases but replaces the jobs, so it invalidates every earlier claim. */
@@ -77,8 +83,7 @@ const IS_OF_EPOCH = `job.lease >= ${FIRST_TOKEN_OF_EPOCH}`;
 const LIVE_LEASES = `SELECT token FROM cluster_leases WHERE token >= ${FIRST_TOKEN_OF_EPOCH}`;
 export const IS_ABANDONED = `state = 'active' AND (lease < ${FIRST_TOKEN_OF_EPOCH} OR lease NOT IN (SELECT token FROM cluster_leases))`;
 
-const ACTIVE_COLUMNS =
-  'number, id, name, lease, attempts AS attempt, max_attempts AS maxAttempts, suspect, canceled';
+const ACTIVE_COLUMNS = `number, id, ${jobNameIn('name')} AS name, lease, attempts AS attempt, max_attempts AS maxAttempts, suspect, canceled`;
 const ATTEMPT_KEYS = ['number', 'id', 'lease', 'attempt'];
 const IS_SAME_ATTEMPT =
   'job.number = it.number AND job.id = it.id AND job.lease = it.lease AND job.attempts = it.attempt';
@@ -97,25 +102,30 @@ function claimOf(candidates: string): string {
 }
 
 /** The first waiting jobs. `+ 0` keeps SQLite from compiling the statement again for each value of the limit. */
-function firstWaiting(condition?: string): string {
-  return `SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', '?1', condition)} LIMIT ?2 + 0)`;
+function firstWaiting(stored: string, condition?: string): string {
+  return `SELECT number FROM (SELECT number FROM ${inStartOrder('waiting', stored, condition)} LIMIT ?2 + 0)`;
 }
 
-function startable(waiting: string, order: string): string {
-  return `SELECT number FROM cluster_jobs AS job
-    WHERE number IN (${waiting} UNION ALL SELECT number FROM (${firstBlockedJobs('?1')}))
-    AND ${IS_STARTABLE} ORDER BY ${order}`;
+function firstJobs(stored: string): string {
+  return `${firstWaiting(stored)} UNION ALL SELECT number FROM (${firstBlockedJobs(stored)})`;
 }
 
-const CLAIM = claimOf(startable(firstWaiting(), 'priority DESC, number'));
+function startable(...numbers: string[]): string {
+  return `cluster_jobs AS job WHERE number IN (${numbers.join(' UNION ALL ')}) AND ${IS_STARTABLE}`;
+}
+
+const START_ORDER = 'ORDER BY priority DESC, number';
+const CLAIM = claimOf(`SELECT number FROM ${startable(firstJobs('?1'))} ${START_ORDER}`);
 const CLAIM_OLDEST = claimOf(
-  startable(
-    `${firstWaiting()} UNION ALL ${firstWaiting(`priority = ${BACKGROUND_PRIORITY}`)}`,
-    'number',
-  ),
+  `SELECT number FROM ${startable(firstJobs('?1'), firstWaiting('?1', `priority = ${BACKGROUND_PRIORITY}`))} ORDER BY number`,
 );
+/** Both stored names can have a startable job with the same concurrency key. Only the first of those may start. */
+const CLAIM_WITH_BOUND = claimOf(`SELECT number FROM (
+    SELECT number, priority, row_number() OVER (PARTITION BY coalesce(concurrency_key, number) ${START_ORDER}) AS place
+      FROM ${startable(firstJobs('?1'), firstJobs('?9'))})
+  WHERE place = 1 ${START_ORDER}`);
 const CLAIM_SUSPECT = claimOf(
-  `SELECT number FROM ${inStartOrder('suspect', '?1', `number = ?9 AND NOT ${IS_KEY_BUSY}`)}`,
+  `SELECT number FROM ${inStartOrder('suspect', '?9', `number = ?10 AND NOT ${IS_KEY_BUSY}`)}`,
 );
 
 const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey FROM cluster_jobs AS job
@@ -156,7 +166,11 @@ export class JobClaims {
   constructor(private readonly database: ServiceDatabase) {}
 
   /** Counts the attempt now, so that a job which crashes its member does not run forever. @returns how many it claimed */
-  async claim({ handler, count, suspect }: Claim, lease: number, member: string): Promise<number> {
+  async claim(
+    { handler, count, suspect, boundName }: Claim,
+    lease: number,
+    member: string,
+  ): Promise<number> {
     const { name, attempts, clusterConcurrency = null, backoffMs, maxBackoffMs } = handler;
     const values = [
       name,
@@ -170,9 +184,10 @@ export class JobClaims {
     ];
     const number = (this.counts.get(name) ?? 0) + 1;
     const isOldestFirst = attempts === UNLIMITED_ATTEMPTS && number % OLDEST_FIRST_INTERVAL === 0;
-    const { affected } = await (suspect === undefined
-      ? this.database.execute(isOldestFirst ? CLAIM_OLDEST : CLAIM, values)
-      : this.database.execute(CLAIM_SUSPECT, [...values, suspect]));
+    let statement: Statement = [isOldestFirst ? CLAIM_OLDEST : CLAIM, values];
+    if (suspect !== undefined) statement = [CLAIM_SUSPECT, [...values, boundName ?? name, suspect]];
+    else if (boundName !== undefined) statement = [CLAIM_WITH_BOUND, [...values, boundName]];
+    const { affected } = await this.database.execute(...statement);
     if (affected > 0) this.counts.set(name, number);
     return affected;
   }
@@ -185,7 +200,8 @@ export class JobClaims {
   /** The jobs of one lease that has ended, or is older than the last restore. */
   abandoned(): Promise<AbandonedJob[]> {
     return this.database.query(
-      `SELECT ${ACTIVE_COLUMNS}, member, backoff_ms AS backoffMs, max_backoff_ms AS maxBackoffMs FROM cluster_jobs
+      `SELECT ${ACTIVE_COLUMNS}, member, backoff_ms AS backoffMs, max_backoff_ms AS maxBackoffMs,
+           ${isOrphaned('job.name')} AS isOrphaned FROM cluster_jobs AS job
          WHERE state = 'active' AND lease = (SELECT lease FROM cluster_jobs WHERE ${IS_ABANDONED})`,
     );
   }

@@ -49,6 +49,11 @@ export class UnrecoverableError extends Error {
 
 export const CANCELED = 'The job was canceled';
 
+/** The error of a job whose member is gone. After a restore, a member of another cluster can have the same name. */
+export function memberRemoved(member: string): string {
+  return `The job's member ${member} was removed from the cluster, or replaced by another machine`;
+}
+
 /** `waitFor()` rejects with this if the job has failed. It is also the `reason` of a canceled job's signal. */
 export class JobFailedError extends Error {
   override readonly name = 'JobFailedError';

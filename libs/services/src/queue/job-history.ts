@@ -7,6 +7,7 @@ import { contentionDelayMs } from '../common/contention.js';
 import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
+import { isBoundJobOf } from './stored-names.js';
 
 /** How long {@link JobHistory.retain} lasts. It ends the protection if a member has crashed. */
 export const RETENTION_MS = 600_000;
@@ -16,11 +17,17 @@ const MIN_PAUSE_MS = 100;
 const MAX_DELETED = 5_000;
 
 const NOW = checkedNow('?1');
+
+function oldest(condition: string): string {
+  return `SELECT number, id FROM (
+    SELECT number FROM cluster_jobs INDEXED BY cluster_jobs_history
+      WHERE state = ?2 AND ${condition} AND finished_at IS NOT NULL
+      ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?4) CROSS JOIN cluster_jobs USING (number)`;
+}
+
+/** Bound jobs have a separate history, so that the index yields the others without a sort. */
 const PRUNE = `DELETE FROM cluster_jobs WHERE number IN (
-  SELECT number FROM (
-    SELECT number, id FROM cluster_jobs INDEXED BY cluster_jobs_history
-      WHERE state = ?2 AND name = ?3 AND finished_at IS NOT NULL
-      ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?4)
+  SELECT number FROM (${oldest('name = ?3')} UNION ALL ${oldest(isBoundJobOf('?3'))})
     WHERE NOT EXISTS (SELECT 1 FROM cluster_job_waiters WHERE job = id AND expires_at > ${NOW}) LIMIT ${MAX_DELETED})`;
 
 interface Pass {

@@ -2,6 +2,7 @@
 import type { ServiceErrorCode } from '../common/service-error.js';
 import { parseData } from './job-data.js';
 import { UNIQUE_KEY } from './job-schema.js';
+import { parseStoredName } from './stored-names.js';
 
 /** `delayed` includes a job that waits for a retry. */
 export type JobState = 'delayed' | 'waiting' | 'active' | 'completed' | 'failed';
@@ -14,7 +15,7 @@ export interface JobInfo {
   /** How often the job has been started. */
   readonly attempts: number;
   readonly uniqueKey: string | null;
-  /** The member of the current or last attempt. */
+  /** The member that the job is bound to, or else the member of the current or last attempt. */
   readonly member: string | null;
   /** Why the last attempt failed. */
   readonly error: string | null;
@@ -27,6 +28,8 @@ export interface JobInfo {
   readonly progress?: unknown;
   /** True after `cancel()`. The job is then `failed`, or `active` until its handler returns. */
   readonly canceled?: boolean;
+  /** True if the job was added with the option `member`, so that only that member runs it. */
+  readonly bound?: boolean;
 }
 
 export interface JobDetails extends JobInfo {
@@ -77,8 +80,11 @@ export type DetailRow = InfoRow &
   Record<'data' | 'result' | 'resultError' | 'stack', string | null>;
 
 export function toJobInfo({ concurrencyKey, progress, canceled, ...row }: InfoRow): JobInfo {
+  const { name, member } = parseStoredName(row.name);
   return {
     ...row,
+    name,
+    ...(member !== undefined && { member, bound: true }),
     state: JOB_STATES.find((state) => state === row.state) ?? 'waiting',
     createdAt: new Date(row.createdAt),
     runAt: new Date(row.runAt),

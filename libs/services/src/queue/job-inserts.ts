@@ -1,9 +1,11 @@
-/** The statements of a producer. Each call is one write, so a failover can neither repeat it nor apply a part of it. */
+/** The statements of a producer. The jobs of a call are one write, so a failover can neither repeat it nor apply a part of it. */
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { checkedNow, ServiceDatabase, type Statement } from '../common/service-database.js';
 import { IS_RECONCILER_JOB, jsonRows, nextKey, READY_STATE } from './job-schema.js';
+import { MemberIdentities } from './member-identities.js';
 import type { JobSettings } from './queue-options.js';
+import { storedNameOf } from './stored-names.js';
 
 export interface NewJob extends JobSettings {
   readonly id: string;
@@ -56,16 +58,40 @@ export function upsertOf(jobs: readonly NewJob[], now: number | null): Statement
 
 @Injectable()
 export class JobInserts {
-  constructor(private readonly database: ServiceDatabase) {}
+  constructor(
+    private readonly database: ServiceDatabase,
+    private readonly identities: MemberIdentities,
+  ) {}
 
-  /** @returns for the id of each job that was not inserted, the id of the job that has its unique key */
-  insert(jobs: readonly NewJob[], manager?: EntityManager): Promise<ReadonlyMap<string, string>> {
+  /**
+   * @returns for the id of each job that was not inserted, the id of the job that has its unique key
+   * @throws ServiceError `INVALID_ARGUMENT` if a job's member is unknown or a witness
+   */
+  async insert(
+    added: readonly NewJob[],
+    manager?: EntityManager,
+  ): Promise<ReadonlyMap<string, string>> {
+    const members = [...new Set(added.flatMap(({ member }) => member ?? []))];
+    const jobs = members.length === 0 ? added : await this.bind(added, members, manager);
     return this.database.once(async () => {
       const [first] = jobs;
       if (jobs.length > 1 || first?.uniqueKey !== undefined) return this.upsert(jobs, manager);
       if (first !== undefined) await this.insertOne(first, manager);
       return new Map();
     });
+  }
+
+  /** Gives the jobs their stored names. If a member is removed before the insert, its jobs fail like its earlier ones. */
+  private async bind(
+    jobs: readonly NewJob[],
+    members: readonly string[],
+    manager?: EntityManager,
+  ): Promise<NewJob[]> {
+    const identities = await this.identities.resolve(members, manager);
+    return jobs.map(({ name, member, ...job }) => ({
+      ...job,
+      name: storedNameOf(name, member && identities.get(member)),
+    }));
   }
 
   /** The usual case needs neither JSON nor a read, which would take longer than the insert. */

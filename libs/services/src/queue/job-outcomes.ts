@@ -13,7 +13,7 @@ import {
   type EndedAttempt,
   type Outcome,
 } from './job-claims.js';
-import { CANCELED, retryDelayMs } from './job-handler.js';
+import { CANCELED, memberRemoved, retryDelayMs } from './job-handler.js';
 import { JobHistory } from './job-history.js';
 import { JobRunner } from './job-runner.js';
 import { UNLIMITED_ATTEMPTS } from './job-schema.js';
@@ -77,6 +77,7 @@ export class JobOutcomes {
   /** A crash fails a job only if it ran alone, or if `decideClaims()` kept it apart for the whole attempt. */
   private crashOutcome(job: AbandonedJob, wasAlone: boolean): Outcome {
     if (job.canceled) return { kind: 'canceled', error: CANCELED };
+    if (job.isOrphaned) return { kind: 'failed', error: memberRemoved(job.member) };
     const error = `The attempt was interrupted, because ${job.member} lost its lease`;
     if (job.attempt >= job.maxAttempts && (wasAlone || hasCrashedRepeatedly(job)))
       return { kind: 'failed', error, isCrash: true };

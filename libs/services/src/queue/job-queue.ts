@@ -6,7 +6,7 @@ import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { nameSchema, parse } from '../common/validation.js';
 import { serialize } from './job-data.js';
-import { JobFailedError } from './job-handler.js';
+import { JobFailedError, memberRemoved } from './job-handler.js';
 import { JobHistory } from './job-history.js';
 import { newJobId } from './job-id.js';
 import type { JobDetails, JobInfo, JobState, QueueSummary } from './job-info.js';
@@ -69,7 +69,7 @@ export class JobQueue {
    * Adds a job. Inside a transaction, the job exists only if that transaction commits.
    *
    * @param data anything that survives `JSON.stringify()`. A date arrives as a string.
-   * @throws ServiceError `INVALID_ARGUMENT` or `TOO_LARGE`; the database's error
+   * @throws ServiceError `INVALID_ARGUMENT`, also if `member` is unknown or a witness; `TOO_LARGE`; the database's error
    */
   async add(name: string, data?: unknown, options: AddJobOptions = {}): Promise<AddedJob> {
     const { manager, ...settings } = parse(addOptionsSchema, options, 'options of add()');
@@ -185,7 +185,13 @@ export class JobQueue {
   /** Gives a failed job all its attempts again. @throws ServiceError `NOT_FOUND` or `CONFLICT` */
   async retry(id: string): Promise<void> {
     if (!(await this.table.retry(parseId(id)))) {
-      const { state, uniqueKey } = await this.require(id);
+      const { state, uniqueKey, member } = await this.require(id);
+      if (state === 'failed' && (await this.table.isOrphaned(id))) {
+        throw new ServiceError(
+          'CONFLICT',
+          `The job ${id} cannot be retried. ${memberRemoved(member ?? '')}. Add a new job instead`,
+        );
+      }
       throw new ServiceError(
         'CONFLICT',
         state === 'failed'
@@ -196,7 +202,12 @@ export class JobQueue {
     this.announce();
   }
 
-  /** Retries all failed jobs of a name, except canceled jobs and those whose unique key is taken. @returns their number */
+  /**
+   * Retries all failed jobs of a name, except those that were canceled, whose unique key is taken, or whose member was
+   * removed.
+   *
+   * @returns their number
+   */
   async retryFailed(name: string): Promise<number> {
     const count = await this.table.retryFailed(parseName(name));
     this.announce();

@@ -1,5 +1,7 @@
 /** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
+import { IDENTITIES_FEATURE } from './member-identities.js';
+import { isBound, jobNameIn, storedNames } from './stored-names.js';
 
 const createJobs: SchemaUpdate = async (sql) => {
   await sql.execute(`CREATE TABLE cluster_jobs (
@@ -72,7 +74,7 @@ const addDelayStart: SchemaUpdate = async (sql) => {
  * Jobs are restored, because they were committed together with the application's rows.
  *
  * A second migration of `queue` would make upgraded members wait for every member of version 0.1, whereas a new
- * feature does not. Features migrate in the order of their names, so append further migrations to the second one.
+ * feature does not. Features migrate in the order of their names, so append further migrations to `queue-operations`.
  */
 export const QUEUE_FEATURES: readonly FeatureOptions[] = [
   { name: 'queue', migrations: [createJobs] },
@@ -82,6 +84,7 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
     excludeFromBackup: ['cluster_job_waiters'],
     exemptFromMemoryLimit: ['cluster_job_waiters'],
   },
+  IDENTITIES_FEATURE,
 ];
 
 /** The most jobs that one statement moves between states, so that it holds the write lock only briefly. */
@@ -103,10 +106,16 @@ export const IS_RECONCILER_JOB = `job.max_attempts = ${UNLIMITED_ATTEMPTS}`;
 /** The priority of a reconciler's job whose row has not changed since its last attempt. */
 export const BACKGROUND_PRIORITY = -1;
 
-/** The next `finish_order` for the row `job`. By `finished_at`, a clock that goes back would make new jobs the oldest. */
+/**
+ * The next `finish_order` for the row `job`. By `finished_at`, a clock that goes back would make new jobs the oldest.
+ * The bound jobs of one name share a history, whatever their members.
+ */
 export function nextFinishOrder(state: string): string {
-  return `(SELECT coalesce(max(finish_order), 0) + 1 FROM cluster_jobs INDEXED BY cluster_jobs_history
-    WHERE state = ${state} AND name = job.name AND finished_at IS NOT NULL AND finish_order > 0)`;
+  const next = (stored: string): string =>
+    `(SELECT coalesce(max(finish_order), 0) + 1 FROM cluster_jobs INDEXED BY cluster_jobs_history
+      WHERE state = ${state} AND name = ${stored} AND finished_at IS NOT NULL AND finish_order > 0)`;
+  const peers = storedNames(`json_array(${state})`, jobNameIn('job.name'));
+  return `iif(${isBound('job.name')}, (SELECT max(${next('peer.name')}) FROM (${peers}) AS peer), ${next('job.name')})`;
 }
 
 /** The value of `next_key`. It includes the name, because the unique index of an `expand` covers only new columns. */

@@ -17,17 +17,26 @@ import {
   type QueueSummary,
 } from './job-info.js';
 import { BATCH_SIZE, LAST_NUMBER, nextFinishOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+import { isOrphaned } from './member-identities.js';
+import { summarize, toGroups, type CountRow, type JobGroup } from './queue-summaries.js';
+import { isJobOf, jobNameIn, storedNames } from './stored-names.js';
 
-/** Skips a job whose unique key is taken. */
+/** Skips a job whose unique key is taken, or whose member was removed. */
 const RETRY = `UPDATE OR IGNORE cluster_jobs AS job
-  SET number = ${LAST_NUMBER}, state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL`;
+  SET number = ${LAST_NUMBER}, state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL
+  WHERE NOT ${isOrphaned('job.name')}`;
 
-/** Selects the numbers of the first jobs of each state and priority, which the index yields without a scan or a sort. */
-function firstOfEachPriority(name: string, states: string, orderAndLimit: string): string {
-  const jobs = `cluster_jobs INDEXED BY cluster_jobs_state WHERE state = level.state AND name = ${name}`;
-  return `WITH RECURSIVE level (state, priority) AS (
-      SELECT value, ${Number.MAX_SAFE_INTEGER} FROM json_each(${states})
-      UNION ALL SELECT state, (SELECT max(priority) FROM ${jobs} AND priority < level.priority) FROM level WHERE priority IS NOT NULL)
+/**
+ * Selects the numbers of the first jobs of each group and priority, which the index yields without a scan or a sort.
+ *
+ * @param groups selects a state and a stored name for each group
+ */
+function firstOfEachPriority(groups: string, orderAndLimit: string): string {
+  const jobs =
+    'cluster_jobs INDEXED BY cluster_jobs_state WHERE state = level.state AND name = level.name';
+  return `WITH RECURSIVE level (state, name, priority) AS (
+      SELECT state, name, ${Number.MAX_SAFE_INTEGER} FROM (${groups})
+      UNION ALL SELECT state, name, (SELECT max(priority) FROM ${jobs} AND priority < level.priority) FROM level WHERE priority IS NOT NULL)
     SELECT number FROM level CROSS JOIN cluster_jobs
       WHERE number IN (SELECT number FROM ${jobs} AND priority = level.priority ORDER BY number ${orderAndLimit})`;
 }
@@ -66,7 +75,7 @@ export class JobTable {
     const states = (state === undefined ? JOB_STATES : [state]).flatMap(storedStates);
     const rows = await this.database.query<InfoRow>(
       `SELECT ${INFO_COLUMNS} FROM cluster_jobs AS job
-         WHERE number IN (${firstOfEachPriority('?1', '?2', 'DESC LIMIT ?3')}) ORDER BY number DESC LIMIT ?3`,
+         WHERE number IN (${firstOfEachPriority(storedNames('?2', '?1'), 'DESC LIMIT ?3')}) ORDER BY number DESC LIMIT ?3`,
       [name, JSON.stringify(states), limit],
     );
     return rows.map(toJobInfo);
@@ -74,36 +83,30 @@ export class JobTable {
 
   /** @param known names to include even if they have no jobs */
   async summaries(known: readonly string[]): Promise<QueueSummary[]> {
-    const oldest = firstOfEachPriority('counted.name', 'json_array(counted.state)', 'LIMIT 100');
+    return summarize(await this.groups(), known);
+  }
+
+  /** One group for each stored name that has jobs, and for each paused name. */
+  async groups(): Promise<JobGroup[]> {
+    const oldest = firstOfEachPriority(
+      'SELECT counted.state AS state, counted.name AS name',
+      'LIMIT 100',
+    );
     const [counts, paused] = await Promise.all([
-      this.database.query<{ name: string; state: string; count: number; ageMs: number }>(
-        `SELECT name, state, count,
+      this.database.query<CountRow>(
+        `SELECT name AS storedName, state, count, ${isOrphaned('counted.name')} AS isOrphaned,
              iif(state IN ('waiting', 'suspect'), ${NOW} - (SELECT min(run_at) FROM cluster_jobs WHERE number IN (${oldest})), 0) AS ageMs
            FROM (SELECT name, state, count(*) AS count FROM cluster_jobs GROUP BY state, name) AS counted`,
       ),
       this.database.query<{ name: string }>('SELECT name FROM cluster_paused_queues'),
     ]);
-    const names = new Set([...known, ...[...counts, ...paused].map(({ name }) => name)]);
-    return [...names].toSorted().map((name) => {
-      const rows = counts.filter((row) => row.name === name);
-      const countOf = (state: JobState): number =>
-        rows
-          .filter((row) => storedStates(state).includes(row.state))
-          .reduce((sum, { count }) => sum + count, 0);
-      return {
-        name,
-        paused: paused.some((row) => row.name === name),
-        delayed: countOf('delayed'),
-        waiting: countOf('waiting'),
-        active: countOf('active'),
-        completed: countOf('completed'),
-        failed: countOf('failed'),
-        longestWaitMs: Math.max(0, ...rows.map(({ ageMs }) => ageMs)),
-      };
-    });
+    return toGroups(
+      counts,
+      paused.map(({ name }) => name),
+    );
   }
 
-  /** How many of the failed jobs of each name were canceled. */
+  /** How many of the failed jobs of each stored name were canceled. */
   async canceledCounts(): Promise<Map<string, number>> {
     const rows = await this.database.query<{ name: string; count: number }>(
       `SELECT name, count(*) AS count FROM cluster_jobs INDEXED BY cluster_jobs_canceled
@@ -136,11 +139,17 @@ export class JobTable {
   }
 
   async retry(id: string): Promise<boolean> {
-    return (await this.change(`${RETRY} WHERE state = 'failed' AND id = ?`, id)) === 1;
+    return (await this.change(`${RETRY} AND state = 'failed' AND id = ?`, id)) === 1;
+  }
+
+  /** Whether the job is bound to a member that was removed. */
+  async isOrphaned(id: string): Promise<boolean> {
+    const sql = `SELECT 1 FROM cluster_jobs AS job WHERE id = ? AND ${isOrphaned('job.name')}`;
+    return (await this.database.query(sql, [id])).length > 0;
   }
 
   retryFailed(name: string): Promise<number> {
-    return this.changeAll(`${RETRY} WHERE canceled IS NULL AND`, name, 'failed');
+    return this.changeAll(`${RETRY} AND canceled IS NULL AND`, name, 'failed');
   }
 
   async endDelay(id: string): Promise<boolean> {
@@ -166,14 +175,14 @@ export class JobTable {
   private async changeAll(statement: string, name: string, state: JobState): Promise<number> {
     const which = [name, JSON.stringify(storedStates(state))];
     const jobs = await this.database.query<{ number: number }>(
-      'SELECT number FROM cluster_jobs WHERE name = ? AND state IN (SELECT value FROM json_each(?))',
+      `SELECT number FROM cluster_jobs WHERE ${isJobOf('?1')} AND state IN (SELECT value FROM json_each(?2))`,
       which,
     );
     let count = 0;
     for (let at = 0; at < jobs.length; at += BATCH_SIZE) {
       // The unary plus keeps SQLite from scanning the index on the state.
       count += await this.change(
-        `${statement} name = ? AND +state IN (SELECT value FROM json_each(?)) AND number IN (SELECT value FROM json_each(?))`,
+        `${statement} ${jobNameIn('name')} = ? AND +state IN (SELECT value FROM json_each(?)) AND number IN (SELECT value FROM json_each(?))`,
         ...which,
         JSON.stringify(jobs.slice(at, at + BATCH_SIZE).map(({ number }) => number)),
       );

@@ -49,7 +49,7 @@ interface DueJobs {
   readonly nextDelayMs: number | null;
   readonly hasDueSuccessors: 0 | 1;
   readonly hasFutureDelays: 0 | 1;
-  readonly ready: readonly { readonly name: string; readonly blockingKey: string | null }[];
+  readonly ready: readonly { readonly storedName: string; readonly blockingKey: string | null }[];
 }
 
 @Injectable()
@@ -67,8 +67,9 @@ export class JobTransitions {
     if (hasDueSuccessors) writes.push(this.database.execute(PROMOTE_SUCCESSORS, now));
     if (hasFutureDelays && performance.now() - this.futureDelaysCheckedAt >= POLL_INTERVAL_MS / 2)
       writes.push(this.endFutureDelays());
-    for (const { name, blockingKey } of ready) {
-      if (blockingKey !== null) writes.push(this.database.execute(BLOCK, [name, blockingKey]));
+    for (const { storedName, blockingKey } of ready) {
+      if (blockingKey !== null)
+        writes.push(this.database.execute(BLOCK, [storedName, blockingKey]));
     }
     return writes;
   }

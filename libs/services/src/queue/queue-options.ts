@@ -21,9 +21,9 @@ export interface ClusterQueueOptions {
   readonly maxDataBytes?: number;
   /** The size limit of a job's result as JSON, in bytes, up to 4 MiB. Default 64 KiB. */
   readonly maxResultBytes?: number;
-  /** How many completed jobs of each name are kept, with their results and without their data. Default 100. */
+  /** How many completed jobs of each name are kept, with their results and without their data. Bound jobs count separately. Default 100. */
   readonly keepCompleted?: number;
-  /** How many failed jobs of each name are kept. Default 10,000. */
+  /** How many failed jobs of each name are kept. Bound jobs count separately. Default 10,000. */
   readonly keepFailed?: number;
 }
 
@@ -62,6 +62,11 @@ export interface AddJobOptions {
   readonly onDuplicate?: 'ignore' | 'rerun' | 'replace';
   /** At most one job with this key runs in the cluster, whatever its name. */
   readonly concurrencyKey?: string;
+  /**
+   * The name of the only member that may run the job. The job waits while that member is offline, and fails if it is
+   * removed. A `uniqueKey` then applies to that member's jobs. Default: any member runs the job.
+   */
+  readonly member?: string;
   /** Overrides the handler's `attempts`. */
   readonly attempts?: number;
   /** The manager of a transaction that was started on a query runner. A `transaction()` callback does not need it. */
@@ -114,6 +119,8 @@ export const handlerOptionsSchema = z.strictObject({
 });
 export type HandlerSettings = z.output<typeof handlerOptionsSchema> & { readonly name: string };
 
+const MEMBER_RULE = 'must be the name of a member. Omit it to let any member run the job';
+
 const jobOptionsSchema = z
   .strictObject({
     delayMs: z
@@ -129,6 +136,10 @@ const jobOptionsSchema = z
       .enum(['ignore', 'rerun', 'replace'], 'must be ignore, rerun or replace')
       .optional(),
     concurrencyKey: nameSchema(500).optional(),
+    member: z
+      .string(MEMBER_RULE)
+      .regex(/^\P{C}{1,255}$/u, MEMBER_RULE)
+      .optional(),
   })
   .refine(
     ({ onDuplicate, uniqueKey }) => onDuplicate === undefined || uniqueKey !== undefined,

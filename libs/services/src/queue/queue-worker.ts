@@ -21,6 +21,7 @@ import { JobClaims, type Claim } from './job-claims.js';
 import { JobOutcomes } from './job-outcomes.js';
 import { JobRunner } from './job-runner.js';
 import { JobTransitions } from './job-transitions.js';
+import { MemberIdentities } from './member-identities.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 import { RunningJobs } from './running-jobs.js';
@@ -39,6 +40,8 @@ export class QueueWorker {
   private readonly loop: ServiceLoop;
   /** Covers all jobs that this member has claimed. */
   private lease: Lease | undefined;
+  /** The ID of this member's row. It is read once per session, because a later member can have the same name. */
+  private memberId: number | null = null;
   private lastBusyAt = 0;
   /** How long the last read of the backlog has taken. */
   private readMs = 0;
@@ -53,6 +56,7 @@ export class QueueWorker {
     private readonly running: RunningJobs,
     private readonly outcomes: JobOutcomes,
     private readonly runner: JobRunner,
+    private readonly identities: MemberIdentities,
     private readonly leases: Leases,
     private readonly notices: QueueNotices,
     private readonly wakeups: WorkerWakeups,
@@ -75,6 +79,7 @@ export class QueueWorker {
   }
 
   private async work(session: Session): Promise<void> {
+    this.memberId = null;
     const drained = new AbortController();
     const looping = this.loop.run(drained.signal);
     await this.running.tasks.drain(session, this.settings.shutdownGraceMs);
@@ -89,9 +94,10 @@ export class QueueWorker {
   }
 
   private async step(): Promise<number> {
+    this.memberId ??= await this.identities.ownMemberId();
     const sentAt = performance.now();
     const [backlog] = await allOrFirstError([
-      this.backlog.read([...this.runner.handlers.keys()], this.wakeups.beginRead()),
+      this.backlog.read(this.memberId, [...this.runner.handlers.keys()], this.wakeups.beginRead()),
       this.startClaimed(),
     ]);
     this.readMs = performance.now() - sentAt;
@@ -108,6 +114,7 @@ export class QueueWorker {
       this.claim(claims ?? []),
     ]);
     this.recorded = recorded.map(({ job }) => job.id);
+    this.wakeups.noteEnded(recorded);
     if (recorded.length > 0) this.lastBusyAt = performance.now();
     if (recorded.length > 0 || hasAdvanced || hasClaimed) return 0;
     if (this.runtime.session !== undefined) this.wakeups.reportIdle();

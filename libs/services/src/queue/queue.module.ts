@@ -16,6 +16,8 @@ import { QUEUE_FEATURES } from './job-schema.js';
 import { JobTable } from './job-table.js';
 import { JobTransitions } from './job-transitions.js';
 import { JobWaiters } from './job-waiters.js';
+import { MemberIdentities } from './member-identities.js';
+import { OrphanedJobs } from './orphaned-jobs.js';
 import { QueueNotices } from './queue-notices.js';
 import {
   QUEUE_SETTINGS,
@@ -45,6 +47,8 @@ const CONFIGURED = Symbol('configured queue settings');
     JobHistory,
     JobOutcomes,
     JobWaiters,
+    MemberIdentities,
+    OrphanedJobs,
     RunningJobs,
     JobRunner,
     QueueNotices,

@@ -2,24 +2,23 @@
 import {
   CliCommand,
   CliGroup,
+  ClusterBus,
   DoctorCheck,
   type CheckFinding,
   type CliCall,
 } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
-import { describeFailure, ServiceError } from '../common/service-error.js';
+import { ServiceError } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
-import { shellWord } from '../common/validation.js';
-import type { Attempt } from './attempt.js';
 import { JOB_STATES, type JobInfo, type JobState, type QueueSummary } from './job-info.js';
 import { JobQueue } from './job-queue.js';
 import { JobTable } from './job-table.js';
+import { diagnoseHandlers, diagnoseQueue, jobs } from './queue-findings.js';
+import { summarize } from './queue-summaries.js';
 import { RunningJobs } from './running-jobs.js';
 
 /** The doctor reports a handler that is still running this long after its signal has aborted. */
 const UNRESPONSIVE_MS = 5_000;
-/** The doctor reports jobs that have waited this long while none is running. */
-const STALLED_MS = 60_000;
 
 @Injectable()
 @CliGroup('queue', 'Inspect, pause, cancel and retry queued jobs')
@@ -28,6 +27,7 @@ export class QueueOperations {
     private readonly queue: JobQueue,
     private readonly table: JobTable,
     private readonly running: RunningJobs,
+    private readonly bus: ClusterBus,
     metrics: ServiceMetrics,
   ) {
     metrics.databaseGauge(
@@ -160,11 +160,22 @@ export class QueueOperations {
 
   @DoctorCheck('queue')
   async check(): Promise<CheckFinding[]> {
-    const summaries = await this.queue.summaries();
+    const stored = await this.table.groups();
     const canceled = await this.table.canceledCounts();
+    const groups = stored.map((it) => ({
+      ...it,
+      failed: it.failed - (canceled.get(it.storedName) ?? 0),
+    }));
     const unresponsive = this.running.unresponsive(UNRESPONSIVE_MS);
-    return summaries.flatMap((summary) => [
-      ...diagnoseQueue({ ...summary, failed: summary.failed - (canceled.get(summary.name) ?? 0) }),
+    return summarize(
+      groups,
+      unresponsive.map(({ job }) => job.name),
+    ).flatMap((summary) => [
+      ...diagnoseQueue(
+        summary,
+        groups.filter(({ name }) => name === summary.name),
+        this.bus.unreachableMembers,
+      ),
       ...diagnoseHandlers(unresponsive.filter(({ job }) => job.name === summary.name)),
     ]);
   }
@@ -183,58 +194,6 @@ export class QueueOperations {
   }
 }
 
-export function diagnoseQueue({
-  name,
-  failed,
-  paused,
-  waiting,
-  active,
-  longestWaitMs,
-}: QueueSummary): CheckFinding[] {
-  const word = shellWord(name);
-  const findings: Omit<CheckFinding, 'scope'>[] = [];
-  if (failed > 0) {
-    findings.push({
-      severity: 'warning',
-      problem: `The queue "${name}" has ${jobs(failed)} that failed`,
-      summary: `The queue "${name}" has failed jobs`,
-      repair: `Read the errors with: microctl queue list ${word} --state failed; then run: microctl queue retry ${word}`,
-    });
-  }
-  if (paused) {
-    findings.push({
-      severity: 'info',
-      problem: `The queue "${name}" is paused, with ${jobs(waiting)} waiting`,
-      summary: `The queue "${name}" is paused`,
-      repair: `To resume it, run: microctl queue resume ${word}`,
-    });
-  } else if (active === 0 && longestWaitMs > STALLED_MS) {
-    findings.push({
-      severity: 'warning',
-      problem: `No member is processing the queue "${name}", which has ${jobs(waiting)} waiting`,
-      summary: `No member is processing the queue "${name}"`,
-      repair: `Start a member with a handler for it, or run: microctl queue clear ${word} waiting`,
-    });
-  }
-  return findings.map((finding) => ({ ...finding, scope: 'cluster' }));
-}
-
-/** @param unresponsive attempts of one name */
-function diagnoseHandlers([first, ...others]: readonly Attempt[]): CheckFinding[] {
-  if (first === undefined) return [];
-  const summary = `A handler of the queue "${first.job.name}" has not returned after its signal aborted`;
-  const more = others.length > 0 ? ` and ${others.length} more` : '';
-  return [
-    {
-      severity: 'warning',
-      summary,
-      problem: `${summary}, and counts toward the concurrency limits: job ${first.job.id} (${describeFailure(first.signal.reason)})${more}`,
-      repair:
-        'Restart this member to end the handler. Make the handler return when job.signal aborts',
-    },
-  ];
-}
-
 /** `microctl` would escape invisible characters, such as a no-break space, in a form that is not JSON. */
 function printableJson(value: object): string {
   return JSON.stringify(value, undefined, 2).replaceAll(/(?![\n ])[\p{C}\p{Z}]/gu, (character) =>
@@ -249,14 +208,11 @@ function rowOf(job: JobInfo): object {
     attempts,
     priority,
     member,
+    bound = false,
     runAt,
     error,
     progress = null,
     canceled = false,
   } = job;
-  return { id, state, attempts, priority, member, runAt, error, progress, canceled };
-}
-
-function jobs(count: number): string {
-  return `${count} ${count === 1 ? 'job' : 'jobs'}`;
+  return { id, state, attempts, priority, member, bound, runAt, error, progress, canceled };
 }

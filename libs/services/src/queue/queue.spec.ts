@@ -5,7 +5,7 @@ import { captureLog, deferred, startMember } from '../services.fixture.js';
 import { ClusterQueueModule, JobHandler, UnrecoverableError } from './index.js';
 import { retryDelayMs } from './job-handler.js';
 import { start } from './queue.fixture.js';
-import { diagnoseQueue } from './queue.operations.js';
+import { diagnoseQueue } from './queue-findings.js';
 
 describe('add', () => {
   it('passes the data to the handler, and keeps the job without its data', async () => {
@@ -357,8 +357,8 @@ it('tells the operator about jobs that no member processes, with a command that 
     active: 0,
     longestWaitMs: 61_000,
   };
-  expect(diagnoseQueue(summary)).toMatchObject([
+  expect(diagnoseQueue(summary, [summary], [])).toMatchObject([
     { repair: expect.stringContaining(`clear 'it'\\''s' waiting`) },
   ]);
-  expect(diagnoseQueue({ ...summary, active: 1 })).toEqual([]);
+  expect(diagnoseQueue({ ...summary, active: 1 }, [summary], [])).toEqual([]);
 });
