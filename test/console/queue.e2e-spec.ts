@@ -124,6 +124,17 @@ it('lets an operator cancel jobs, and skips them when retrying all', async ({ pa
   });
 });
 
+it('shows the member that a job is bound to, before its first attempt', async ({ page }) => {
+  const id = await add({ member: 'c1', delayMs: 3_600_000 });
+  await openJobs(page, 'viewer');
+  await expect(row(page, id)).toShow('Only c1');
+  await button(page, id.slice(-8)).click();
+  await expect(page.getByRole('dialog')).toShow('Only c1');
+  expect(await member.control('queue', 'list', 'flash', '--limit', '1')).toMatch(
+    /MEMBER[ |]+BOUND.* c1[ |]+true /s,
+  );
+});
+
 test('microctl prints every kind of progress in every format, and cancels', async () => {
   const values = [0, '40\u00a0%\n\u001b[1m\u{e0067}', { step: 'a,b' }];
   const ids = [await add(), await add(), await add()].toReversed();

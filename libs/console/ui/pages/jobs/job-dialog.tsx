@@ -13,7 +13,15 @@ import { Missing } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatNumber } from '../../format.js';
 import { commandLine, read, REFRESH_MS } from './commands.js';
-import { JOB_STATES, MAX_JOBS, progressText, shortId, shownState, type Job } from './job.js';
+import {
+  JOB_STATES,
+  MAX_JOBS,
+  memberText,
+  progressText,
+  shortId,
+  shownState,
+  type Job,
+} from './job.js';
 import { State } from './parts.js';
 
 /** Only `microctl queue show` has the additional fields. */
@@ -72,7 +80,7 @@ function JobDetails({ job }: { readonly job: DetailedJob }): JSX.Element {
     ['Progress', progressText(job)],
     ['Attempts', formatNumber(job.attempts)],
     ['Priority', formatNumber(job.priority)],
-    ['Member', job.member],
+    ['Member', memberText(job)],
     ['Unique key', job.uniqueKey],
     ['Concurrency key', job.concurrencyKey],
     ['Created', time(job.createdAt)],

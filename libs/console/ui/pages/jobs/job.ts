@@ -16,6 +16,7 @@ export type Job = Json<
     | 'attempts'
     | 'priority'
     | 'member'
+    | 'bound'
     | 'runAt'
     | 'error'
     | 'progress'
@@ -31,6 +32,10 @@ export function shortId({ id }: Job): string {
 export function shownState({ state, canceled }: Job): string {
   if (!canceled || state === 'completed') return state;
   return state === 'failed' ? 'canceled' : 'canceling';
+}
+
+export function memberText({ member, bound }: Job): string | null {
+  return bound ? `Only ${member}` : member;
 }
 
 /** A number gets no bar, because it can be a percentage, a fraction or a count. */

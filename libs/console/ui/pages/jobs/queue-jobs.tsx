@@ -12,7 +12,15 @@ import { Time } from '../../components/time.js';
 import { count, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
 import { JobDialog } from './job-dialog.js';
-import { JOB_STATES, MAX_JOBS, progressText, shortId, shownState, type Job } from './job.js';
+import {
+  JOB_STATES,
+  MAX_JOBS,
+  memberText,
+  progressText,
+  shortId,
+  shownState,
+  type Job,
+} from './job.js';
 import { actionsColumn, State } from './parts.js';
 
 const FILTERS = {
@@ -41,7 +49,7 @@ const columnsOf = (queue: QueueSummary): Column<Job>[] => [
   { title: 'State', render: (job) => <State value={shownState(job)} /> },
   { title: 'Progress', render: (job) => excerpt(progressText(job)) },
   { title: 'Attempts', kind: 'number', render: ({ attempts }) => formatNumber(attempts) },
-  { title: 'Member', render: ({ member }) => member },
+  { title: 'Member', render: memberText },
   { title: 'Due', render: ({ runAt, canceled }) => !canceled && <Time value={runAt} /> },
   { title: 'Last error', render: ({ error }) => excerpt(error) },
   ...actionsColumn<Job>((job) => <JobActions job={job} />),
