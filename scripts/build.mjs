@@ -27,6 +27,7 @@ const TEST_PROGRAMS = [
   'test/hooks/application',
   'test/lifecycle/application',
   'test/overload/application',
+  'test/services/job-application',
   'test/servers/application',
   'test/status/marked-application',
   'test/upgrades/application',

@@ -130,7 +130,7 @@ export const GROUPS = {
     ],
     tools: ['age', 'seaweedfs'],
   },
-  services: { files: ['libs/services/', 'libs/testing/', 'test/example/'] },
+  services: { files: ['libs/services/', 'libs/testing/', 'test/example/', 'test/services/'] },
   years: { files: ['test/clocks/', 'test/soak/'] },
   console: { files: ['libs/console/', 'test/console/'], tools: ['chromium'] },
   guides: { files: ['test/docs/'] },
