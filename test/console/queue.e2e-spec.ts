@@ -131,8 +131,9 @@ it('shows the member that a job is bound to, before its first attempt', async ({
   await button(page, id.slice(-8)).click();
   await expect(page.getByRole('dialog')).toShow('Only c1');
   expect(await member.control('queue', 'list', 'flash', '--limit', '1')).toMatch(
-    /MEMBER[ |]+BOUND.* c1[ |]+true /s,
+    /MEMBER.*BOUND.* c1 .* true /s,
   );
+  await member.control('queue', 'remove', id);
 });
 
 test('microctl prints every kind of progress in every format, and cancels', async () => {

@@ -79,7 +79,9 @@ export class QueueOperations {
       ...(state !== undefined && { state: state as JobState }),
       ...(limit !== undefined && { limit: Number(limit) }),
     });
-    return jobs.map(rowOf);
+    // Scripts read the columns by position, so a queue without bound jobs keeps those of earlier releases.
+    if (!jobs.some(({ bound }) => bound)) return jobs.map(rowOf);
+    return jobs.map((job) => ({ ...rowOf(job), bound: job.bound ?? false }));
   }
 
   @CliCommand('show <id>', {
@@ -208,11 +210,10 @@ function rowOf(job: JobInfo): object {
     attempts,
     priority,
     member,
-    bound = false,
     runAt,
     error,
     progress = null,
     canceled = false,
   } = job;
-  return { id, state, attempts, priority, member, bound, runAt, error, progress, canceled };
+  return { id, state, attempts, priority, member, runAt, error, progress, canceled };
 }
