@@ -48,7 +48,10 @@ export async function open(target, method, path, body, timeoutMs) {
   const [type, payload] = Buffer.isBuffer(body)
     ? ['text/plain', body]
     : ['application/json', JSON.stringify(body)];
-  const headers = payload && { 'content-type': type, 'content-length': Buffer.byteLength(payload) };
+  const headers = {
+    ...target.headers,
+    ...(payload && { 'content-type': type, 'content-length': Buffer.byteLength(payload) }),
+  };
   const options = { ...target, method, path, headers, signal: AbortSignal.timeout(timeoutMs) };
   const request = target.socketPath ? httpRequest(options) : httpsRequest(options);
   // Sending the rest of the body may fail after the response has arrived.

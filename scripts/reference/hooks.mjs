@@ -25,6 +25,26 @@ const CAPABILITIES = [
   ['`daemonConfigUpdate`', 'Always', 'Yes', 'Yes', 'Yes'],
 ];
 
+const UNTIL_BOTH = 'As long as a caller waits, and at least `timeouts.request`';
+const LIMITS = [
+  [
+    '`preInit`, `postBootstrap`, `preJoin`, `postJoin`',
+    'As long as the caller waits',
+    'The daemon rolls back once the hook has returned.',
+  ],
+  ['`newMember`', 'As long as the caller of the join waits', 'The join is rolled back.'],
+  ['`preRemove` in a removal', 'As long as the caller waits', 'The machine stays a member.'],
+  ['`preRemove` in a rollback', UNTIL_BOTH, 'The rollback continues.'],
+  ['`postRemove`, `daemonConfigUpdate`', UNTIL_BOTH, 'The change stays in effect.'],
+  [
+    '`databaseClose`',
+    `${UNTIL_BOTH}. Only \`microctl shutdown\` is a caller, and [systemd's stop timeout](systemd.md#graceful-shutdown) still applies.`,
+    'The database closes.',
+  ],
+  ['`heartbeat`', 'Two heartbeat intervals', 'The next round starts.'],
+  ['`start`, `databaseOpen`', 'None', ''],
+];
+
 /** The decorator of each hook: constants that are made by `hookDecorator('name')`. */
 async function decorators(root) {
   const file = await parse(root, DECORATORS);
@@ -80,6 +100,16 @@ ${table(['Hook', 'Situation', 'Database', 'Other members', 'Own routes'], CAPABI
 
 \`state.databaseStatus.open\` is true in a hook that can use all three. In \`preInit\` and in a rollback, \`state.name\` and \`state.address\` are those of the requested member.
 
-After a crash or a shutdown, the rollback runs at the next start. The daemon then waits up to \`timeouts.request\` for the database. If the cluster is unreachable, has removed the member in the meantime, or the program was upgraded, \`preRemove\` runs without a database.
+After a crash or a shutdown, the rollback runs at the next start. The daemon then waits up to \`timeouts.request\` for the database. If the cluster is unreachable, has removed the member in the meantime, or the program was upgraded, \`preRemove\` runs without a database. If the process ends during that hook, the next start runs it again, up to three times in total.
+
+## Time limits
+
+The caller is the client that has requested the operation, such as \`microctl\` with its \`--timeout\`. At the limit, the hook's signal aborts. \`timeouts.request\` is 30 s by default.
+
+${table(['Hook', 'Limit', 'What follows'], LIMITS)}
+
+A forced removal must succeed even if a hook hangs, so it gives \`preRemove\` and \`postRemove\` only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hooks can run until \`timeouts.request\` before it ends.
+
+A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../how-to/form-automatically.md) has no caller, and waits for the hooks of its bootstrap or join without a limit.
 `;
 }

@@ -74,7 +74,10 @@ export interface ServerArgs extends ServerSettings {
 
 /** Timeouts, in milliseconds. A longer timeout tolerates slower machines, and a shorter one fails sooner. */
 export interface DaemonTimeouts {
-  /** The timeout of a request between members, 100 to 3,600,000. Default 30,000. */
+  /**
+   * The timeout of a request between members, 100 to 3,600,000. Default 30,000. A forwarded request or
+   * [a hook](hooks.md#time-limits) can take longer, and fails only if its member does not respond for this long.
+   */
   readonly request?: number;
   /**
    * The timeout of a statement that sets no deadline, including waits in a queue or for an election, 100 to 3,600,000.

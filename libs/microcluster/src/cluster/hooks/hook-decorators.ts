@@ -48,7 +48,7 @@ export const OnDatabaseOpen = hookDecorator('databaseOpen');
 export const OnDatabaseClose = hookDecorator('databaseClose');
 /** Runs on the leader after each heartbeat round. */
 export const OnHeartbeat = hookDecorator('heartbeat');
-/** Runs on a member before it is removed. */
+/** Runs on a member before it is removed, and when its bootstrap or join is rolled back. */
 export const OnPreRemove = hookDecorator('preRemove');
 /** Runs on the remaining members after a removal. */
 export const OnPostRemove = hookDecorator('postRemove');

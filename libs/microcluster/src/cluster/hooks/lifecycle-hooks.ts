@@ -5,7 +5,7 @@ import type { ClusterState } from './cluster-state.js';
 
 /** The first argument of every hook. */
 export interface HookContext {
-  /** Aborts when the operation that runs the hook is aborted, the hook times out, or the daemon stops. */
+  /** Aborts when the operation that runs the hook gives up, the hook reaches its time limit, or the daemon stops. */
   readonly signal: AbortSignal;
   /** The state of this member and its cluster. */
   readonly state: ClusterState;
@@ -22,7 +22,10 @@ export interface RoleChange {
 
 /** The arguments of each hook, by name. */
 export interface HookArguments {
-  /** Before a bootstrap or join sets up this member's certificates and database. */
+  /**
+   * Before a bootstrap or join sets up this member's certificates and database. `state` has the requested name and
+   * address. A failure rejects the operation.
+   */
   preInit: [
     context: HookContext,
     init: { readonly bootstrap: boolean; readonly config: InitConfig },
@@ -50,20 +53,17 @@ export interface HookArguments {
   databaseOpen: [context: HookContext];
   /**
    * Before the database closes, if `databaseOpen` has run: at shutdown once requests have drained, and after this
-   * member was removed. The daemon waits up to `timeouts.request` for the hook, and logs a failure.
+   * member was removed. A failure is logged.
    */
   databaseClose: [context: HookContext];
-  /**
-   * On the leader after each heartbeat round, with the roles by member name. The next round waits for the hook for up
-   * to two heartbeat intervals.
-   */
+  /** On the leader after each heartbeat round, with the roles by member name. The next round waits for the hook. */
   heartbeat: [context: HookContext, roles: ReadonlyMap<string, RoleChange>];
-  /** On a member that is about to be removed. A failure aborts the removal, unless the removal is forced. */
-  preRemove: [context: HookContext, options: { readonly force: boolean }];
   /**
-   * On all remaining members after a removal. The next membership change waits for the hook for up to
-   * `timeouts.request`.
+   * On a member that is about to be removed. A failure aborts the removal, unless the removal is forced. It also runs,
+   * with `force`, when a bootstrap or join is rolled back.
    */
+  preRemove: [context: HookContext, options: { readonly force: boolean }];
+  /** On all remaining members after a removal. The next removal waits for the hook, unless it is forced. */
   postRemove: [context: HookContext, options: { readonly force: boolean }];
   /** On all other members after a member has changed its configuration. */
   daemonConfigUpdate: [context: HookContext, config: DaemonConfig];
