@@ -219,6 +219,7 @@ describe('in a cluster', () => {
 
     clear(c2);
     await expectAborted(c2, 'daemonConfigUpdate', change);
+    expect(notesOf(c2)).not.toContain('daemonConfigUpdate finished');
   });
 
   it('a shutdown waits for databaseClose', async () => {
@@ -267,7 +268,7 @@ describe('on one machine', () => {
         60_000,
       );
       await untilNoted(c1, 'preInit began');
-      expect((await c1.tryControl('status')).err).toContain('It is running the preInit hook');
+      expect((await c1.tryControl('status')).err).toContain('Waiting for the preInit hook on c1');
       order(c1, 'preInit');
       return request;
     });

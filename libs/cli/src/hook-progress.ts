@@ -20,9 +20,7 @@ export async function withHookProgress<T>(
   const over = new AbortController();
   const signal = anySignal(settings.signal, over.signal);
   // It ends with the signal, or on a daemon that lacks the route or rejects the token.
-  const printing = printSlowHooks({ ...settings, signal, verbose: false }, progress).catch(
-    () => undefined,
-  );
+  const printing = printSlowHooks({ ...settings, signal }, progress).catch(() => undefined);
   try {
     return await work();
   } finally {
@@ -31,14 +29,19 @@ export async function withHookProgress<T>(
   }
 }
 
+/** One line for each hook that a member is running. */
+export async function runningHookLines(settings: Settings): Promise<string[]> {
+  return runningHooksSchema
+    .parse(await request({ ...settings, verbose: false }, 'GET', RUNNING_HOOKS_PATH))
+    .map(({ member, hook }) => `Waiting for the ${hook} hook on ${member}\n`);
+}
+
 async function printSlowHooks(settings: Settings, progress: Progress): Promise<void> {
   const { terminal, signal } = settings;
   const printed = new Set<string>();
   for (let previous: readonly string[] = []; ;) {
     await sleep(POLL_MS, undefined, { signal });
-    const lines = runningHooksSchema
-      .parse(await request(settings, 'GET', RUNNING_HOOKS_PATH))
-      .map(({ member, hook }) => `Waiting for the ${hook} hook on ${member}\n`);
+    const lines = await runningHookLines(settings);
     for (const line of lines) {
       if (!previous.includes(line) || printed.has(line)) continue;
       printed.add(line);

@@ -1,5 +1,6 @@
 /** `microctl status`: shows the members, the leader, the virtual address, and the state of an upgrade. */
 import type { Overview } from '@microcluster/nest/client';
+import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { requestCurrent } from '../connection.js';
 import { detailLines, type Detail } from '../output/detail-lines.js';
 import { assertFormat, render, type FormatFlag } from '../output/render.js';
@@ -11,7 +12,12 @@ const PATH = '/core/1.0/overview';
 export async function showStatus(settings: Settings, { format }: FormatFlag): Promise<void> {
   assertFormat(format);
   const { terminal } = settings;
-  const response = await requestCurrent(settings, 'GET', PATH);
+  const response = await requestCurrent(settings, 'GET', PATH).catch(async (error: unknown) => {
+    // A daemon has no overview during its `preInit` hook.
+    const { runningHookLines } = await loadOnDemand(() => import('../hook-progress.js'));
+    for (const line of await runningHookLines(settings).catch(() => [])) terminal.err(line);
+    throw error;
+  });
   const overview = response as Overview;
   const { initialized, members, problems, releases } = overview;
   const listing = await render(format, {

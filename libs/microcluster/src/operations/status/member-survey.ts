@@ -18,7 +18,7 @@ import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
-import { describeHooks, type RunningHook } from '../../protocol/running-hooks.js';
+import type { RunningHook } from '../../protocol/running-hooks.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -139,8 +139,7 @@ export class MemberSurvey {
     if (!this.daemon.isMember) return { self: undefined, rows: undefined, members: [] };
     if (!this.identity.hasCluster) {
       const { text, reason } = this.daemon.databaseStatus();
-      const detail = [text, describeHooks(this.hooks.names)].filter(Boolean).join('. ');
-      throw new MicroclusterError('UNAVAILABLE', { reason: detail }, { reason });
+      throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
     const [table, summary, others] = await Promise.all([
       this.readRows(this.limit('summary')),

@@ -2,7 +2,6 @@
 import { sameAddress } from '../../protocol/address.js';
 import { describeLag } from '../../protocol/lagging-node.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
-import { describeHooks } from '../../protocol/running-hooks.js';
 import { isZeroTime } from '../../protocol/time.js';
 import { virtualAddressesOf } from '../doctor/check-virtual-address.js';
 import { releasesOf } from '../doctor/describe-releases.js';
@@ -252,4 +251,10 @@ function earliestExpiry(certificates: MemberReport['certificates']): string | nu
     .filter(({ fingerprint }) => fingerprint !== '')
     .map(({ not_after: expiry }) => expiry.getTime());
   return times.length === 0 ? null : new Date(Math.min(...times)).toISOString();
+}
+
+/** A sentence about one member, without a final period. It is empty if no hook is running. */
+function describeHooks(hooks: readonly string[]): string {
+  if (hooks.length === 0) return '';
+  return `It is running the ${hooks.join(' and ')} ${hooks.length === 1 ? 'hook' : 'hooks'}`;
 }
