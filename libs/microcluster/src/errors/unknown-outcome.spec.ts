@@ -9,6 +9,8 @@ import { QueryFailedError } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { TargetProxy } from '../core-api/target-proxy.js';
+import type { RawReply } from '../http/core-router/core-route.js';
+import { sendRaw } from '../http/core-router/send-raw.js';
 import { respondWithError } from '../protocol/raw-response.js';
 import { describeError } from './error-mapping.js';
 import { describeUncaught } from './uncaught-error.js';
@@ -64,12 +66,12 @@ async function clientOf(listener: RequestListener): Promise<MicroclusterClient> 
   return new MicroclusterClient({ socketPath });
 }
 
-/** Forwards a request with `?target=` to `client`, and returns the error. */
+/** Forwards a request with `?target=` to `client`, and returns the error or the response. */
 function forward(client: MicroclusterClient, method: string, signal: AbortSignal) {
   const proxy = new TargetProxy({
     identity: { name: 'c1' },
     coreTables: { read: async () => ({ address: '127.0.0.1:1' }) as never },
-    peers: { with: (_address, use) => use(client), connect: () => Promise.reject(aborted) },
+    peers: { client: () => client, connect: () => Promise.reject(aborted) },
   });
   const request = { method, path: '/1.0/notes', query: '', headers: {}, body: Buffer.alloc(0) };
   return proxy.forward('c2', { ...request, signal }).catch((error: unknown) => error);
@@ -82,12 +84,6 @@ describe('a request to another member', () => {
   it.each<[string, Member]>([
     ['dies', dies],
     ['is still working when the caller aborts', (cancel) => () => cancel.abort()],
-    ['dies in its response', () => (_, reply) => reply.write('{', () => reply.destroy())],
-    ['reports an unknown outcome', () => (_, reply) => respondWithError(reply, unknown)],
-    [
-      'reports it without an envelope',
-      () => (_, reply) => reply.writeHead(500).end('{"errorCode":"OUTCOME_UNKNOWN"}'),
-    ],
   ])('is unknown if the member %s', async (_what, member) => {
     const cancel = new AbortController();
     const error = await forward(await clientOf(member(cancel)), 'POST', cancel.signal);
@@ -95,6 +91,28 @@ describe('a request to another member', () => {
     expect(describeError(error)).toMatchObject(UNKNOWN);
     expect(describeUncaught(error)).toMatchObject(UNKNOWN);
   });
+
+  it.each<[string, RequestListener]>([
+    ['dies in its response', (_, reply) => reply.write('{', () => reply.destroy())],
+    ['reports an unknown outcome', (_, reply) => respondWithError(reply, unknown)],
+    [
+      'reports it without an envelope',
+      (_, reply) => reply.writeHead(500).end('{"errorCode":"OUTCOME_UNKNOWN"}'),
+    ],
+  ])(
+    'is unknown to the caller of the forwarding member if the target %s',
+    async (_what, member) => {
+      const target = await clientOf(member);
+      const forwarder = await clientOf(async (_request, response) => {
+        const reply = await forward(target, 'POST', new AbortController().signal);
+        await sendRaw(response, reply as RawReply).catch(() => undefined);
+      });
+      const error = await forwarder.request('POST', '/1.0/notes').catch((failure) => failure);
+      expect(error).toMatchObject({ status: 500, reason: 'OUTCOME_UNKNOWN' });
+      expect(describeError(error)).toMatchObject(UNKNOWN);
+      expect(describeUncaught(error)).toMatchObject(UNKNOWN);
+    },
+  );
 
   it('keeps the code and the cause of its failure', async () => {
     const client = await clientOf(dies(new AbortController()));

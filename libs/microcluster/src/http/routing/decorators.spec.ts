@@ -146,9 +146,10 @@ describe('access decorators', () => {
     const forwarded: string[] = [];
     const forward = {
       provide: FORWARD_TO_TARGET,
-      useValue: async (target: string) => {
+      useValue: async (target: string, _request, reply) => {
         forwarded.push(target);
-        return { metadata: `from ${target}` };
+        reply.hijack().raw.end(JSON.stringify(`from ${target}`));
+        return true;
       },
     };
     @together()
