@@ -31,6 +31,7 @@ import {
   UseGuards,
   UseInterceptors,
 } from '@nestjs/common';
+import { ConsoleModule } from '@microcluster/console';
 import {
   AllowedBeforeInit,
   ClusterState,
@@ -54,8 +55,8 @@ const { stateDir } = flags.values;
 const folder = `${stateDir}.test`;
 const serviceData = join(folder, 'service-data');
 const daemon = new Microcluster(stateDir);
-const { TEST_PROBES, TEST_SEEDS, TEST_PRE_INIT, MICROCLUSTER_REQUEST_TIMEOUT } = process.env;
-const requestMs = Number.parseInt(MICROCLUSTER_REQUEST_TIMEOUT ?? '30') * 1_000;
+const { TEST_PROBES, TEST_SEEDS, TEST_PRE_INIT, TEST_CONSOLE } = process.env;
+const requestMs = Number.parseInt(process.env.MICROCLUSTER_REQUEST_TIMEOUT ?? '30') * 1_000;
 mkdirSync(folder, { recursive: true });
 
 const note = (text) => appendFileSync(join(folder, 'notes'), `${text}\n`);
@@ -288,6 +289,7 @@ Module({
       migrations: [(sql) => sql.execute('CREATE TABLE disks (member TEXT PRIMARY KEY)')],
       ...(TEST_PRE_INIT && { preInitListenAddress: TEST_PRE_INIT }),
     }),
+    ...(TEST_CONSOLE ? [ConsoleModule.forRoot({ address: TEST_CONSOLE })] : []),
   ],
   controllers: [Disks, Setup],
 })(Application);

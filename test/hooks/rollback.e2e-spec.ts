@@ -4,6 +4,7 @@
  *
  * Tests a few failpoints per operation. `ALL_FAILPOINTS=1` tests all of them.
  */
+import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -263,4 +264,32 @@ describe('a join', () => {
     expect(existsSync(serviceDataOf(c3))).toBe(false);
     expect(await c3.log()).toMatch(/rollback-without-database[^]*rollback-hook-failed/);
   });
+});
+
+it('automatic formation cleans up after a failed bootstrap and a crashed join, and retries', async () => {
+  await using cluster = await DaemonCluster.prepare(3, { program });
+  const [c1, , c3] = cluster.members;
+  const secret = join(cluster.directory, 'secret');
+  writeFileSync(secret, randomBytes(32).toString('hex'), { mode: 0o600 });
+  for (const { name, nextEnvironment } of cluster.members) {
+    Object.assign(nextEnvironment, {
+      MICROCLUSTER_NAME: name,
+      MICROCLUSTER_FOUNDERS: cluster.members.map((it) => `${it.name}=${it.address}`).join(),
+      MICROCLUSTER_SECRET_FILE: secret,
+    });
+  }
+  order(c1, 'postBootstrap', 'error');
+  order(c3, 'postJoin', 'SIGKILL');
+  for (const member of cluster.members) member.spawn();
+
+  await untilNoted(c1, 'preRemove of c1, force true');
+  order(c1, 'postBootstrap');
+  await untilNoted(c3, 'postJoin began');
+  order(c3, 'postJoin');
+  await c3.kill();
+  await c3.start();
+
+  await cluster.settled();
+  expect(await disksAt(c1)).toEqual(['c1', 'c2', 'c3']);
+  expect(cleanupsOf(c3)).toEqual(['preRemove of c3, force true']);
 });

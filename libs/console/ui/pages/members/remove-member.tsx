@@ -73,7 +73,8 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
       )}
       {isInHook && (
         <Notice>
-          {name} is running its preRemove hook. Closing this page cancels the removal.
+          {name} is running its preRemove hook. If you have started the removal, keep this page
+          open.
         </Notice>
       )}
       <Field label={`Type ${name} to confirm`}>
