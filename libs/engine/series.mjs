@@ -66,6 +66,10 @@ const NAMES = [
   'priority',
   'read-threads',
   'wal-limit',
+  'write-in-pieces',
+  'move-pages',
+  'stream-snapshots',
+  'memory-limit',
 ];
 
 /** @type {(names: string[]) => Promise<readonly (Patch & {name: string})[]>} */

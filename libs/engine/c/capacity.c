@@ -4,6 +4,8 @@
  * A node's capacity is the disk space that its files have or could get. Its supervisor measures it, and a follower
  * reports it with each response to AppendEntries. Runs on the loop thread, unless a comment says otherwise.
  */
+#include <lz4.h>
+
 #include "../src/raft/configuration.h"
 #include "../src/raft/log.h"
 #include "../src/raft/progress.h"
@@ -13,47 +15,59 @@
 #define FLAGS_SHIFT 32
 #define FLAGS_UNIT 65536
 
+/* A restore or a migration may exceed the limit by a tenth, as updates may, so that a full cluster accepts its backup. */
+#define SCHEMA_CHANGE_TOLERANCE 10
+
 /* Runs on any thread. */
 MICROCLUSTER_EXPORT void microcluster_set_capacity(dqlite_node *node, uint64_t bytes)
 {
 	node->raft.storage->capacity = bytes;
 }
 
+/* This node's capacity and memory, for its responses. */
 uint64_t microcluster_capacity_flags(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
-	if (s == NULL || s->capacity == 0) {
+	if (s == NULL) {
 		return 0;
 	}
 	/* While its snapshot is postponed, a node cannot reuse the space of its files. */
 	uint64_t units = (s->postponed.missing_bytes > 0 ? s->postponed.free_bytes : s->capacity) / FLAGS_UNIT + 1;
-	return units > UINT32_MAX ? 0 : units << FLAGS_SHIFT;
+	return (s->capacity == 0 || units > UINT32_MAX ? 0 : units << FLAGS_SHIFT) | microcluster_memory_flags(s);
 }
 
-/* A voter that lags behind the leader's snapshot has no capacity, because the others form the quorum. */
-static uint64_t voter_capacity(struct raft *r, unsigned i)
+/* What a node has last reported to this leader. */
+uint64_t microcluster_flags_of(struct raft *r, unsigned i)
 {
-	const struct raft_server *server = &r->configuration.servers[i];
-	bool is_self = server->id == r->id;
-	if (server->role != RAFT_VOTER || (!is_self && progressMatchIndex(r, i) < logSnapshotIndex(r->log))) {
-		return 0;
-	}
-	uint64_t units = (is_self ? microcluster_capacity_flags(r) : progressGetFeatures(r, i)) >> FLAGS_SHIFT;
+	return r->configuration.servers[i].id == r->id ? microcluster_capacity_flags(r) : progressGetFeatures(r, i);
+}
+
+static uint64_t capacity_in(uint64_t flags)
+{
+	uint64_t units = flags >> FLAGS_SHIFT;
 	return units == 0 ? UINT64_MAX : units * FLAGS_UNIT;
 }
 
-/* The largest capacity that a majority of the voters has, or 0 if no limit is known. A minority cannot stop writes. */
-static uint64_t quorum_capacity(struct raft *r)
+/* A voter that lags behind the leader's snapshot has nothing, because the others form the quorum. */
+static uint64_t voter_has(struct raft *r, unsigned i, uint64_t (*amount_in)(uint64_t flags))
+{
+	const struct raft_server *server = &r->configuration.servers[i];
+	bool lags = server->id != r->id && progressMatchIndex(r, i) < logSnapshotIndex(r->log);
+	return server->role != RAFT_VOTER || lags ? 0 : amount_in(microcluster_flags_of(r, i));
+}
+
+/* The largest amount that a majority of the voters has, or 0 if no limit is known. A minority cannot stop writes. */
+uint64_t microcluster_quorum_has(struct raft *r, uint64_t (*amount_in)(uint64_t flags))
 {
 	uint64_t largest = 0;
 	for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
-		uint64_t candidate = voter_capacity(r, i);
+		uint64_t candidate = voter_has(r, i, amount_in);
 		if (candidate <= largest) {
 			continue;
 		}
 		unsigned voters = 0;
 		for (unsigned j = 0; j < r->configuration.n; j++) {
-			voters += voter_capacity(r, j) >= candidate;
+			voters += voter_has(r, j, amount_in) >= candidate;
 		}
 		if (voters > configurationVoterCount(&r->configuration) / 2) {
 			largest = candidate;
@@ -62,23 +76,54 @@ static uint64_t quorum_capacity(struct raft *r)
 	return largest == UINT64_MAX ? 0 : largest;
 }
 
-/*
- * Room for two snapshots, a log of half the data, and an entry that rewrites all pages. It assumes that the data since
- * the last snapshot cannot be compressed.
- */
-static uint64_t needed_capacity(const struct microcluster_storage *s, uint64_t data_bytes)
+/* Room for two snapshots, a log of half the data, and an entry that rewrites all pages. */
+static uint64_t needed_capacity(uint64_t data_bytes, uint64_t saved_bytes)
 {
-	uint64_t saved = s->saved_by_compression;
-	uint64_t snapshot = data_bytes > saved ? data_bytes - saved : 0;
+	uint64_t snapshot = data_bytes > saved_bytes ? data_bytes - saved_bytes : 0;
 	return 2 * snapshot + data_bytes / 2 + data_bytes;
 }
 
-/* Returns whether the leader may add `bytes` to the data. */
-bool microcluster_admit_growth(struct raft *r, uint64_t bytes)
+/* How much of the new data a snapshot would save. It compresses evenly spaced runs of pages, as large as its blocks. */
+static uint64_t estimate_saving(const struct microcluster_growth *growth)
+{
+	enum { RUN_BYTES = 65536, MAX_RUNS = 128 };
+	char input[RUN_BYTES], output[LZ4_COMPRESSBOUND(RUN_BYTES)];
+	uint64_t run_pages = RUN_BYTES / growth->page_size, runs = growth->transaction->n_pages / run_pages;
+	uint64_t samples = runs < MAX_RUNS ? runs : MAX_RUNS, saved = 0;
+	for (uint64_t sample = 0; sample < samples; sample++) {
+		void **pages = growth->transaction->pages + sample * runs / samples * run_pages;
+		for (uint64_t i = 0; i < run_pages; i++) {
+			memcpy(input + i * growth->page_size, pages[i], growth->page_size);
+		}
+		int bytes = LZ4_compress_default(input, output, RUN_BYTES, sizeof output);
+		saved += bytes < RUN_BYTES ? (uint64_t)(RUN_BYTES - bytes) : 0;
+	}
+	return samples == 0 ? 0 : growth->data_bytes * saved / (samples * RUN_BYTES);
+}
+
+/* Returns whether the leader may commit a transaction that adds to the data. */
+bool microcluster_admit_growth(struct raft *r, struct microcluster_growth *growth)
 {
 	struct microcluster_storage *s = r->storage;
-	uint64_t capacity = s != NULL ? quorum_capacity(r) : 0;
-	return capacity == 0 || needed_capacity(s, microcluster_data_bytes(s->vfs) + bytes) <= capacity;
+	uint64_t capacity = s != NULL && growth->data_bytes > 0 ? microcluster_quorum_has(r, capacity_in) : 0;
+	if (capacity == 0) {
+		return true;
+	}
+	uint64_t data_bytes = microcluster_data_bytes(s->vfs) + growth->data_bytes;
+	if (needed_capacity(data_bytes, s->saved_by_compression) <= capacity) {
+		return true;
+	}
+	growth->saved_bytes = estimate_saving(growth);
+	uint64_t tolerance = growth->changes_schema ? capacity / SCHEMA_CHANGE_TOLERANCE : 0;
+	return needed_capacity(data_bytes, s->saved_by_compression + growth->saved_bytes) <= capacity + tolerance;
+}
+
+/* Called when the leader has admitted the entry too. The next snapshot replaces the estimate. */
+void microcluster_credit_compression(struct raft *r, const struct microcluster_growth *growth)
+{
+	if (growth->saved_bytes > 0) {
+		r->storage->saved_by_compression += growth->saved_bytes;
+	}
 }
 
 /* Called at each tick, because the data's size costs a search of the WAL. */
@@ -93,8 +138,8 @@ void microcluster_measure_usage(struct raft *r)
 		s->data.bytes = microcluster_data_bytes(s->vfs);
 		s->data.peak_bytes = s->data.bytes > s->data.peak_bytes ? s->data.bytes : s->data.peak_bytes;
 	}
-	s->usage.needed = needed_capacity(s, s->data.bytes);
-	s->usage.available = quorum_capacity(r);
+	s->usage.needed = needed_capacity(s->data.bytes, s->saved_by_compression);
+	s->usage.available = microcluster_quorum_has(r, capacity_in);
 }
 
 /* The value of `PRAGMA microcluster_disk_usage`. Runs on any thread. */

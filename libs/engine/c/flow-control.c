@@ -191,6 +191,15 @@ uint64_t microcluster_previous_term(struct raft *r, uint64_t index)
 	return is_before_log ? r->storage->before_log.term : logTermOf(r->log, index);
 }
 
+/* The entry after which a follower needs the log, or UINT64_MAX if it is out of contact, or needs a snapshot anyway. */
+uint64_t microcluster_catches_up_from(struct raft *r, unsigned i)
+{
+	const struct raft_progress *p = &r->leader_state.progress[i];
+	raft_index previous = p->state == PROGRESS__SNAPSHOT ? p->snapshot_index : p->next_index - 1;
+	bool is_in_contact = !is_silent(r, p) || p->follower.snapshot.is_sending;
+	return is_in_contact && previous >= r->log->offset ? previous : UINT64_MAX;
+}
+
 /*
  * Returns how many entries up to a new snapshot stay in memory, at least `trailing`. A follower that is catching up keeps
  * the entries that it needs next, unless they are larger than that snapshot.
@@ -199,10 +208,8 @@ unsigned microcluster_retained_entries(struct raft *r, unsigned trailing)
 {
 	raft_index end = r->snapshot.pending.index;
 	for (unsigned i = 0; r->storage != NULL && r->state == RAFT_LEADER && i < r->configuration.n; i++) {
-		const struct raft_progress *p = &r->leader_state.progress[i];
-		raft_index previous = p->state == PROGRESS__SNAPSHOT ? p->snapshot_index : p->next_index - 1;
-		bool is_in_contact = !is_silent(r, p) || p->follower.snapshot.is_sending;
-		if (!is_in_contact || previous < r->log->offset || previous + trailing >= end) {
+		raft_index previous = microcluster_catches_up_from(r, i);
+		if (previous >= end || previous + trailing >= end) {
 			continue;
 		}
 		uint64_t bytes = 0;

@@ -51,6 +51,7 @@ void microcluster_probe_again(struct raft *r, unsigned i);
 void microcluster_track_snapshot(struct raft *r, uint64_t follower, uint64_t bytes, bool is_sending);
 bool microcluster_has_snapshot_stalled(struct raft *r, unsigned i);
 uint64_t microcluster_previous_term(struct raft *r, uint64_t index);
+uint64_t microcluster_catches_up_from(struct raft *r, unsigned i);
 unsigned microcluster_retained_entries(struct raft *r, unsigned trailing);
 
 /* partial-message.c */

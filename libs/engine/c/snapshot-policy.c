@@ -2,8 +2,6 @@
  * Decides when a node takes a snapshot, and how much of its history it keeps (docs/internals/disk-space.md). All decisions
  * derive from the log and the databases, so they resume after a crash. Runs on the loop thread, unless it is exported.
  */
-#include <malloc.h>
-
 #include "../src/command.h"
 #include "../src/raft/log.h"
 #include "../src/raft/uv.h"
@@ -13,7 +11,6 @@
 #define DATABASE_TO_LOG_RATIO 4
 #define MIN_LOG_BYTES (16 << 20)
 #define MAX_LOG_BYTES (512 << 20)
-#define MIN_ENTRIES 64
 #define MAX_ENTRIES (64 << 10)
 
 /* A database at its limit takes 2/7 of the capacity, so this is the same ratio for a disk that is too small for those. */
@@ -32,6 +29,7 @@ void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, s
 	s->vfs = vfs;
 	s->directory = uv->dir;
 	s->record.fd = -1;
+	s->memory.unused = UINT64_MAX;
 	r->storage = uv->storage = s;
 }
 
@@ -52,7 +50,7 @@ bool microcluster_is_vacuum(sqlite3_stmt *stmt)
 }
 
 /* Reads the flag that the leader has set in the entry of a VACUUM, without decoding the pages. */
-static bool is_compaction(const struct raft_entry *entry)
+bool microcluster_is_compaction(const struct raft_entry *entry)
 {
 	struct cursor cursor = { entry->buf.base, entry->buf.len };
 	uint8_t format, type, is_commit, flag;
@@ -77,8 +75,8 @@ static void scan_log(struct raft *r)
 		memset(&s->log, 0, sizeof s->log);
 		s->log.snapshot_index = snapshot_index;
 		s->log.scanned_index = r->log->offset;
-		/* After a compaction, and after a snapshot from the leader, the log has no older entry. */
-		s->has_unused_memory |= r->log->offset == snapshot_index;
+		/* A snapshot has dropped entries, and has kept the WAL from being emptied. */
+		s->has_unused_memory = true;
 	}
 	/* A leader whose own write has failed can have dropped entries that it has applied. */
 	while (s->log.scanned_index < r->last_applied && s->log.scanned_index < logLastIndex(r->log)) {
@@ -86,7 +84,7 @@ static void scan_log(struct raft *r)
 		if (s->log.scanned_index > snapshot_index) {
 			s->log.bytes += entry->buf.len;
 		}
-		if (is_compaction(entry)) {
+		if (microcluster_is_compaction(entry)) {
 			/* Only whole segments can be deleted, so the snapshot must cover all entries of this one. */
 			microcluster_end_segment(r->io);
 			s->log.compaction_end = logLastIndex(r->log);
@@ -108,6 +106,19 @@ static bool would_release_space(const struct microcluster_storage *s)
 	return s->capacity > 0 && (has_shrunk || s->log.bytes >= microcluster_log_share(s));
 }
 
+static uint64_t interval_bytes(const struct microcluster_storage *s, uint64_t database_bytes)
+{
+	uint64_t bytes = database_bytes / DATABASE_TO_LOG_RATIO;
+	bytes = bytes < MIN_LOG_BYTES ? MIN_LOG_BYTES : bytes > MAX_LOG_BYTES ? MAX_LOG_BYTES : bytes;
+	return (uint64_t)(bytes * s->interval_scale);
+}
+
+/* The size of the entries between two snapshots, unless one of them is larger than a segment. */
+uint64_t microcluster_usual_log_bytes(const struct microcluster_storage *s, uint64_t database_bytes)
+{
+	return interval_bytes(s, database_bytes) + UV__MAX_SEGMENT_SIZE;
+}
+
 static bool has_interval_passed(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
@@ -115,10 +126,8 @@ static bool has_interval_passed(struct raft *r)
 	if (s->interval_scale == 0) {
 		return entries >= r->snapshot.threshold;
 	}
-	uint64_t bytes = microcluster_database_bytes(s->vfs) / DATABASE_TO_LOG_RATIO;
-	bytes = bytes < MIN_LOG_BYTES ? MIN_LOG_BYTES : bytes > MAX_LOG_BYTES ? MAX_LOG_BYTES : bytes;
 	return entries >= MAX_ENTRIES * s->interval_scale ||
-	       (entries >= MIN_ENTRIES * s->interval_scale && s->log.bytes >= bytes * s->interval_scale);
+	       s->log.bytes >= interval_bytes(s, microcluster_database_bytes(s->vfs));
 }
 
 /* Returns whether the caller must take a snapshot now. None may be in progress. */
@@ -153,7 +162,7 @@ unsigned microcluster_trailing_entries(struct raft *r)
 	return (unsigned)(r->snapshot.pending.index - s->log.snapshot_index);
 }
 
-/* Pages are small allocations, which the allocator would keep for the life of the process. */
+/* Called at each tick, and after a snapshot. */
 void microcluster_release_memory(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
@@ -161,10 +170,9 @@ void microcluster_release_memory(struct raft *r)
 		return;
 	}
 	scan_log(r);
+	microcluster_trim_log(r);
 	if (s->has_unused_memory && microcluster_truncate_databases(s->vfs)) {
 		s->has_unused_memory = false;
-#ifdef __GLIBC__
-		malloc_trim(0);
-#endif
+		microcluster_return_memory();
 	}
 }

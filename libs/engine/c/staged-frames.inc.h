@@ -61,6 +61,7 @@ static void unlock_if_unused(struct vfsDatabase *d)
 	for (unsigned i = 0; i < w->staging.n_frames; i++) {
 		vfsFrameDestroy(w->frames[w->n_frames + i]);
 	}
+	microcluster_return_pages(w->staging.n_frames);
 	sqlite3_free(w->staging.latest.bytes);
 	sqlite3_free(w->staging.in_flight.bytes);
 	w->staging = (struct microcluster_staging){};
@@ -159,6 +160,7 @@ static void microcluster_return_write_lock(struct vfsMainFile *f)
 		vfsFrameDestroy(w->tx[i]);
 	}
 	sqlite3_free(w->tx);
+	microcluster_return_pages(w->n_tx);
 	w->tx = NULL;
 	w->n_tx = 0;
 	int rv = vfsRollbackShm(f);

@@ -8,6 +8,7 @@ struct raft_snapshot;
 struct sqlite3_stmt;
 struct sqlite3_vfs;
 struct uv;
+struct uvSegmentInfo;
 
 /* `struct raft` and `struct uv` point to it. They have NULL in upstream's tests, which use them without a node. */
 struct microcluster_storage {
@@ -48,6 +49,16 @@ struct microcluster_storage {
 	struct {
 		_Atomic uint64_t needed, available;
 	} usage;
+	struct {
+		/* What the databases and the log of this node can get, or 0 if the supervisor has not set it. */
+		_Atomic uint64_t own;
+		/* On a leader, what the node with the least memory has left. Otherwise it is UINT64_MAX. */
+		_Atomic uint64_t unused;
+		/* The last check of a commit. Only the loop thread uses it. */
+		struct {
+			uint64_t needed, available;
+		} refused;
+	} memory;
 	/* The last attempt at a snapshot. Nothing is missing if it has fitted. */
 	struct {
 		_Atomic uint64_t free_bytes, missing_bytes;
@@ -75,7 +86,20 @@ struct microcluster_storage {
 	} hash;
 };
 
+/* What a transaction adds. The sizes are 0 unless it is large and consists mostly of new pages. */
+struct microcluster_growth {
+	const struct vfsTransaction *transaction;
+	uint32_t page_size;
+	/* Without and with the free pages. */
+	uint64_t data_bytes, database_bytes;
+	bool changes_schema;
+	/* What microcluster_admit_growth() expects compression to save. */
+	uint64_t saved_bytes;
+};
+
 /* snapshot-policy.c */
+bool microcluster_is_compaction(const struct raft_entry *entry);
+uint64_t microcluster_usual_log_bytes(const struct microcluster_storage *s, uint64_t database_bytes);
 void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, struct sqlite3_vfs *vfs);
 bool microcluster_is_vacuum(struct sqlite3_stmt *stmt);
 bool microcluster_start_snapshot(struct raft *r);
@@ -88,7 +112,8 @@ uint64_t microcluster_log_share(const struct microcluster_storage *s);
 uint64_t microcluster_database_bytes(struct sqlite3_vfs *vfs);
 bool microcluster_truncate_databases(struct sqlite3_vfs *vfs);
 uint64_t microcluster_data_bytes(struct sqlite3_vfs *vfs);
-uint64_t microcluster_bulk_growth(struct sqlite3 *conn, const struct vfsTransaction *transaction);
+uint64_t microcluster_held_bytes(struct sqlite3_vfs *vfs);
+struct microcluster_growth microcluster_bulk_growth(struct sqlite3 *conn, const struct vfsTransaction *transaction);
 
 /* In uv_append.c and replication.c. */
 void microcluster_end_segment(struct raft_io *io);
@@ -117,10 +142,33 @@ void microcluster_blank_free_pages(struct raft_buffer *pages, size_t count);
 
 /* capacity.c */
 uint64_t microcluster_capacity_flags(struct raft *r);
-bool microcluster_admit_growth(struct raft *r, uint64_t bytes);
+uint64_t microcluster_flags_of(struct raft *r, unsigned i);
+uint64_t microcluster_quorum_has(struct raft *r, uint64_t (*amount_in)(uint64_t flags));
+bool microcluster_admit_growth(struct raft *r, struct microcluster_growth *growth);
+void microcluster_credit_compression(struct raft *r, const struct microcluster_growth *growth);
 void microcluster_measure_usage(struct raft *r);
 void microcluster_measure_restored(struct raft *r);
 char *microcluster_describe_usage(const struct microcluster_storage *s);
+
+/* memory-limit.c. The client receives both errors as SQLITE_NOMEM. */
+#define MICROCLUSTER_MEMORY_FULL 0xff03
+#define MICROCLUSTER_IOERR_MEMORY (SQLITE_IOERR | (201 << 8))
+uint64_t microcluster_memory_flags(const struct microcluster_storage *s);
+void microcluster_measure_memory(struct raft *r);
+bool microcluster_admit_frames(const struct microcluster_storage *s, uint64_t bytes);
+bool microcluster_admit_size(struct raft *r, const struct microcluster_growth *growth);
+void microcluster_describe_shortage(const struct microcluster_storage *s, bool is_commit, char *text, size_t size);
+uint64_t microcluster_wal_room(struct raft *r);
+void microcluster_trim_log(struct raft *r);
+void microcluster_skip_segments(struct uv *uv, const struct raft_snapshot *snapshot, struct uvSegmentInfo *segments, size_t *count);
+
+/* return-memory.c */
+void microcluster_return_memory(void);
+void microcluster_return_pages(size_t count);
+
+/* stream-snapshots.inc.h */
+bool microcluster_streams_snapshots(const struct uv *uv);
+int microcluster_describe_file(const char *directory, const char *name, struct raft_buffer *description, char *error);
 
 /* exit-on-error.c */
 void microcluster_exit_on_error(const char *action, int status);

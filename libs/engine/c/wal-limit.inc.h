@@ -43,6 +43,10 @@ static bool enforce_limit(struct leader *leader, struct microcluster_wal_usage u
 	struct microcluster_transaction *transaction = &leader->transaction;
 	const struct gateway *g = leader->data;
 	uint64_t limit = usage.database + max_of(MAX_RETAINED_PAGES, transaction->allowed_pages);
+	uint64_t room = microcluster_wal_room(leader->raft) / (1 << 20) * PAGES_PER_MIB;
+	if (room < limit + MARGIN_PAGES) {
+		limit = max_of(room, 2 * MARGIN_PAGES) - MARGIN_PAGES;
+	}
 	if (transaction->writes || usage.wal <= max_of(limit, transaction->wal_pages) || g == NULL || g->conn == NULL) {
 		return false;
 	}

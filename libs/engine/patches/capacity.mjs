@@ -21,12 +21,17 @@ export default {
     {
       file: 'src/leader.c',
       before: '\tuint64_t frame_size = ',
-      insert: `\tuint64_t growth = microcluster_bulk_growth(leader->conn, transaction);
-\tif (growth > 0 && !microcluster_admit_growth(leader->raft, growth)) {
+      insert: `\tstruct microcluster_growth growth = microcluster_bulk_growth(leader->conn, transaction);
+\tif (!microcluster_admit_growth(leader->raft, &growth)) {
 \t\treturn MICROCLUSTER_LOG_FULL;
 \t}
 
 `,
+    },
+    {
+      file: 'src/leader.c',
+      before: '\tconst struct command_frames c = {\n',
+      insert: '\tmicrocluster_credit_compression(leader->raft, &growth);\n',
     },
     {
       file: 'src/vfs.c',

@@ -6,7 +6,7 @@ export default {
     'VACUUM, a node kept its memory, its log and two snapshots of the former size.',
   test: 'libs/dqlite/test/engine/storage.integration.spec.ts',
   suitsUpstream: false,
-  files: ['storage.h', 'snapshot-policy.c', 'stored-databases.inc.h'],
+  files: ['storage.h', 'snapshot-policy.c', 'stored-databases.inc.h', 'return-memory.c'],
   edits: [
     {
       file: 'src/vfs.h',

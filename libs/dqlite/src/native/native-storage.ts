@@ -42,6 +42,10 @@ export class NativeStorage {
     'microcluster_set_capacity',
     (handle) => handle.func('void microcluster_set_capacity(void *, uint64_t)'),
   );
+  readonly #setMemory = bindIfPresent<(node: NodePointer, bytes: number) => void>(
+    'microcluster_set_memory',
+    (handle) => handle.func('void microcluster_set_memory(void *, uint64_t)'),
+  );
 
   /**
    * @param running returns the node while it is running
@@ -60,6 +64,10 @@ export class NativeStorage {
 
   setCapacity(bytes: number): void {
     this.#setCapacity?.(this.#node(), bytes);
+  }
+
+  setMemory(bytes: number): void {
+    this.#setMemory?.(this.#node(), bytes);
   }
 
   rewriteFiles(): void {

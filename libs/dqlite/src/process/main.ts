@@ -116,6 +116,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'check-files':
       await respond(message.request, () => checkFiles(message.directory));
       break;
+    case 'set-memory':
+      await respond(message.request, () => runner.storage.setMemory(message.bytes));
+      break;
     case 'set-capacity':
       await respond(message.request, () => runner.storage.setCapacity(message.bytes));
       break;

@@ -38,6 +38,8 @@ export interface Results {
   readonly hash?: DataHash | undefined;
 }
 
+export type ResourceLimit = 'set-capacity' | 'set-memory';
+
 /** Messages from the application. Those with a `request` ID get a response. */
 export type ToChild =
   | {
@@ -56,7 +58,7 @@ export type ToChild =
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
   | { readonly type: 'catch-up'; readonly request: number }
   | { readonly type: 'check-files'; readonly request: number; readonly directory: string }
-  | { readonly type: 'set-capacity'; readonly request: number; readonly bytes: number }
+  | { readonly type: ResourceLimit; readonly request: number; readonly bytes: number }
   | { readonly type: 'rewrite-files'; readonly request: number }
   | { readonly type: 'expect-marker' | 'hash'; readonly request: number; readonly marker: bigint }
   /** The response is `dialed`, with a socket. */
@@ -110,6 +112,7 @@ export function parseToChild(value: unknown): ToChild {
         directory: stringIn(fields, 'directory'),
       };
     case 'set-capacity':
+    case 'set-memory':
       return { type, request: numberIn(fields, 'request'), bytes: numberIn(fields, 'bytes') };
     case 'expect-marker':
     case 'hash':

@@ -6,7 +6,7 @@ import { damageOf } from '../native/damage.js';
 import type { DataHash } from '../native/native-storage.js';
 import { sleep } from '../timers.js';
 import { DatabaseChild } from './database-child.js';
-import type { StorageEvent } from './messages.js';
+import type { ResourceLimit, StorageEvent } from './messages.js';
 
 const HASH_POLL_MS = 50;
 /** libdqlite's text for `RAFT_NOSPACE`. */
@@ -27,7 +27,7 @@ export const nodeStorage = new InternalPart<object, NodeStorage>();
 export class NodeStorage extends EventEmitter<Events> {
   readonly #child: () => DatabaseChild | undefined;
   #failure: StorageEvent | undefined;
-  #capacity: { readonly child: DatabaseChild; readonly bytes: number } | undefined;
+  readonly #limits = new Map<ResourceLimit, { child: DatabaseChild; bytes: number }>();
 
   constructor(child: () => DatabaseChild | undefined) {
     super();
@@ -53,11 +53,13 @@ export class NodeStorage extends EventEmitter<Events> {
    * Tells the node how much disk space its files may take. Call it periodically, because a restarted process has no
    * limit. Other builds ignore it.
    */
-  async setCapacity(bytes: number, signal: AbortSignal): Promise<void> {
-    const child = this.#running();
-    if (this.#capacity?.child === child && this.#capacity.bytes === bytes) return;
-    await child.request({ type: 'set-capacity', bytes }, signal);
-    this.#capacity = { child, bytes };
+  setCapacity(bytes: number, signal: AbortSignal): Promise<void> {
+    return this.#setLimit('set-capacity', bytes, signal);
+  }
+
+  /** Like {@link setCapacity}, for the memory that the node's databases and log may take (docs/internals/memory.md). */
+  setMemory(bytes: number, signal: AbortSignal): Promise<void> {
+    return this.#setLimit('set-memory', bytes, signal);
   }
 
   /** Called by the supervisor with each report of the process. */
@@ -102,6 +104,13 @@ export class NodeStorage extends EventEmitter<Events> {
       const { hash } = await child.request({ type: 'hash', marker }, signal);
       if (hash !== undefined) return hash;
     }
+  }
+
+  async #setLimit(type: ResourceLimit, bytes: number, signal: AbortSignal): Promise<void> {
+    const [child, current] = [this.#running(), this.#limits.get(type)];
+    if (current?.child === child && current.bytes === bytes) return;
+    await child.request({ type, bytes }, signal);
+    this.#limits.set(type, { child, bytes });
   }
 
   #running(): DatabaseChild {

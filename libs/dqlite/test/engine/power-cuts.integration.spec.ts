@@ -203,6 +203,34 @@ describe.runIf(isPinned && canInjectDiskFaults)(
       expect(flushes).toBeGreaterThan(8);
     });
 
+    it('of an entry that is written in pieces keeps all of it or nothing', async ({ annotate }) => {
+      const { disk, node } = await nodeOnDisk({ snapshot: { threshold: 1024, trailing: 1024 } });
+      let acknowledged = 0;
+
+      const flushes = await cutAtEveryFlush(
+        { disk, node },
+        {
+          async operation() {
+            await (await open(node)).exec('INSERT INTO t VALUES (randomblob(9000000))');
+            acknowledged += 1;
+          },
+          async after() {
+            const { rows } = await (
+              await open(node)
+            ).query(
+              'SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t WHERE length(body) = 9000000',
+            );
+            expect(rows[0]?.[0]).toBeGreaterThanOrEqual(acknowledged);
+            expect(rows[0]?.[1]).toBe('ok');
+          },
+        },
+      );
+
+      await annotate(`${flushes} flushes`);
+      expect(flushes).toBeGreaterThanOrEqual(2);
+      expect(acknowledged).toBeGreaterThan(0);
+    });
+
     it.for([
       { disk: 'has room', options: {} },
       {

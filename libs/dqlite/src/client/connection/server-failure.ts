@@ -49,6 +49,16 @@ export function hasRows(error: unknown): boolean {
   );
 }
 
+/** Whether the leader has rejected a transaction that does not fit into the nodes' memory. Nothing was committed. */
+export function isMemoryShortage(error: unknown): error is DqliteError {
+  return isDqliteError(error, 'SQL') && lacksMemory(error.sqliteCode, error.serverMessage);
+}
+
+/** The messages are those of the pinned engine's memory-limit.c. */
+function lacksMemory(code: number | undefined, message: string | undefined): boolean {
+  return code === NO_MEMORY && message?.includes('MiB of memory') === true;
+}
+
 /** A FAILURE response. */
 export interface ServerFailure {
   readonly code: number;
@@ -105,7 +115,8 @@ export function failureError(
   }
   const reason = `${message} (code ${code})`;
   const error = new DqliteError('SQL', { address, reason }, details);
-  return { error, broken: code === NOT_FOUND && message !== NO_STATEMENT };
+  const isClosed = (code === NOT_FOUND && message !== NO_STATEMENT) || lacksMemory(code, message);
+  return { error, broken: isClosed };
 }
 
 /** Also recognizes two indirect signs: a leader change closed the database, or Raft's own code 7 leaked through. */

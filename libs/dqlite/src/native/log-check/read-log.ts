@@ -16,6 +16,7 @@ import {
   type SnapshotFile,
 } from '../raft-files.js';
 import { scanSegment, type SegmentScan } from '../segment.js';
+import { withContents } from './file-contents.js';
 import { isIntactMeta, isIntactSnapshot } from './snapshots.js';
 import { checkVote, parseRecord, type LogRecord, type StoredVote } from './votes.js';
 
@@ -56,7 +57,10 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
       // Newest first, because a running node completes a segment before it writes to the next.
       segments: segmentsOf(names)
         .toReversed()
-        .map((it) => ({ ...it, ...scanSegment(files.contents(it.name) ?? Buffer.alloc(0)) }))
+        .map((it) => ({
+          ...it,
+          ...(files.read(it.name, scanFile) ?? scanSegment(Buffer.alloc(0))),
+        }))
         .toReversed(),
       snapshots: readSnapshots(files, names, snapshots === 'all'),
       unreadable: files.unreadable,
@@ -66,6 +70,8 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
     files.close();
   }
 }
+
+const scanFile = (fd: number): SegmentScan => withContents(fd, scanSegment);
 
 function readSnapshots(files: OpenFiles, names: string[], readsAll: boolean): StoredSnapshot[] {
   const snapshots: StoredSnapshot[] = [];
