@@ -55,6 +55,7 @@ export const LAYERS = {
     'operations/metrics',
     'operations/health',
     'operations/overload',
+    'operations/resources',
     'operations/compaction',
     'operations/verification',
     'operations/recovery',

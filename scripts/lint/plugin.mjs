@@ -81,10 +81,31 @@ const loadOnDemand = {
   }),
 };
 
+const HOST_MEMORY = new Set(['freemem', 'totalmem', 'availableMemory', 'constrainedMemory']);
+
+/** Rejects Node's functions for the machine's memory, which ignore a container's limit or count its page cache. */
+const containerMemory = {
+  create(context) {
+    const check = (node, { name }) => {
+      if (!HOST_MEMORY.has(name)) return;
+      context.report({
+        node,
+        message: `${name}() is wrong in a container. Use processMemory() from libs/microcluster/src/database/engine/process-memory.ts.`,
+      });
+    };
+    return {
+      ImportSpecifier: (node) => check(node, node.imported),
+      MemberExpression: (node) => check(node, node.property),
+      'ObjectPattern > Property': (node) => check(node, node.key),
+    };
+  },
+};
+
 export default {
   meta: { name: 'microcluster' },
   rules: {
     layers,
+    'container-memory': containerMemory,
     'load-on-demand': loadOnDemand,
     'real-timers': realTimers,
     'no-typeorm-internals': noTypeormInternals,

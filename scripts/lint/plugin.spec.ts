@@ -16,6 +16,8 @@ const CASES = [
   ['operations/unlisted/a.ts', 'export const a = 1;', ['layers']],
   ['state-2/a.ts', 'export const a = 1;', ['layers']],
   ['client/b.ts', "await import('undici');", ['load-on-demand']],
+  ['client/c.ts', "import { freemem as free } from 'node:os';", ['container-memory']],
+  ['client/d.ts', 'export const bytes = os.totalmem();', ['container-memory']],
   ['module/b.ts', "export { a } from '../state/c.js';", []],
   ['state/a.spec.ts', "import '../module/a.js';", []],
 ] as const;

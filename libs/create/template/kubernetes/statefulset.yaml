@@ -89,7 +89,8 @@ spec:
             preStop:
               sleep:
                 seconds: 3
-          # A member holds the whole database in memory. Plan for 2.5 times its size plus 300 MB.
+          # A member holds the whole database in memory. Plan for 2.5 times the database, plus 0.3 GB.
+          # This is enough for a database of 300 MB. A member rejects new rows before it outgrows its limit.
           resources:
             requests:
               cpu: 250m

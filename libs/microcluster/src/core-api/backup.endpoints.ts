@@ -1,5 +1,6 @@
 /** Backup and restore. Go Microcluster has no such endpoints. */
 import { randomUUID } from 'node:crypto';
+import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
@@ -20,8 +21,11 @@ import {
   type ReleaseVersions,
 } from '../operations/backup/restore-plan.js';
 import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
+import { isSqliteBackup } from '../operations/backup/sqlite-backup.js';
 import { sourceOf, takeBackup } from '../operations/backup/take-backup.js';
+import { discardUpload } from '../operations/import/discard-upload.js';
 import { receiveUpload } from '../operations/import/receive-upload.js';
+import { StorageSurvey } from '../operations/resources/storage-survey.js';
 import {
   BACKUP_SETTINGS_PATH,
   backupDownloadSchema,
@@ -52,6 +56,7 @@ export class BackupEndpoints {
     private readonly state: StateDirectory,
     private readonly scheduled: ScheduledBackups,
     private readonly features: Features,
+    private readonly survey: StorageSurvey,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -162,6 +167,10 @@ export class BackupEndpoints {
           directory: this.state.path,
           minimumFreeBytes: this.args.minimumFreeBytes,
         });
+        // The size of a version 1 backup says little about its pages, so only the leader checks those.
+        if (await isSqliteBackup(file)) {
+          await this.survey.requireMemory('The restore', (await stat(file)).size, combined);
+        }
         return work(file, combined);
       });
     } catch (cause) {
@@ -180,7 +189,7 @@ export class BackupEndpoints {
       this.versions(),
       (engine, targets) => upgrades.applyOn(engine, signal, { upTo: () => targets }),
       signal,
-      this.features.all,
+      { features: this.features.all, onRead: () => discardUpload(file) },
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
     this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables, orphanedRows });

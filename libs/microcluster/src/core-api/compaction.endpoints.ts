@@ -3,9 +3,9 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { Peers } from '../cluster/peers/peers.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
-import { compact, localStorage, type CompactionDeps } from '../operations/compaction/compaction.js';
+import { compact, type CompactionDeps } from '../operations/compaction/compaction.js';
+import { StorageSurvey } from '../operations/resources/storage-survey.js';
 import {
   memberStorageSchema,
   STORAGE_PATH,
@@ -13,9 +13,6 @@ import {
 } from '../protocol/member-storage.js';
 import { compactionReplySchema, type CompactionReply } from '../protocol/schemas.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
-import { MemberIdentity } from '../state/member-identity.js';
-import { StateDirectory } from '../state/state-directory.js';
-import { TrustStore } from '../state/trust/trust-store.js';
 
 @Injectable()
 export class CompactionEndpoints {
@@ -24,13 +21,10 @@ export class CompactionEndpoints {
   constructor(
     @Inject(DAEMON_ARGS) args: ParsedDaemonArgs,
     private readonly daemon: Daemon,
-    state: StateDirectory,
-    identity: MemberIdentity,
-    trust: TrustStore,
     runtime: MemberRuntime,
-    peers: Peers,
+    private readonly survey: StorageSurvey,
   ) {
-    this.deps = { args, state, identity, trust, runtime, peers };
+    this.deps = { args, runtime, survey };
   }
 
   /** It has no scope of its own, because an application may already have declared any new name. */
@@ -47,9 +41,9 @@ export class CompactionEndpoints {
   }
 
   @CoreRoute('GET', STORAGE_PATH, {
-    doc: { summary: "Report this member's room for a compaction", reply: memberStorageSchema },
+    doc: { summary: "Report this member's free disk space and memory", reply: memberStorageSchema },
   })
   storage(): Promise<MemberStorage> {
-    return localStorage(this.deps);
+    return this.survey.local();
   }
 }

@@ -10,6 +10,7 @@ import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { errorMessage } from '../errors/causes.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
+import { discardUpload } from '../operations/import/discard-upload.js';
 import { importDatabase } from '../operations/import/import-database.js';
 import {
   DATABASE_FILES,
@@ -25,6 +26,7 @@ import {
 } from '../operations/import/import-protocol.js';
 import { importSql } from '../operations/import/import-sql.js';
 import { receiveUpload } from '../operations/import/receive-upload.js';
+import { StorageSurvey } from '../operations/resources/storage-survey.js';
 import { Features } from '../settings/features.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { StateDirectory } from '../state/state-directory.js';
@@ -43,6 +45,7 @@ export class ImportEndpoints {
     private readonly daemon: Daemon,
     private readonly state: StateDirectory,
     private readonly features: Features,
+    private readonly survey: StorageSurvey,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -103,6 +106,7 @@ export class ImportEndpoints {
         replace,
         exclude,
         features: this.features.all,
+        requireMemory: (bytes) => this.survey.requireMemory('The import', bytes, run.signal),
       }),
     );
     const { tables, rows } = imported;
@@ -129,6 +133,7 @@ export class ImportEndpoints {
         return await work(file, {
           signal: anySignal(signal, this.daemon.drained),
           onProgress: (done, total) => void this.running.set(request, { id, done, total }),
+          onRead: () => discardUpload(file),
         });
       } catch (cause) {
         if (!signal.aborted) throw cause;

@@ -34,7 +34,7 @@ export class SupportEndpoints {
   })
   async details(): Promise<MemberDetails> {
     return {
-      system: describeSystem(),
+      system: await describeSystem(),
       settings: describeSettings(this.args),
       events: this.events.retained.map((event) => encodeValue(clusterEventSchema, event)),
       metrics: await this.metrics.textOf(isAllowedMetric),

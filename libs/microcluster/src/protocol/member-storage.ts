@@ -1,4 +1,4 @@
-/** What a member tells the member that runs a compaction (protocol.md, "Compaction"). */
+/** What a member tells the member that runs a compaction, a restore or an import (protocol.md, "Compaction"). */
 import { z } from 'zod';
 
 export const STORAGE_PATH = '/core/internal/storage';
@@ -13,6 +13,8 @@ export const memberStorageSchema = z.object({
   /** With less free space, a member that is not the only voter stops its database process. */
   disk_minimum: z.number(),
   memory_available: z.number(),
+  /** Present if the engine keeps only two copies of a transaction in memory. Version 0.4 omits it. */
+  moves_pages: z.boolean().optional(),
   /** The member's files hold nothing from before this Raft index. Absent if it has no copy of the database. */
   oldest_index: z.number().optional(),
 });

@@ -1,5 +1,6 @@
 /** Asks the leader how much space the database takes, and whether a write has lacked space. */
 import type { SqlCallOptions, SqlExecutor } from '@microcluster/dqlite';
+import type { AnyConnection } from '../sql/any-connection.js';
 import type { DiskUsage } from './decide-capacity.js';
 
 /** In bytes. */
@@ -13,7 +14,7 @@ const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
 export async function readDatabaseSize(
-  sql: Pick<SqlExecutor, 'run'>,
+  sql: Pick<SqlExecutor, 'run'> | AnyConnection,
   options?: SqlCallOptions,
 ): Promise<DatabaseSize> {
   const { rows } = await sql.run(SIZES, [], options);

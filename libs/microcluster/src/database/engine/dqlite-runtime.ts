@@ -116,6 +116,7 @@ export async function openDqlite(
     exemptTables: options.exemptFromMemoryLimit,
     processId: () => host.pid,
     sql,
+    storage,
     logger,
   });
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });

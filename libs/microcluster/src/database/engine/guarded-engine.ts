@@ -13,7 +13,13 @@ import type {
   SqlRunOptions,
   TransactionMode,
 } from '@microcluster/dqlite';
-import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
+import {
+  classify,
+  ForwardingConnection,
+  ForwardingEngine,
+  isMemoryShortage,
+} from '@microcluster/dqlite/internal';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { foldName } from '../sql/sql-literals.js';
 import type { CapacityGuard } from './capacity-guard.js';
@@ -64,7 +70,7 @@ class GuardedEngine extends ForwardingEngine {
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
     requireRoomFor(sql, options, { hasBegunWithSpace: false, changesSchema: false }, this.guards);
-    return super.run(sql, parameters, options);
+    return super.run(sql, parameters, options).catch(explainShortage);
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -97,7 +103,11 @@ class GuardedConnection extends ForwardingConnection {
     // The statement may be a BEGIN.
     if (!this.inTransaction) this.resetTransaction();
     requireRoomFor(sql, options, this.transaction, this.guards);
-    return super.run(sql, parameters, options);
+    return super.run(sql, parameters, options).catch(explainShortage);
+  }
+
+  override commit(options?: SqlCallOptions): Promise<void> {
+    return super.commit(options).catch(explainShortage);
   }
 
   override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
@@ -108,6 +118,19 @@ class GuardedConnection extends ForwardingConnection {
   private resetTransaction(): void {
     this.transaction = { hasBegunWithSpace: this.guards.space.hasSpace, changesSchema: false };
   }
+}
+
+/** Gives the leader's rejection the same code as the guard's. */
+function explainShortage(cause: unknown): never {
+  if (!isMemoryShortage(cause)) throw cause;
+  const message =
+    `The write was rolled back, because ${cause.serverMessage}; ` +
+    'change fewer rows in one transaction, delete what is not needed, or give the members more memory';
+  throw new MicroclusterError(
+    'MEMORY_FULL',
+    { database: 0, needed: 0, reachable: 0 },
+    { message, cause },
+  );
 }
 
 /** @throws if a gate rejects the statement */
@@ -126,8 +149,9 @@ function requireRoomFor(
   for (const next of statements) {
     transaction.changesSchema ||= classify(next.sql).kind === 'ddl';
     const change = rowChangeOf(next.sql, growth?.exemptTables);
+    if (change === undefined || transaction.changesSchema) continue;
     if (change === 'insert') growth?.requireMemory();
-    if (change !== undefined && !transaction.changesSchema) capacity?.requireRoom(change);
+    capacity?.requireRoom(change);
   }
 }
 

@@ -1,39 +1,13 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir, totalmem } from 'node:os';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { lacksMemory } from './decide-memory.js';
 import { guardedEngine } from './guarded-engine.js';
 import { MemoryGuard } from './memory-guard.js';
-import { processMemory } from './process-memory.js';
 
 const MIB = 1024 * 1024;
 const silent = { log: () => undefined, error: () => undefined };
-
-it.each([
-  ['1 GiB with 2.5 GiB of memory', false, 2560, 1024, 0, false],
-  ['1 GiB with less memory', false, 2559, 1024, 0, true],
-  ['1 GiB with slightly more memory', true, 2600, 1024, 0, true],
-  ['1 GiB with 10% more memory', true, 2817, 1024, 0, false],
-  ['1 GiB with free pages', true, 2000, 1024, 2, false],
-  ['a small database on a small machine that is full', false, 30, 10, 0, false],
-])('%s (previously rejecting: %s)', (_what, before, reachable, database, reusable, expected) => {
-  const use = {
-    reachable: reachable * MIB,
-    database: database * MIB,
-    reusable: reusable * MIB,
-  };
-  expect(lacksMemory(before, use)).toBe(expected);
-});
-
-it('reads the memory of a process and its machine', async () => {
-  const { used, available } = await processMemory(process.pid);
-  expect(used).toBeGreaterThan(10 * MIB);
-  expect(used).toBeLessThan(totalmem());
-  expect(available).toBeGreaterThan(0);
-  expect(available).toBeLessThanOrEqual(totalmem());
-});
 
 describe('a database that outgrows the available memory', () => {
   let directory: string;
@@ -43,15 +17,16 @@ describe('a database that outgrows the available memory', () => {
 
   beforeEach(async () => {
     directory = await mkdtemp(path.join(tmpdir(), 'memory-'));
-    available = 100 * MIB;
+    available = 1000 * MIB;
     const sql = new SqliteEngine({ file: path.join(directory, 'db') });
     guard = new MemoryGuard({
       processId: () => 1,
       sql,
+      storage: { setMemory: () => Promise.resolve() },
       logger: silent,
       intervalMs: 10,
       exemptTables: ['Leases'],
-      read: () => Promise.resolve({ used: 4 * MIB, available }),
+      read: () => Promise.resolve({ own: 60 * MIB, available, total: Infinity }),
     });
     engine = guardedEngine(sql, {
       space: { hasSpace: true, requireSpace: () => undefined },
@@ -62,7 +37,7 @@ describe('a database that outgrows the available memory', () => {
     await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY, body BLOB)');
     await engine.run('CREATE TABLE core_token_records (name TEXT)');
     await engine.run('CREATE TABLE leases (name TEXT)');
-    await engine.run('INSERT INTO items (body) VALUES (zeroblob(4000000))');
+    await engine.run('INSERT INTO items (body) VALUES (zeroblob(27000000))');
   });
   afterEach(async () => {
     await guard.close();
@@ -80,7 +55,7 @@ describe('a database that outgrows the available memory', () => {
       code: 'MEMORY_FULL',
       status: 507,
       message:
-        'The database has 4 MiB, for which a member needs 10 MiB of memory, but this member has only 5 MiB, so inserts are rejected; delete what is not needed, or give the members more memory',
+        'The database has 26 MiB, for which a member needs 65 MiB of memory, but this member has only 64 MiB, so inserts are rejected; delete what is not needed, or give the members more memory',
     });
     const batch = [{ sql: 'INSERT INTO items DEFAULT VALUES', parameters: [] }];
     await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject({
@@ -99,15 +74,27 @@ describe('a database that outgrows the available memory', () => {
     expect((await engine.run('SELECT count(*) FROM items')).rows).toEqual([[2]]);
   });
 
+  it('leaves a transaction that has changed the schema to the leader', async () => {
+    available = MIB;
+    await expect.poll(() => guard.isMemoryLow).toBe(true);
+    const connection = await engine.acquire();
+    await connection.begin('immediate');
+    await connection.run('CREATE TABLE copy (id)');
+    await connection.run('INSERT INTO copy SELECT id FROM items');
+    await connection.commit();
+    await connection.release();
+    expect((await engine.run('SELECT count(*) FROM copy')).rows).toEqual([[1]]);
+  });
+
   it('accepts inserts again after rows are deleted or memory is added', async () => {
     available = MIB;
     await expect.poll(() => guard.isMemoryLow).toBe(true);
     await engine.run('DELETE FROM items');
     await expect.poll(() => guard.isMemoryLow).toBe(false);
     await insert();
-    await engine.run('INSERT INTO items (body) VALUES (zeroblob(4000000))');
+    await engine.run('INSERT INTO items (body) VALUES (zeroblob(27000000))');
     await expect.poll(() => guard.isMemoryLow).toBe(true);
-    available = 100 * MIB;
+    available = 1000 * MIB;
     await expect.poll(() => guard.isMemoryLow).toBe(false);
   });
 });

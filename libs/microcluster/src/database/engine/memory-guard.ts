@@ -1,10 +1,16 @@
-/** Rejects new rows before the database outgrows this member's memory, which would get the database process killed. */
+/**
+ * Rejects new rows before the database outgrows this member's memory (docs/internals/memory.md). It also reports that
+ * memory to the node, because only the leader can reject a large transaction.
+ */
 import type { SqlExecutor } from '@microcluster/dqlite';
+import type { NodeStorage } from '@microcluster/dqlite/internal';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDatabaseSize } from './database-size.js';
-import { lacksMemory, MEMORY_FACTOR, type MemoryUse } from './decide-memory.js';
+import { lacksMemory, MEMORY_FACTORS, usableMemory, type MemoryUse } from './memory-model.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
 
 /** Each poll reads a few small files. It queries the database only if memory is low. */
@@ -20,11 +26,12 @@ export interface MemoryGuardDeps {
   /** The id of the database process, if one is running. */
   readonly processId: () => number | undefined;
   readonly sql: Pick<SqlExecutor, 'run'>;
+  readonly storage: Pick<NodeStorage, 'setMemory'>;
   readonly logger: Pick<EventLogger, 'log' | 'error'>;
   /** Tables that features have exempted from the limit. */
   readonly exemptTables?: readonly string[] | undefined;
   readonly intervalMs?: number;
-  readonly read?: (pid: number) => Promise<ProcessMemory>;
+  readonly read?: (pid: number) => Promise<Omit<ProcessMemory, 'used'>>;
 }
 
 /** Polls from its construction until {@link close}. */
@@ -54,7 +61,7 @@ export class MemoryGuard {
     const { database, reachable } = this.use;
     throw new MicroclusterError('MEMORY_FULL', {
       database: inMib(database),
-      needed: inMib(database * MEMORY_FACTOR),
+      needed: inMib(database * MEMORY_FACTORS.database),
       reachable: inMib(reachable),
     });
   }
@@ -79,13 +86,14 @@ export class MemoryGuard {
 
   /** Returns `undefined` if no process is running, or if there is clearly enough memory. */
   private async measure(signal: AbortSignal): Promise<MemoryUse | undefined> {
-    const { processId, sql, read = processMemory } = this.deps;
+    const { processId, sql, storage, read = processMemory } = this.deps;
     const pid = processId();
     if (pid === undefined) return undefined;
-    const { used, available } = await read(pid);
-    const reachable = used + available;
-    // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
-    this.spareBytes = reachable - used * MEMORY_FACTOR;
+    const memory = await read(pid);
+    const reachable = usableMemory(memory);
+    await storage.setMemory(reachable, anySignal(signal, timeLimit(STATEMENT_TIMEOUT_MS)));
+    // The process holds the whole database in memory, so its own memory is an upper bound of the database's size.
+    this.spareBytes = reachable - memory.own * MEMORY_FACTORS.database;
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
     const size = await readDatabaseSize(sql, {
       signal,

@@ -9,8 +9,11 @@ import {
   type NodeTransport,
   type SqlEngine,
 } from '@microcluster/dqlite';
+import { nodeStorage } from '@microcluster/dqlite/internal';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { DATABASE_NAME } from './dqlite-runtime.js';
+import { usableMemory } from './memory-model.js';
+import { processMemory } from './process-memory.js';
 
 /** How long the node may take to become the leader. */
 const READY_TIMEOUT_MS = 60_000;
@@ -58,7 +61,10 @@ export async function openStandaloneNode(
     host.suspend();
   };
   try {
-    await app.ready(anySignal(timeLimit(READY_TIMEOUT_MS), signal));
+    const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), signal);
+    const memory = await processMemory(host.pid ?? process.pid);
+    await nodeStorage.of(host).setMemory(usableMemory(memory), deadline);
+    await app.ready(deadline);
     await sql.open(signal && { signal });
     return { sql, close, abandon };
   } catch (error) {

@@ -5,16 +5,27 @@ import type { Provider } from '@nestjs/common';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
+import { StorageSurvey } from '../../operations/resources/storage-survey.js';
 import { ClusterEvents } from '../../operations/events/cluster-events.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
 
 export const BACKUP_PROVIDERS: Provider[] = [
+  provide(StorageSurvey, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    runtime: MemberRuntime,
+    peers: Peers,
+  }),
   provide(
     ScheduledBackups,
     {

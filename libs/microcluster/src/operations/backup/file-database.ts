@@ -9,6 +9,7 @@ import type { AnyConnection } from '../../database/sql/any-connection.js';
 
 export interface FileDatabase {
   readonly connection: AnyConnection;
+  /** Idempotent. */
   close(): Promise<void>;
 }
 
@@ -30,7 +31,8 @@ export async function openFileDatabase(
   }
   if (mode === 'write') {
     const { connection, close } = await openEmbedded(file);
-    return { connection, close: () => close().then(() => clearWalMode(file)) };
+    let closing: Promise<void> | undefined;
+    return { connection, close: () => (closing ??= close().then(() => clearWalMode(file))) };
   }
   // The embedded engine writes to any file that it opens, so read a copy.
   const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));

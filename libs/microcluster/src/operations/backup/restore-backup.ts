@@ -43,6 +43,13 @@ import {
 /** It is created on demand before a migration runs, so the application's own backups can lack it. */
 const TYPEORM_METADATA = 'typeorm_metadata';
 
+export interface RestoreOptions {
+  /** This member's features, for their option `beforeRestore`. */
+  readonly features?: readonly Feature[];
+  /** Called before the commit, when the file is no longer needed. */
+  readonly onRead?: () => Promise<void>;
+}
+
 /** The result of a restore. */
 export interface RestoreOutcome extends WrittenContents {
   readonly header: BackupHeader;
@@ -58,7 +65,6 @@ export interface RestoreOutcome extends WrittenContents {
  * query ever sees the older schema.
  *
  * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
- * @param declared this member's features, for their option `beforeRestore`
  * @throws MicroclusterError if the file is corrupt (400), does not fit this release (409), or would leave the database
  * inconsistent; any error from `update`. The database is unchanged in all these cases.
  */
@@ -69,7 +75,7 @@ export async function restoreBackup(
   versions: ReleaseVersions,
   update: (engine: SqlEngine, targets: OwnerVersions) => Promise<unknown>,
   signal: AbortSignal,
-  declared: readonly Feature[] = [],
+  { features: declared = [], onRead }: RestoreOptions = {},
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
   const backup = await inspectBackup(file, source, sql.name, signal);
@@ -105,6 +111,7 @@ export async function restoreBackup(
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     for (const hook of afterward) await hook();
     await requireIntegrity(connection, options);
+    await onRead?.();
     return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };
   });
 }

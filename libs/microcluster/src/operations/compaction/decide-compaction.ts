@@ -1,24 +1,17 @@
 /** Decides whether the members can take part in a compaction. Pure. */
-import type { NodeRole } from '@microcluster/dqlite';
+import { freeMemoryFor } from '../../database/engine/memory-model.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { MemberStorage } from '../../protocol/member-storage.js';
+import { hasCopy, type SurveyedMember } from '../resources/storage-survey.js';
 
 const MIB = 2 ** 20;
 /** A member stores the remaining data as an entry and as a snapshot, before it deletes its old files. */
 const DISK_FACTOR = 2;
-/** A leader holds the data in a temporary database, the page cache, the WAL and an entry. It was measured at up to 4.4. */
-const MEMORY_FACTOR = 5;
 /** Leaves room above a member's minimum for a new log segment, and for other writes. */
 const MINIMUM_FACTOR = 1.25;
 /** The data is one entry, and Linux writes less than 2 GiB at once. */
 const MAX_DATA_BYTES = 2000 * MIB;
 
-export interface CompactionMember {
-  readonly name: string;
-  readonly role: NodeRole;
-  /** `unsupported` if the member does not know the route, and `unknown` if only its database node responds. */
-  readonly storage: MemberStorage | 'offline' | 'unsupported' | 'unknown';
-}
+export type CompactionMember = Omit<SurveyedMember, 'address'>;
 
 /**
  * An offline member is no obstacle, because it later receives a snapshot, which every engine can install.
@@ -36,11 +29,11 @@ export function requireCompactable(data: number, members: readonly CompactionMem
   for (const member of members) requireEngine(member);
   const voters = members.filter(({ role }) => role === 'voter').length;
   for (const { name, role, storage } of members) {
-    if (typeof storage === 'string') continue;
-    if (role === 'spare' && storage.oldest_index === undefined) continue;
+    if (typeof storage === 'string' || !hasCopy(role, storage)) continue;
     const kept = role === 'voter' && voters === 1 ? 0 : storage.disk_minimum * MINIMUM_FACTOR;
     requireRoom(name, 'disk space', storage.disk_free, data * DISK_FACTOR + kept);
-    requireRoom(name, 'memory', storage.memory_available, data * MEMORY_FACTOR);
+    const memory = freeMemoryFor('compaction', data, storage.moves_pages === true);
+    requireRoom(name, 'memory', storage.memory_available, memory);
   }
 }
 

@@ -11,6 +11,7 @@ import { checkFormation } from './check-formation.js';
 import { checkLayout } from './check-layout.js';
 import { checkFreePages, checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
+import { checkMemory } from './check-memory.js';
 import { checkOnlineUpgrade } from './check-online-upgrade.js';
 import { checkOverload } from './check-overload.js';
 import { checkQuorum } from './check-quorum.js';
@@ -39,6 +40,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkLocalDaemon,
   checkClocks,
   checkMachines,
+  checkMemory,
   checkStorage,
   checkCertificates,
   checkTrust,

@@ -1,8 +1,8 @@
 /** The facts for this member's report that come from files. A hung disk can delay all of them without limit. */
-import { totalmem } from 'node:os';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { memberMemory } from '../../database/engine/process-memory.js';
+import { MEMORY_FACTORS, usableMemory } from '../../database/engine/memory-model.js';
+import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
@@ -68,10 +68,12 @@ export async function lostMembers({
 
 async function memory({ runtime }: LocalFilesDeps): Promise<Pick<MemberReport, 'memory'>> {
   const { processId } = runtime.isOpen ? runtime.opened : {};
-  // Without a limit, Node reports 0 or a huge number, depending on its version.
-  const total = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   try {
-    return { memory: { ...(await memberMemory(processId)), total } };
+    const { used, available, total } = await processMemory(process.pid);
+    if (processId === undefined) return { memory: { used, available, total } };
+    const database = await processMemory(processId);
+    const limit = Math.floor(usableMemory(database) / MEMORY_FACTORS.database);
+    return { memory: { used: used + database.used, available, total, database_limit: limit } };
   } catch {
     return {};
   }

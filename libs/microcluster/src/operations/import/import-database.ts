@@ -7,6 +7,7 @@ import {
   type ContentsRecord,
   type SchemaObject,
 } from '../../database/copy/contents.js';
+import { readDatabaseSize } from '../../database/engine/database-size.js';
 import { matchMembers } from '../../database/member-rows/match-members.js';
 import { readMemberKeys } from '../../database/member-rows/member-keys.js';
 import {
@@ -43,6 +44,8 @@ export interface DatabaseImportRun extends ImportRun {
   readonly exclude?: readonly string[];
   /** This member's features, for their option `afterImport`. */
   readonly features?: readonly Feature[];
+  /** Called with the size of the file's data, before anything is written. */
+  readonly requireMemory?: (bytes: number) => Promise<void>;
 }
 
 /**
@@ -60,9 +63,18 @@ export async function importDatabase(
   const fileLimits = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const source = await openSourceDatabase(engine.name, file, fileLimits);
   try {
-    return await inBulkTransaction(engine, signal, (cluster, limits) =>
-      new DatabaseImport({ file: source.connection, cluster, limits }, run).perform(),
-    );
+    // Without the excluded tables, the size is unknown, and only the leader checks it.
+    if ((run.exclude ?? []).length === 0) {
+      const { total, free } = await readDatabaseSize(source.connection, fileLimits);
+      await run.requireMemory?.(total - free);
+    }
+    return await inBulkTransaction(engine, signal, async (cluster, limits) => {
+      const connections = { file: source.connection, cluster, limits };
+      const imported = await new DatabaseImport(connections, run).perform();
+      await source.close();
+      await run.onRead?.();
+      return imported;
+    });
   } finally {
     await source.close();
   }

@@ -41,4 +41,6 @@ export interface ImportRun {
   readonly signal: AbortSignal;
   /** Called with the number of completed statements or rows, and the total. */
   readonly onProgress?: (done: number, total: number) => void;
+  /** Called before the last commit, when the file is no longer needed. */
+  readonly onRead?: () => Promise<void>;
 }

@@ -24,7 +24,7 @@ export interface SqlImportRun extends ImportRun {
 export async function importSql(
   engine: ConnectionSource,
   file: string,
-  { signal, onProgress, transaction = false }: SqlImportRun,
+  { signal, onProgress, onRead, transaction = false }: SqlImportRun,
 ): Promise<ImportedSql> {
   const total = await checkScript(file, signal);
   return withConnection(engine, signal, async (connection) => {
@@ -36,10 +36,13 @@ export async function importSql(
       imported.statements += 1;
       const kept = batch.hasCommitted ? '; earlier statements were committed' : '';
       const position = `statement ${imported.statements} of ${total}, line ${statement.line}${kept}`;
+      const isLast = imported.statements === total;
+      if (isLast) await onRead?.();
       const result = await batch.run(describeStatement(statement), position);
       imported.rows += result.rows_affected;
       if (result.rows !== null) imported.discarded += 1;
       onProgress?.(imported.statements, total);
+      if (isLast) break;
     }
     await batch.finish();
     return imported;

@@ -1,7 +1,8 @@
 /** Writes the body of an import or a restore to disk, so that a slow or dead client never holds the write lock. */
-import { open, statfs } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { reserveOf } from '../../database/engine/decide-space.js';
+import { readSpace } from '../../database/engine/space-guard.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
@@ -65,8 +66,7 @@ async function* withinFreeSpace(
   body: Readable,
   { directory, minimumFreeBytes }: UploadSpace,
 ): AsyncGenerator<Buffer, void, undefined> {
-  const { bavail, blocks, bsize } = await statfs(directory);
-  const disk = { free: bavail * bsize, size: blocks * bsize };
+  const disk = await readSpace(directory);
   const reserve = reserveOf(disk, minimumFreeBytes);
   let { free } = disk;
   // Do not destroy the request, which would also destroy the connection on which the error is sent.

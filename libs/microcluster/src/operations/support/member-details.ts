@@ -1,6 +1,7 @@
 /** What a member tells `microctl support`, in addition to its report for the doctor. */
-import { release, totalmem } from 'node:os';
+import { release } from 'node:os';
 import { z } from 'zod';
+import { processMemory } from '../../database/engine/process-memory.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 
 /** The endpoint. Go members and earlier releases respond with 404. */
@@ -19,13 +20,13 @@ export const memberDetailsSchema = z.object({
 });
 export type MemberDetails = z.output<typeof memberDetailsSchema>;
 
-export function describeSystem(): MemberDetails['system'] {
+export async function describeSystem(): Promise<MemberDetails['system']> {
   return {
     node: process.versions.node,
     openssl: process.versions.openssl,
     kernel: release(),
     architecture: process.arch,
-    memory_bytes: totalmem(),
+    memory_bytes: (await processMemory(process.pid)).total,
     uptime_seconds: Math.round(process.uptime()),
   };
 }

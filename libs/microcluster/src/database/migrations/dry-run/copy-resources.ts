@@ -1,15 +1,14 @@
 /** Decides whether a machine has the resources for a copy of the database, in addition to the database itself. */
-import { statfs } from 'node:fs/promises';
-import { freemem } from 'node:os';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { readDatabaseSize } from '../../engine/database-size.js';
+import { freeMemoryForDryRun } from '../../engine/memory-model.js';
+import { processMemory } from '../../engine/process-memory.js';
+import { readSpace } from '../../engine/space-guard.js';
 
 /**
  * A node stores the contents in both its Raft log and a snapshot, and then does the same with the migrations' writes.
  */
 const DISK_FACTOR = 4;
-/** A node holds the database and the transaction's changes in memory. */
-const MEMORY_FACTOR = 3;
 const MIB = 1024 * 1024;
 
 /** The size of the database and the free resources, in bytes. */
@@ -27,7 +26,8 @@ export function describeShortage({ database, disk, memory }: Resources): string 
       ? undefined
       : `it needs ${inMib(needs)} MiB of ${what}, and ${inMib(has)} are free`;
   return (
-    lacks('disk', disk, database * DISK_FACTOR) ?? lacks('memory', memory, database * MEMORY_FACTOR)
+    lacks('disk', disk, database * DISK_FACTOR) ??
+    lacks('memory', memory, freeMemoryForDryRun(database))
   );
 }
 
@@ -38,11 +38,10 @@ export async function measureResources(
   reserved: number,
 ): Promise<Resources> {
   const { total, free } = await readDatabaseSize(sql);
-  const { bavail, bsize } = await statfs(directory);
   return {
     database: total - free,
-    disk: Math.max(0, bavail * bsize - reserved),
-    memory: freemem(),
+    disk: Math.max(0, (await readSpace(directory)).free - reserved),
+    memory: (await processMemory(process.pid)).available,
   };
 }
 

@@ -1,0 +1,93 @@
+/**
+ * How much memory each operation needs (docs/internals/memory.md). The guard, the operations, the doctor, the manual and
+ * the generated manifest all follow this file, and the pinned engine's `memory-limit.c` repeats its factors. Pure.
+ *
+ * All sizes are in bytes. A factor multiplies the database's size, unless its comment says otherwise.
+ */
+import type { ProcessMemory } from './process-memory.js';
+
+const MIB = 2 ** 20;
+
+export const MEMORY_FACTORS = {
+  /**
+   * The largest peak of a member that only runs, restarts and catches up: its database, a log of half that size, and a
+   * snapshot from the leader. Growth is rejected beyond it.
+   */
+  database: 2.5,
+  /** The limit for a restore or a migration. It is lower, so that a full cluster accepts its own backup. */
+  schemaChange: 2.25,
+  /** Times the pages that a transaction changes, in addition to the database: once in the WAL, and once in the log. */
+  transaction: 2,
+  /** Times the data that remains. The leader also holds it in a temporary database. */
+  compaction: 3,
+  /** Times the data. A second node holds a copy, and runs the migrations on it. */
+  dryRun: 3,
+} as const;
+
+/** The pinned engine of version 0.4, and every other build, keeps more copies of a transaction. */
+const COPYING_ENGINE_FACTORS = { transaction: 4, compaction: 5 } as const;
+
+/** What a database process needs besides its databases and its log, including the pages of Node's executable. */
+const PROCESS_BYTES = 64 * MIB;
+/** Both processes of a member during a restore, for which an idle daemon must keep room. */
+const BUSY_MEMBER_BYTES = 256 * MIB;
+/** What the manual adds to the database's share. It leaves a margin for the application. */
+const MEMBER_BYTES = 300_000_000;
+/** A small database is accepted even on a machine that is small or full. */
+const MIN_USABLE_BYTES = 64 * MIB;
+/** The engine takes the value in these steps, so smaller changes need no message. */
+const STEP_BYTES = 4 * MIB;
+
+/** Inserts resume only when the thresholds are exceeded by this factor, which prevents flapping. */
+const HYSTERESIS = 1.1;
+/** With at least this much space in free pages, new rows do not make the database larger. */
+const MIN_REUSABLE_BYTES = MIB;
+
+/** The size of the database, and the memory for it. */
+export interface MemoryUse {
+  /** See {@link usableMemory}. */
+  readonly reachable: number;
+  readonly database: number;
+  /** The free pages that deleted rows have left in the database. New rows fill these first. */
+  readonly reusable: number;
+}
+
+/**
+ * The memory that a database process can use for its databases and its log. It is the sum of what the process has and
+ * what it could still allocate, so it does not change when the process allocates.
+ */
+export function usableMemory({ own, available, total }: Omit<ProcessMemory, 'used'>): number {
+  const bytes = Math.min(own + available - PROCESS_BYTES, total - BUSY_MEMBER_BYTES);
+  return Math.max(Math.floor(bytes / STEP_BYTES) * STEP_BYTES, MIN_USABLE_BYTES);
+}
+
+/** Whether to reject new rows. `before` is the previous decision. */
+export function lacksMemory(
+  before: boolean,
+  { reachable, database, reusable }: MemoryUse,
+): boolean {
+  const hysteresis = before ? HYSTERESIS : 1;
+  return (
+    reachable < database * MEMORY_FACTORS.database * hysteresis &&
+    reusable < MIN_REUSABLE_BYTES * hysteresis
+  );
+}
+
+/** The free memory that a member needs for an operation that writes `bytes` in one transaction. */
+export function freeMemoryFor(
+  operation: keyof typeof COPYING_ENGINE_FACTORS,
+  bytes: number,
+  movesPages: boolean,
+): number {
+  return bytes * (movesPages ? MEMORY_FACTORS : COPYING_ENGINE_FACTORS)[operation];
+}
+
+/** The free memory that a dry run needs for a copy with `data`. */
+export function freeMemoryForDryRun(data: number): number {
+  return data * MEMORY_FACTORS.dryRun + PROCESS_BYTES;
+}
+
+/** The memory that the manual recommends for a member. */
+export function recommendedMemory(database: number): number {
+  return database * MEMORY_FACTORS.database + MEMBER_BYTES;
+}

@@ -1,0 +1,128 @@
+/** Asks the members for their free disk space and memory, before an operation that needs much of them. */
+import type { NodeRole } from '@microcluster/dqlite';
+import { fallbackBytes, oldestStoredIndex } from '@microcluster/dqlite/internal';
+import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { Peers } from '../../cluster/peers/peers.js';
+import { exhaustedBelow } from '../../database/engine/decide-space.js';
+import { libraryLabel } from '../../database/engine/library-label.js';
+import { freeMemoryFor } from '../../database/engine/memory-model.js';
+import { processMemory } from '../../database/engine/process-memory.js';
+import { readSpace } from '../../database/engine/space-guard.js';
+import { MicroclusterClientError } from '../../errors/client-error.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { sameAddress } from '../../protocol/address.js';
+import {
+  memberStorageSchema,
+  STORAGE_PATH,
+  type MemberStorage,
+} from '../../protocol/member-storage.js';
+import { parseValue } from '../../protocol/parse-body.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
+import type { StateDirectory } from '../../state/state-directory.js';
+import type { TrustStore } from '../../state/trust/trust-store.js';
+
+const REQUEST_TIMEOUT_MS = 5_000;
+const MIB = 2 ** 20;
+
+export interface StorageSurveyDeps {
+  readonly args: Pick<ParsedDaemonArgs, 'minimumFreeBytes'>;
+  readonly state: Pick<StateDirectory, 'databasePath'>;
+  readonly identity: Pick<MemberIdentity, 'address'>;
+  readonly trust: Pick<TrustStore, 'list'>;
+  readonly runtime: Pick<MemberRuntime, 'opened'>;
+  readonly peers: Pick<Peers, 'with'>;
+}
+
+export interface SurveyedMember {
+  readonly name: string;
+  readonly address: string;
+  readonly role: NodeRole;
+  /** `unsupported` if the member does not know the route, and `unknown` if only its database node responds. */
+  readonly storage: MemberStorage | 'offline' | 'unsupported' | 'unknown';
+}
+
+/** A spare has a copy of the database only if it has had another role. */
+export function hasCopy(role: NodeRole, storage: MemberStorage): boolean {
+  return role !== 'spare' || storage.oldest_index !== undefined;
+}
+
+export class StorageSurvey {
+  constructor(private readonly deps: StorageSurveyDeps) {}
+
+  /** The response of this member at {@link STORAGE_PATH}. */
+  async local(): Promise<MemberStorage> {
+    const { args, state, runtime } = this.deps;
+    const { name, library } = runtime.opened;
+    const space = await readSpace(state.databasePath);
+    const oldest = await oldestStoredIndex(state.databasePath);
+    return {
+      engine: library === undefined ? name : libraryLabel(library),
+      can_compact: library?.managesSpace === true,
+      disk_free: space.free + (await fallbackBytes(state.databasePath)),
+      disk_minimum: exhaustedBelow(space, args.minimumFreeBytes),
+      memory_available: (await processMemory(process.pid)).available,
+      ...(library?.isPinned === true && { moves_pages: true }),
+      ...(oldest !== undefined && { oldest_index: oldest }),
+    };
+  }
+
+  async of(address: string, signal: AbortSignal): Promise<SurveyedMember['storage']> {
+    if (sameAddress(address, this.deps.identity.address)) return this.local();
+    try {
+      const reply = await this.deps.peers.with(address, (client) =>
+        client.request('GET', STORAGE_PATH, { signal, timeoutMs: REQUEST_TIMEOUT_MS }),
+      );
+      return parseValue(memberStorageSchema, reply, 'storage');
+    } catch (error) {
+      signal.throwIfAborted();
+      const isUnknownRoute = error instanceof MicroclusterClientError && error.status === 404;
+      return isUnknownRoute ? 'unsupported' : 'unknown';
+    }
+  }
+
+  async all(signal: AbortSignal): Promise<SurveyedMember[]> {
+    const { runtime, trust } = this.deps;
+    const members = await Promise.all(
+      (await runtime.opened.members(signal)).map(async ({ address, role }) => ({
+        name: trust.list().find((it) => sameAddress(it.address, address))?.name ?? address,
+        address,
+        role,
+        storage: await this.of(address, signal),
+      })),
+    );
+    if (members.every(({ storage }) => storage !== 'unknown')) return members;
+    const offline = new Set(
+      (await runtime.opened.unavailableMembers(signal)).map(({ address }) => address),
+    );
+    return members.map((member) =>
+      member.storage === 'unknown' && offline.has(member.address)
+        ? { ...member, storage: 'offline' }
+        : member,
+    );
+  }
+
+  /**
+   * Checks that every member with a copy that responds has the memory for a transaction of `bytes`. The leader checks
+   * the transaction itself too, but can only say that it has become too large.
+   *
+   * @param operation such as "The restore"
+   * @throws MicroclusterError `MEMORY_FULL`
+   */
+  async requireMemory(operation: string, bytes: number, signal: AbortSignal): Promise<void> {
+    // The embedded engine writes a transaction to its file.
+    if (this.deps.runtime.opened.name !== 'dqlite') return;
+    for (const { name, role, storage } of await this.all(signal)) {
+      if (typeof storage === 'string' || !hasCopy(role, storage)) continue;
+      const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
+      if (required <= storage.memory_available) continue;
+      const [database, needed] = [Math.ceil(bytes / MIB), Math.ceil(required / MIB)];
+      const reachable = Math.floor(storage.memory_available / MIB);
+      const message =
+        `${operation} writes ${database} MiB in one transaction, for which ${name} needs ${needed} MiB of free ` +
+        `memory, but it has only ${reachable} MiB. Nothing was changed. Give the members more memory, or use a new ` +
+        'cluster. If rows were deleted, run "microctl database compact" first';
+      throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
+    }
+  }
+}
