@@ -82,6 +82,7 @@ export const GROUPS = {
   database: {
     files: ['libs/dqlite/', 'test/cluster/', 'test/disk/', 'test/faults/', 'test/kill/'],
   },
+  limits: { files: ['test/limits/'] },
   ported: {
     files: ['test/ported/'],
     tools: ['mariadb-server-core', 'mysql-server', 'postgresql-15'],

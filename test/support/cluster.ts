@@ -8,12 +8,15 @@ import { findLeader } from '../../scripts/demo/leader.mjs';
 import { freeAddresses } from './addresses.js';
 import { Daemon, type DaemonOptions } from './daemon.js';
 import { eventually } from './eventually.js';
+import type { MemoryLimit } from './memory-limit.js';
 
 const TIMEOUT_MS = 120_000;
 
 type Settings = Pick<DaemonOptions, 'engine' | 'heartbeat' | 'env' | 'args' | 'program'> & {
   /** The disks of the first members' state directories. */
   readonly disks?: readonly FaultyDisk[];
+  /** The memory limits of the first members. */
+  readonly limits?: readonly MemoryLimit[];
 };
 
 const memberRows = z.array(z.object({ name: z.string(), role: z.string(), status: z.string() }));
@@ -38,13 +41,14 @@ export class DaemonCluster implements AsyncDisposable {
     const addresses = await freeAddresses(count);
     const members = addresses.map((address, at) => {
       const name = `c${at + 1}`;
-      const disk = settings.disks?.[at];
+      const [disk, limit] = [settings.disks?.[at], settings.limits?.[at]];
       return new Daemon({
         ...settings,
         name,
         address,
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),
+        ...(limit && { prefix: limit.prefix }),
         ...(disk && { stateDir: disk.path, prefix: disk.prefix, controlPrefix: disk.prefix }),
       });
     });

@@ -1,0 +1,133 @@
+/** Operations that are too large for a member's memory or disk, and ones that just fit. */
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
+import { runOrThrow } from '../../libs/engine/support/run.mjs';
+import { sql, WAIT } from '../disk/ballast.js';
+import { diagnosisOf } from '../disk/members.js';
+import { untilReady } from '../disk/small-disks.js';
+import { canLimitMemory } from '../support/memory-limit.js';
+import { runProgram } from '../support/programs.js';
+import {
+  CREATE,
+  fill,
+  form,
+  insertRows,
+  logOf,
+  machines,
+  ROWS,
+  sizeOf,
+  valueOf,
+} from './machines.js';
+
+const TABLES = "SELECT count(*) FROM sqlite_master WHERE name = 't'";
+
+describe.runIf(canLimitMemory)('with little memory', () => {
+  it('refuses a restore, an import and a transaction that one follower could not hold', async () => {
+    const { cluster, limits } = await machines(
+      [2000, 360, 2000, 2000].map((memory) => ({ memory })),
+    );
+    const [c1, c2, c3, source] = cluster.members;
+    const backup = join(cluster.directory, 'large.mcb');
+    await Promise.all([form(cluster, [c1, c2, c3]), form(cluster, [source])]);
+    await fill(source, 150);
+    await source.control('backup', backup);
+
+    const refusal =
+      /c2 needs 3\d\d MiB of free memory, but it has only \d+ MiB. Nothing was changed/;
+    expect((await c1.tryControl('restore', backup, '--yes')).err).toMatch(refusal);
+    expect((await c1.tryControl('import', backup)).err).toMatch(refusal);
+    const rollback = /rolled back, because the transaction changes more than \d+ MiB/;
+    const script = `${CREATE};\n${`${insertRows(1000)};\n`.repeat(40)}`;
+    const command = ['--state-dir', c1.stateDir, 'sql', '--transaction', '-'];
+    expect((await runProgram('microctl', command, process.env, script)).err).toMatch(rollback);
+    const response = await sql(c2, `BEGIN; ${script} COMMIT`);
+    expect(response).toMatchObject({ status: 507, error: expect.stringMatching(rollback) });
+
+    expect(await valueOf(c1, TABLES)).toBe(0);
+    await fill(c1, 20);
+    expect(limits.map(({ kills }) => kills)).toEqual([0, 0, 0, 0]);
+  });
+
+  it('warns before the limit and beyond it, and recovers through a delete and a compaction', async () => {
+    const { cluster, limits } = await machines([{ memory: 1000 }]);
+    const [[c1], [limit]] = [cluster.members, limits];
+    const restartWith = async (mebibytes: number) => {
+      await c1.stop();
+      limit.resize(mebibytes);
+      await c1.start();
+      await untilReady(c1);
+    };
+    await form(cluster, [c1]);
+    await fill(c1, 160);
+    expect(await diagnosisOf(c1)).not.toContain('"memory"');
+
+    await restartWith(700);
+    expect(await diagnosisOf(c1)).toMatch(
+      /"warning".*The database has 16\d MiB, and the memory of c1 is enough for 177 MiB/,
+    );
+
+    // Version 0.4 accepted that much.
+    await restartWith(520);
+    expect(await diagnosisOf(c1)).toMatch(
+      /"critical".*could not restore a backup of this size.*at least 7\d\d MiB/,
+    );
+    await expect.poll(() => sql(c1, insertRows(1)), WAIT).toMatchObject({ status: 507 });
+
+    await valueOf(c1, 'DELETE FROM t WHERE id > 12000');
+    await c1.control('database', 'compact');
+    await expect.poll(() => sql(c1, insertRows(1000)), WAIT).toMatchObject({ status: 200 });
+    await expect.poll(() => diagnosisOf(c1), WAIT).not.toContain('"memory"');
+    expect(limit.kills).toBe(0);
+  });
+
+  it('counts the page cache as free, and skips a dry run that does not fit', async () => {
+    const { cluster, limits } = await machines([{ memory: 600 }, { memory: 600 }]);
+    const [c1] = cluster.members;
+    await form(cluster, cluster.members);
+    await fill(c1, 116);
+    const readTwice = 'head -c 250M /dev/zero > "$0"; sync "$0"; cksum "$0" "$0" "$0"';
+    const [command, ...args] = [...limits[0].prefix, 'sh', '-c', readTwice];
+    await runOrThrow(command, [...args, join(cluster.directory, 'uploads')]);
+
+    expect(await diagnosisOf(c1)).toContain('the memory of c1 is enough for 137 MiB');
+
+    await c1.stop();
+    c1.nextEnvironment['ITEMS_RELEASE'] = '2';
+    await c1.start();
+    await untilReady(c1);
+    expect(await logOf(c1)).toMatch(/schema-trial-skipped.*MiB of memory/);
+    expect(limits[0].kills).toBe(0);
+  });
+});
+
+describe.runIf(canMount)('with little disk space', () => {
+  it('restores, imports and migrates data that fits only because it can be compressed', async () => {
+    const { cluster } = await machines([{ disk: 300 }]);
+    const [c1] = cluster.members;
+    const backup = join(cluster.directory, 'large.mcb');
+    const deleteAll = async () => {
+      await valueOf(c1, 'DROP TABLE t');
+      await c1.control('database', 'compact');
+    };
+    await form(cluster, [c1]);
+    await valueOf(c1, CREATE);
+    while ((await sizeOf(c1)) < 130) await valueOf(c1, insertRows(1000, ROWS.compressible));
+    const rows = Number(await valueOf(c1, 'SELECT count(*) FROM t'));
+    await c1.control('backup', backup);
+
+    await deleteAll();
+    await c1.control('restore', backup, '--yes');
+    await valueOf(c1, insertRows(1));
+    expect(await valueOf(c1, 'SELECT count(*) FROM t')).toBe(rows + 1);
+
+    await deleteAll();
+    await c1.control('import', backup, '--replace');
+    expect(await valueOf(c1, 'SELECT count(*) FROM t')).toBe(rows);
+
+    await deleteAll();
+    await valueOf(c1, `${CREATE}; ${insertRows(rows, ROWS.compressible)}`);
+    await valueOf(c1, 'DELETE FROM t');
+    expect(await sql(c1, insertRows(rows))).toMatchObject({ status: 507 });
+  });
+});
