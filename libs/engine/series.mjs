@@ -53,6 +53,7 @@ const NAMES = [
   'capacity',
   'exit-on-error',
   'delete-newest-first',
+  'barrier-queue',
   'log-record',
   'rewrite-files',
   'data-hash',

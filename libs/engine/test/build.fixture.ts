@@ -50,7 +50,7 @@ export function useBuilder(): (programs: readonly string[], cflags: string) => P
 }
 
 async function addTestFiles(tree: string): Promise<void> {
-  for (const file of ['node-host.c', 'with-flow-control.c']) {
+  for (const file of ['node-host.c', 'with-flow-control.c', 'barriers.c', 'partial-requests.c']) {
     await copyFile(join(TEST_FOLDER, file), join(tree, file));
   }
 

@@ -1,4 +1,4 @@
-/** libdqlite's own test suites, on the patched source. */
+/** libdqlite's own test suites, and our tests that use its fixtures, on the patched source. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { run, tail } from '../support/run.mjs';
 import { useBuilder, type Build } from './build.fixture.js';
@@ -28,6 +28,7 @@ const SUITES: readonly Suite[] = [
   { program: 'raft-core-integration-test' },
   { program: 'raft-core-fuzzy-test' },
   { program: 'raft-uv-unit-test' },
+  { program: 'patch-test' },
 ];
 
 const SUITE_TIMEOUT_MS = 300_000;
