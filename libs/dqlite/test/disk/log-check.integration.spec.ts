@@ -332,7 +332,7 @@ describe.runIf(isPinned)('a crash', () => {
       join(directory, closedSegmentName(first, last - 1n)),
       bytes.subarray(0, batchesIn(bytes).at(-1)?.start),
     );
-    expect(() => prepareLog(directory)).toThrow('it does not continue the log');
+    expect(() => prepareLog(directory)).toThrow('it overlaps with');
 
     remove(openSegment(directory));
     expect(prepareLog(directory)).toEqual([]);

@@ -8,6 +8,7 @@
  * - A leftover of a crash: an empty open segment, the copy that a truncation was writing, or a log that the leader's
  *   snapshot has replaced.
  * - Damaged but redundant: a segment that the snapshot covers, or a snapshot that an older one and the log replace.
+ * - At or before an overlap that the snapshot covers.
  * - At or after the damage. Only an operator may discard these, because they can hold acknowledged entries.
  */
 import type { FileFault } from '../damage.js';
@@ -17,6 +18,8 @@ import type { StoredLog, StoredSegment } from './read-log.js';
 import { LOST_VOTE } from './votes.js';
 
 const BAD_SECTOR = 'the disk cannot read it';
+
+type ClosedSegment = Extract<StoredSegment, { kind: 'closed' }>;
 
 /** A segment with the indexes that it should hold. */
 export type NumberedSegment = StoredSegment & {
@@ -42,12 +45,14 @@ export interface LogPlan {
 }
 
 export function planLog(log: StoredLog): LogPlan {
-  const closed = closedSegments(log);
+  const snapshot = log.snapshots.find(({ fault }) => fault === undefined);
+  const base = snapshot?.index ?? 0n;
+  const { closed, overlap } = closedSegments(log, base);
   const segments = [...closed, ...openSegments(log, closed.at(-1)?.last)];
-  const base = log.snapshots.find(({ fault }) => fault === undefined)?.index ?? 0n;
   const covered = closed.filter(({ last }) => last <= base);
   const { needed, readableIndex, fault } = follow(
     base,
+    snapshot?.term ?? 0n,
     segments.filter((segment) => !covered.includes(segment)),
   );
   const kept = [...intactBefore(needed[0]?.first ?? base + 1n, covered), ...needed];
@@ -58,9 +63,9 @@ export function planLog(log: StoredLog): LogPlan {
   const lostSnapshot = readableIndex < (newest?.index ?? 0n) ? newest?.fault : undefined;
   const lostVote = voteFault(log, storedIndex);
   const marked = log.marker === undefined ? undefined : { file: '', reason: log.marker };
-  const damagedSnapshots = log.snapshots.filter((snapshot) => snapshot.fault !== undefined);
+  const damagedSnapshots = log.snapshots.filter((it) => it.fault !== undefined);
   return {
-    damage: lostSnapshot ?? fault ?? lostEnd ?? lostVote ?? marked,
+    damage: lostSnapshot ?? overlap ?? fault ?? lostEnd ?? lostVote ?? marked,
     faults: [...log.snapshots, ...segments].flatMap((file) => file.fault ?? []),
     kept,
     discarded: [
@@ -76,22 +81,33 @@ export function planLog(log: StoredLog): LogPlan {
   };
 }
 
-/** The closed segments, without the leftovers of an interrupted truncation or installation. */
-function closedSegments(log: StoredLog): NumberedSegment[] {
+/**
+ * The closed segments, without the leftovers of an interrupted truncation or installation.
+ *
+ * Other builds and version 0.4 can skip a truncation, and then write segments that overlap with the stale ones. Neither
+ * lengths nor terms tell which are stale, so an `overlap` is damage unless the snapshot at `base` is newer.
+ */
+function closedSegments(
+  log: StoredLog,
+  base: bigint,
+): { closed: NumberedSegment[]; overlap: FileFault | undefined } {
   const [snapshot] = log.snapshots;
   const all = log.segments.filter((segment) => segment.kind === 'closed');
   // Both operations block all appends until they are complete.
   const mayBeInterrupted = !log.segments.some((it) => it.kind === 'open' && it.terms.length > 0);
   // A truncation writes a shorter copy before it deletes the original. The leader requests it again.
-  const copy = all.find(({ first }, at) => mayBeInterrupted && all[at + 1]?.first === first);
+  const copy = all.find((it, at) => mayBeInterrupted && isPrefix(it, all[at + 1]));
+  const originals = all.filter((it) => it !== copy);
+  const { end = 0n, fault } = lastOverlap(originals) ?? {};
+  const overlap = end < base ? undefined : fault;
   const segments: NumberedSegment[] = [];
-  for (const segment of all.filter((it) => it !== copy)) {
+  for (const segment of originals.filter(({ last }) => overlap !== undefined || last > end)) {
     const { name: file, first, last, terms } = segment;
     const expected = Number(last - first) + 1;
     const term = snapshot && terms[Number(snapshot.index - first)];
     if (snapshot !== undefined && term !== undefined && term !== snapshot.term) {
       // Raft discards a log that conflicts with the leader's snapshot.
-      if (mayBeInterrupted && term < snapshot.term) return [];
+      if (mayBeInterrupted && !overlap && term < snapshot.term) return { closed: [], overlap };
       const reason = `its entry ${snapshot.index} is not the one in ${snapshot.name}`;
       segments.push({ ...segment, terms: [], fault: { file, reason } });
     } else if (terms.length > expected) {
@@ -102,7 +118,31 @@ function closedSegments(log: StoredLog): NumberedSegment[] {
       segments.push({ ...segment, fault: terms.length < expected ? { file, reason } : undefined });
     }
   }
-  return segments;
+  return { closed: segments, overlap };
+}
+
+/** Two logs that have the same term at an index are equal up to it (Raft's log matching property). */
+function isPrefix({ first, terms }: ClosedSegment, other: ClosedSegment | undefined): boolean {
+  return (
+    first === other?.first && terms.length > 0 && terms.at(-1) === other.terms[terms.length - 1]
+  );
+}
+
+/** The last index that is in two segments. */
+function lastOverlap(
+  segments: readonly ClosedSegment[],
+): { end: bigint; fault: FileFault } | undefined {
+  let overlap: ReturnType<typeof lastOverlap>;
+  let longest: ClosedSegment | undefined;
+  for (const segment of segments) {
+    if (longest !== undefined && segment.first <= longest.last) {
+      const end = segment.last < longest.last ? segment.last : longest.last;
+      const fault = { file: segment.name, reason: `it overlaps with ${longest.name}` };
+      if (end > (overlap?.end ?? 0n)) overlap = { end, fault };
+    }
+    if (segment.last > (longest?.last ?? 0n)) longest = segment;
+  }
+  return overlap;
 }
 
 /** Numbers the open segments. The node closes all segments before it stores a snapshot, so they follow both. */
@@ -132,13 +172,15 @@ function openSegments(log: StoredLog, closedEnd: bigint | undefined): NumberedSe
 /** Follows the entries after the snapshot at `base`, up to the first gap or fault. */
 function follow(
   base: bigint,
+  baseTerm: bigint,
   segments: readonly NumberedSegment[],
 ): { needed: NumberedSegment[]; readableIndex: bigint; fault?: FileFault } {
   const needed: NumberedSegment[] = [];
   let readableIndex = base;
   for (const segment of segments) {
     const { name: file, first, terms, fault } = segment;
-    if (needed.length === 0 ? first > base + 1n : first !== readableIndex + 1n) {
+    const hasGap = needed.length === 0 ? first > base + 1n : first !== readableIndex + 1n;
+    if (hasGap || (first > base && isOlder(terms, needed.at(-1)?.terms.at(-1) ?? baseTerm))) {
       const reason = `it does not continue the log, which ends at entry ${readableIndex}`;
       return { needed, readableIndex, fault: { file, reason } };
     }
@@ -148,6 +190,15 @@ function follow(
     if (fault !== undefined) return { needed, readableIndex, fault };
   }
   return { needed, readableIndex };
+}
+
+/**
+ * Whether a segment begins before the term of the previous entry. It is then left from a skipped truncation, and would
+ * make the node vote for a log that lacks that entry. The exception is a recovery's entry, which always has term 1.
+ */
+function isOlder(terms: readonly bigint[], previousTerm: bigint): boolean {
+  const [term = previousTerm] = terms;
+  return term < previousTerm && term !== 1n;
 }
 
 /** The intact segments that lead up to the entry `next`. A lagging follower or the older snapshot can use them. */
