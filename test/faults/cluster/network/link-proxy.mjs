@@ -5,9 +5,10 @@
  * reads lines of `{"ip:port": {"forward": CONDITION, "backward": CONDITION}}`, each of which replaces all conditions.
  * It exits when its standard input closes.
  */
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { endLostPeers } from '../../../../libs/dqlite/dist/native/lost-peers.js';
 
 /** The delay that simulates a lost packet: TCP's minimum retransmission timeout. */
@@ -21,22 +22,31 @@ class Direction {
   #condition = {};
   #freeAt = 0;
   #healed = deferred();
+  #rateChanged = new AbortController();
 
   set condition(condition) {
+    if (condition?.bytesPerSecond !== this.#condition.bytesPerSecond) {
+      this.#freeAt = 0;
+      this.#rateChanged.abort();
+      this.#rateChanged = new AbortController();
+      setMaxListeners(0, this.#rateChanged.signal);
+    }
     this.#condition = condition ?? {};
-    this.#freeAt = 0;
     this.#healed.resolve();
     this.#healed = deferred();
   }
 
-  /** The arrival time of bytes that are sent now, on the `performance.now()` clock. */
+  /**
+   * The arrival time of bytes that are sent now, on the `performance.now()` clock. They arrive earlier if `signal`
+   * aborts, because the bytes that a throttle has queued would otherwise block the link for minutes after its end.
+   */
   arrival(bytes) {
     const { delayMs = 0, bytesPerSecond, lossPercent = 0 } = this.#condition;
     const now = performance.now();
     const lost = Math.random() * 100 < lossPercent ? RETRANSMISSION_MS : 0;
-    if (bytesPerSecond === undefined) return now + delayMs + lost;
+    if (bytesPerSecond === undefined) return { at: now + delayMs + lost };
     this.#freeAt = Math.max(now, this.#freeAt) + (bytes / bytesPerSecond) * 1000;
-    return this.#freeAt + delayMs + lost;
+    return { at: this.#freeAt + delayMs + lost, signal: this.#rateChanged.signal };
   }
 
   async open() {
@@ -56,9 +66,9 @@ function deferred() {
 async function carry(from, to, direction) {
   let inFlight = 0;
   let tail = Promise.resolve();
-  const deliver = async (chunk, at) => {
+  const deliver = async (chunk, { at, signal }) => {
     const wait = at - performance.now();
-    if (wait > 0) await new Promise((resume) => setTimeout(resume, wait));
+    if (wait > 0) await sleep(wait, undefined, { signal }).catch(() => undefined);
     await direction.open();
     if (!to.write(chunk)) await once(to, 'drain');
     inFlight -= chunk.length;
@@ -67,8 +77,8 @@ async function carry(from, to, direction) {
     // Keep the sockets open at the end of the input, because delayed bytes are still in flight.
     for await (const chunk of from.iterator({ destroyOnReturn: false })) {
       inFlight += chunk.length;
-      const at = direction.arrival(chunk.length);
-      tail = tail.then(() => deliver(chunk, at));
+      const arrival = direction.arrival(chunk.length);
+      tail = tail.then(() => deliver(chunk, arrival));
       tail.catch(() => from.destroy());
       if (inFlight > WINDOW) await tail;
     }

@@ -1,6 +1,7 @@
 /** Tests the link faults and the cleanup of the proxies and, if this machine allows them, the namespaces. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import type { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { run } from '../command.js';
 import { LoopbackNetwork } from './loopback-network.js';
@@ -64,6 +65,18 @@ describe.each([
     await isQuick(network);
   });
 
+  it.runIf(isPossible)('releases the bytes that a throttle holds when it is healed', async () => {
+    network = await create(2);
+    const server = await serve(network, 1, SERVER.replace('on(', "on('resume', console.log).on("));
+    await network.shape([{ from: 0, to: 1, bytesPerSecond: 10 }]);
+    const echoed = echo(network, '15000', { bytes: 1_000 });
+    await once(server, 'data');
+
+    await network.shape([]);
+
+    await expect(echoed).resolves.toBeGreaterThan(0);
+  });
+
   it.runIf(isPossible)('delivers delayed bytes after their sender has closed', async () => {
     network = await create(2);
     await serve(network, 1, SERVER.replace('pipe(it)', "on('data', (bytes) => it.end(bytes))"));
@@ -105,12 +118,14 @@ it.runIf(mayUseNamespaces)('no namespace is left behind', async () => {
   expect(before).not.toContain(namespace);
 });
 
-async function serve(on: Network, host: number, script = SERVER): Promise<void> {
+/** @returns the server's output */
+async function serve(on: Network, host: number, script = SERVER): Promise<Readable> {
   const { prefix } = on.placement(host);
   const [command = '', ...args] = [...prefix, ...node(script), on.addresses[host] ?? ''];
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   processes.push(child);
   await once(child.stdout, 'data');
+  return child.stdout;
 }
 
 /** Checks that a link is not delayed. Polls, because a busy machine can delay single attempts. */
