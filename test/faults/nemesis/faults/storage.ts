@@ -1,6 +1,6 @@
 /** Power cuts of any members, and damage, errors and hangs on the disk of one member at a time. */
 import { readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import {
   batchesIn,
   CLOSED,
@@ -56,8 +56,8 @@ function takeDisk(context: FaultContext, candidates?: readonly Member[]): Member
   return take(context, candidates);
 }
 
-/** Damages one file that a start reads. */
-function damage(directory: string, random: Random): void {
+/** Damages one file that a start reads, and describes the damage. */
+function damage(directory: string, random: Random): string {
   const segments = [CLOSED, OPEN].flatMap((kind) => filesIn(directory, kind));
   const used = (file: string): number =>
     segments.includes(file)
@@ -65,14 +65,16 @@ function damage(directory: string, random: Random): void {
       : statSync(file).size;
   const files = [...segments.filter(used).slice(-2), ...filesIn(directory, SNAPSHOT).slice(-1)];
   // A spare may have none.
-  if (files.length === 0) return;
+  if (files.length === 0) return 'found no file to damage';
   const file = random.pick(files);
   const offset = random.integer(0, used(file) - 1);
-  random.pick([
-    () => flipBit(file, offset),
-    () => truncateSync(file, offset),
-    () => rmSync(file),
-  ])();
+  const [description, inflict] = random.pick<[string, () => unknown]>([
+    [`flipped a bit at byte ${offset} of`, () => flipBit(file, offset)],
+    [`kept ${offset} bytes of`, () => truncateSync(file, offset)],
+    ['deleted', () => rmSync(file)],
+  ]);
+  inflict();
+  return `${description} ${basename(file)}`;
 }
 
 /** Lasts at least until the member fails its readiness probe. The healing fails if that took too long. */
@@ -106,7 +108,8 @@ export const STORAGE_FAULTS: readonly Fault[] = [
     );
     // No power cut, after which damage to the newest writes cannot be told from a torn write.
     await victim.daemon.destroy();
-    damage(join(victim.daemon.stateDir, 'database'), context.random);
+    const description = damage(join(victim.daemon.stateDir, 'database'), context.random);
+    context.cluster.options.log(`  ${victim.name}: ${description}`);
     await victim.disk?.sync();
     victim.damages += 1;
     return boot([victim]);
