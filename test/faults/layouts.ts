@@ -11,8 +11,8 @@ export interface Layout {
   readonly witnessLink?: { readonly bitsPerSecond: number; readonly roundTripMs: number };
   /** Added to the pause of each client that writes, so that the entries fit through that link on any machine. */
   readonly writerPauseMs?: number;
-  /** Multiplies the intervals of the scheduled jobs, for the same reason. */
-  readonly scheduleSlowdown?: number;
+  /** Divides the writes that need no client, for the same reason: scheduled jobs, and the reconciler's retries. */
+  readonly backgroundSlowdown?: number;
   /** The failure domain of each host. The spares repeat the list, so that they add no site. */
   readonly domains?: readonly number[];
   /** The faults of `nemesis/faults/minority.ts` that this layout must survive. A seeded run begins with each of them. */
@@ -43,7 +43,7 @@ export const LAYOUTS: Readonly<Record<string, Layout>> = {
     witness: 2,
     witnessLink: { bitsPerSecond: 4_000_000, roundTripMs: 50 },
     writerPauseMs: 6_000,
-    scheduleSlowdown: 10,
+    backgroundSlowdown: 10,
     survives: WITH_WITNESS,
   },
 };

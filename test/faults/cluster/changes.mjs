@@ -10,7 +10,7 @@ import {
   watchTable,
 } from '@microcluster/services/changes';
 import { EntitySchema, In } from 'typeorm';
-import { decorate, record, VERSION } from './common.mjs';
+import { decorate, record, SLOWDOWN, VERSION } from './common.mjs';
 
 const Row = new EntitySchema({
   name: 'watched',
@@ -21,7 +21,8 @@ const WRITES = {
   put: 'INSERT INTO watched VALUES (?1, ?2) ON CONFLICT DO UPDATE SET value = ?2',
   update: 'UPDATE watched SET value = ?2 WHERE id BETWEEN ?1 AND ?1 + 2',
   delete: 'DELETE FROM watched WHERE id = ?1 AND value <> ?2',
-  touchBroken: `WITH RECURSIVE n (id) AS (SELECT -1 UNION ALL SELECT id - 1 FROM n WHERE id > ?1)
+  // Each broken row is retried forever, and each retry writes.
+  touchBroken: `WITH RECURSIVE n (id) AS (SELECT -1 UNION ALL SELECT id - 1 FROM n WHERE id > ?1 / ${SLOWDOWN})
     REPLACE INTO watched SELECT id, ?2 FROM n`,
 };
 /** Describes the reconciler's remaining work, except for the broken rows. */

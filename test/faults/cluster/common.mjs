@@ -4,6 +4,9 @@ import { appendFileSync } from 'node:fs';
 /** The application's major version. */
 export const VERSION = Number(process.env['FAULT_VERSION'] ?? process.env['FAULT_RELEASE'] ?? '1');
 
+/** The layout's `backgroundSlowdown`. */
+export const SLOWDOWN = Number(process.env['BACKGROUND_SLOWDOWN'] ?? 1);
+
 /**
  * Appends to a file outside the database and the state directory. The write is synchronous, so it survives SIGKILL.
  *

@@ -74,7 +74,7 @@ export class FaultCluster implements AsyncDisposable {
         env: {
           ...env,
           ...clocks.env(host),
-          SCHEDULE_SLOWDOWN: String(options.scheduleSlowdown ?? 1),
+          BACKGROUND_SLOWDOWN: String(options.backgroundSlowdown ?? 1),
         },
       });
     });

@@ -11,7 +11,7 @@ import {
   ClusterScheduleModule,
   OncePerCluster,
 } from '@microcluster/services/schedule';
-import { decorate, record } from './common.mjs';
+import { decorate, record, SLOWDOWN } from './common.mjs';
 import { QueueCalls } from './queue.mjs';
 
 /** Shorter than most faults, so that other members take over while the holder still exists. */
@@ -19,8 +19,6 @@ const TTL_MS = 2_000;
 const SHUTDOWN_GRACE_MS = 1_000;
 /** Long enough to outlast the lease of a holder that has crashed. */
 const LOCK_WAIT_MS = 2 * TTL_MS;
-/** Multiplies the intervals of the scheduled jobs. */
-const SLOWDOWN = Number(process.env['SCHEDULE_SLOWDOWN'] ?? 1);
 
 class ScheduledJobs {
   /** @param {import('@microcluster/services/schedule').ScheduledRun} run */
