@@ -55,6 +55,7 @@ const NAMES = [
   'delete-newest-first',
   'barrier-queue',
   'log-record',
+  'write-progress',
   'rewrite-files',
   'data-hash',
   'flow-control',

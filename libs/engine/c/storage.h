@@ -181,6 +181,14 @@ void microcluster_raise_record(struct uv *uv, uint64_t index, bool is_new_file);
 void microcluster_lower_record(struct uv *uv, uint64_t index);
 void microcluster_stamp_batch(char *batch, unsigned entries, uint64_t first_index, size_t durable_bytes);
 
+/* write-progress.c. A larger write to the log is split. The state of the parts begins as zeros. */
+#define MICROCLUSTER_LONG_WRITE_BYTES (2 << 20)
+struct microcluster_parts {
+	uint64_t bytes, left, began_ns;
+};
+void microcluster_count_write(void);
+int microcluster_write_parts(struct microcluster_parts *p, int fd, const char *data, size_t bytes);
+
 /* rewrite-files.c */
 void microcluster_begin_rewrite(struct raft *r);
 void microcluster_replace_snapshot(struct raft *r, uint64_t follower, int status);

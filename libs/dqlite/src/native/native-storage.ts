@@ -46,6 +46,10 @@ export class NativeStorage {
     'microcluster_set_memory',
     (handle) => handle.func('void microcluster_set_memory(void *, uint64_t)'),
   );
+  readonly #writeProgress = bindIfPresent<() => number | bigint>(
+    'microcluster_write_progress',
+    (handle) => handle.func('uint64_t microcluster_write_progress()'),
+  );
 
   /**
    * @param running returns the node while it is running
@@ -60,6 +64,11 @@ export class NativeStorage {
   get unreadableSnapshot(): bigint {
     const node = this.running();
     return node === undefined ? 0n : BigInt(this.#functions?.unreadableSnapshot(node) ?? 0);
+  }
+
+  /** Grows with each durable write of this process's nodes, and each part of a long one. Always 0 on other builds. */
+  get writeProgress(): number {
+    return Number(this.#writeProgress?.() ?? 0);
   }
 
   setCapacity(bytes: number): void {

@@ -3,10 +3,10 @@
  * occupy.
  */
 import { constants } from 'node:fs';
-import { stat, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage, isSystemError } from '../errors/thrown.js';
-import { DISK_PROBE, LOG_RECORD } from '../native/raft-files.js';
+import { DISK_PROBE } from '../native/raft-files.js';
 import { clearInterval, setInterval } from '../timers.js';
 import type { StorageEvent } from './messages.js';
 
@@ -23,6 +23,8 @@ export interface DiskWatchOptions {
   readonly directory: string;
   /** The index of the last snapshot that the node could not read for a follower, or 0. */
   readonly unreadableSnapshot: () => bigint;
+  /** Changes when the node has made data durable, even a part of a long write. */
+  readonly writeProgress: () => number;
   readonly report: (event: StorageEvent) => void;
 }
 
@@ -31,16 +33,16 @@ export class DiskWatch {
   readonly #options: DiskWatchOptions;
   readonly #timer: NodeJS.Timeout;
   #idleSeconds = 0;
-  /** Defined while a check runs. */
-  #pendingSeconds: number | undefined;
-  #recordedAt: number | undefined;
+  /** Defined while a test write runs. */
+  #probeSeconds: number | undefined;
+  #progress: number;
   #isWorking = false;
   #unreadableSnapshot = 0n;
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
+    this.#progress = options.writeProgress();
     this.#timer = setInterval(() => this.#tick(), 1_000);
-    void this.#check();
   }
 
   close(): void {
@@ -49,42 +51,42 @@ export class DiskWatch {
 
   #tick(): void {
     this.#reportUnreadableSnapshot();
+    const before = this.#progress;
+    this.#progress = this.#options.writeProgress();
+    if (this.#progress !== before) return this.#recordProgress();
     this.#idleSeconds += 1;
-    if (this.#pendingSeconds === undefined) return void this.#check();
-    this.#pendingSeconds += 1;
-    if (this.#pendingSeconds !== TIMEOUT_SECONDS) return;
+    if (this.#probeSeconds === undefined) {
+      if (this.#idleSeconds >= IDLE_SECONDS) void this.#probe();
+      return;
+    }
+    this.#probeSeconds += 1;
+    // The probe may only be waiting behind the node's writes, so those must have stopped too.
+    const hungSeconds = Math.min(this.#probeSeconds, this.#idleSeconds - IDLE_SECONDS);
+    if (hungSeconds !== TIMEOUT_SECONDS) return;
     this.#isWorking = false;
     const detail = `the disk has not completed a write within ${TIMEOUT_SECONDS} s`;
     this.#options.report({ kind: 'hung', detail });
   }
 
-  async #check(): Promise<void> {
+  async #probe(): Promise<void> {
     const { directory, report } = this.#options;
-    this.#pendingSeconds = 0;
+    this.#probeSeconds = 0;
     try {
-      if (!(await this.#hasNodeWritten())) {
-        if (this.#idleSeconds < IDLE_SECONDS) return;
-        await writeFile(join(directory, DISK_PROBE), '\n', PROBE);
-      }
-      // A write that completes late does not end a hang. The next check tries again.
-      if (this.#pendingSeconds >= TIMEOUT_SECONDS) return;
-      this.#idleSeconds = 0;
-      if (!this.#isWorking) report({ kind: 'working', detail: '' });
-      this.#isWorking = true;
+      await writeFile(join(directory, DISK_PROBE), '\n', PROBE);
+      // A probe that completes late does not end a hang. The next one tries again.
+      if (this.#probeSeconds < TIMEOUT_SECONDS) this.#recordProgress();
     } catch (error) {
       if (SHORTAGES.some((code) => isSystemError(error, code))) return;
       report({ kind: 'failed', detail: `a write to the disk failed: ${errorMessage(error)}` });
     } finally {
-      this.#pendingSeconds = undefined;
+      this.#probeSeconds = undefined;
     }
   }
 
-  /** The pinned engine updates its record after each completed write. */
-  async #hasNodeWritten(): Promise<boolean> {
-    const before = this.#recordedAt;
-    const record = await stat(join(this.#options.directory, LOG_RECORD)).catch(() => undefined);
-    this.#recordedAt = record?.mtimeMs;
-    return before !== undefined && record !== undefined && record.mtimeMs !== before;
+  #recordProgress(): void {
+    this.#idleSeconds = 0;
+    if (!this.#isWorking) this.#options.report({ kind: 'working', detail: '' });
+    this.#isWorking = true;
   }
 
   #reportUnreadableSnapshot(): void {

@@ -68,6 +68,7 @@ function watchDisk(directory: string): void {
   diskWatch = new DiskWatch({
     directory,
     unreadableSnapshot: () => storage.unreadableSnapshot,
+    writeProgress: () => storage.writeProgress,
     report,
   });
 }

@@ -21,6 +21,8 @@ const unflushed = new Map();
 let faults = {};
 let flushes = 0;
 let writtenBytes = 0;
+/** When a slow disk has done the writes in its queue. */
+let idleAt = 0;
 
 /** A struct of 32-bit fields, given by their offsets. */
 function struct(size, fields = {}) {
@@ -46,16 +48,23 @@ const HANDLERS = {
   [OPCODES.getattr]: () => struct(104, { 0: 3600, 16: 1, 24: image.length, 76: 0o100600, 80: 1 }),
   // Direct I/O, so that the kernel caches nothing below the file system.
   [OPCODES.open]: () => struct(16, { 8: 1 }),
-  [OPCODES.statfs]: () => struct(80, { 40: 4096 }),
+  // The total and available blocks, the transfer size and the size of a block. As on virtiofs, the sizes differ.
+  [OPCODES.statfs]: () => struct(80, { 0: image.length / 4096, 16: 100, 40: 2 ** 20, 48: 4096 }),
   async [OPCODES.read](body) {
     await whileHung();
     const data = image.subarray(...rangeOf(body));
     return faults.failsReadsOf !== undefined && data.includes(faults.failsReadsOf) ? EIO : data;
   },
   async [OPCODES.write](body) {
+    const [start, end] = rangeOf(body);
+    if (faults.bytesPerSecond !== undefined) {
+      // The allowance makes up for timers that fire late.
+      idleAt = Math.max(idleAt, performance.now() - 20);
+      idleAt += (1_000 * (end - start)) / faults.bytesPerSecond;
+      if (idleAt > performance.now()) await sleep(idleAt - performance.now());
+    }
     await whileHung();
     if (faults.failsWritesOf !== undefined && body.includes(faults.failsWritesOf)) return EIO;
-    const [start, end] = rangeOf(body);
     for (let at = start - (start % SECTOR); at < end; at += SECTOR) {
       if (!unflushed.has(at)) unflushed.set(at, Buffer.from(image.subarray(at, at + SECTOR)));
     }

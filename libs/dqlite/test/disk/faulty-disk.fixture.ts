@@ -14,6 +14,7 @@ import {
   mkdtempSync,
   openSync,
   rmSync,
+  statfsSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,6 +32,8 @@ export interface DiskFaults {
   /** The disk hangs instead of completing this flush, counted from 1. */
   readonly hangsAtFlush?: number;
   readonly flushMs?: number;
+  /** The speed of writes. */
+  readonly bytesPerSecond?: number;
   /** Writes that contain this text fail. The empty text matches all writes and flushes. */
   readonly failsWritesOf?: string;
   readonly failsReadsOf?: string;
@@ -41,6 +44,15 @@ export interface Loss {
   readonly share: number;
   readonly seed: number;
 }
+
+/** Initializes the tables at once. The kernel would do it in the background, with flushes of its own. */
+const MKFS_EXT4 = [
+  'mkfs.ext4',
+  '-b4096',
+  '-N4096',
+  '-m0',
+  '-Elazy_itable_init=0,lazy_journal_init=1',
+];
 
 interface DiskState {
   readonly isHung: boolean;
@@ -59,13 +71,16 @@ export class FaultyDisk implements AsyncDisposable {
 
   /** An empty directory on the disk. Any process can use this path. */
   readonly path = `/proc/${this.#holder.pid}/root${this.#mountPoint}/data`;
+  /** The file that holds the sectors. Its FUSE file system has the disk's size, and 100 free blocks of 4 KiB. */
+  readonly imagePath = `/proc/${this.#holder.pid}/root${this.#image}`;
   /** Runs a command in the namespace, which a program needs if it resolves {@link path}. */
   readonly prefix = ['nsenter', `--mount=/proc/${this.#holder.pid}/ns/mnt`, '--'];
 
-  static async create(mebibytes = 512): Promise<FaultyDisk> {
+  /** @param mkfs the command that creates another file system than ext4 */
+  static async create(mebibytes = 512, mkfs: readonly string[] = MKFS_EXT4): Promise<FaultyDisk> {
     const disk = new FaultyDisk();
     try {
-      await disk.#format(mebibytes);
+      await disk.#format(mebibytes, mkfs);
       return disk;
     } catch (error) {
       await disk[Symbol.asyncDispose]();
@@ -80,6 +95,26 @@ export class FaultyDisk implements AsyncDisposable {
 
   state(): Promise<DiskState> {
     return this.#request({});
+  }
+
+  /** Covers {@link path} with an empty file system that needs no device, such as `ramfs`. */
+  async cover(type: string): Promise<void> {
+    await this.#run('mount', '-t', type, '-o', 'mode=700', type, join(this.#mountPoint, 'data'));
+  }
+
+  /** Creates empty files until only `left` inodes are free. Returns a function that deletes them. */
+  useUpInodes(left = 0): () => void {
+    const folder = join(this.path, '..', 'filler');
+    mkdirSync(folder);
+    for (let count = 0; statfsSync(folder).ffree > left; count += 1) {
+      try {
+        writeFileSync(join(folder, String(count)), '');
+      } catch (error) {
+        // Another user of the disk may have taken the last one.
+        if (statfsSync(folder).ffree > 0) throw error;
+      }
+    }
+    return () => rmSync(folder, { recursive: true });
   }
 
   /** Makes everything durable that was written so far. */
@@ -113,7 +148,7 @@ export class FaultyDisk implements AsyncDisposable {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  async #format(mebibytes: number): Promise<void> {
+  async #format(mebibytes: number, mkfs: readonly string[]): Promise<void> {
     await once(this.#holder.stdout, 'data', { signal: AbortSignal.timeout(TIMEOUT_MS) });
     mkdirSync(this.#mountPoint);
     writeFileSync(this.#image, '');
@@ -137,23 +172,14 @@ export class FaultyDisk implements AsyncDisposable {
     } finally {
       closeSync(device);
     }
-    // Initialize the tables now. The kernel would do it in the background, with flushes of its own.
-    await this.#run(
-      'mkfs.ext4',
-      '-q',
-      '-b4096',
-      '-N4096',
-      '-m0',
-      '-Elazy_itable_init=0,lazy_journal_init=1',
-      this.#image,
-    );
+    await this.#run(...mkfs, '-q', this.#image);
     await this.#mount();
     mkdirSync(this.path, { mode: 0o700 });
     await this.sync();
   }
 
   async #mount(): Promise<void> {
-    await this.#run('mount', '-t', 'ext4', '-o', 'loop', this.#image, this.#mountPoint);
+    await this.#run('mount', '-o', 'loop', this.#image, this.#mountPoint);
   }
 
   #run(...command: string[]): Promise<unknown> {

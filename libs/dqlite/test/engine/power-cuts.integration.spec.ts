@@ -192,6 +192,30 @@ describe.runIf(isPinned && canInjectDiskFaults)(
       },
     );
 
+    it('of an entry that is written in parts keeps all of it or nothing', async () => {
+      const { disk, node } = await nodeOnDisk();
+      const bytes = 3_000_000;
+      let acknowledged = 0;
+
+      const flushes = await cutAtEveryFlush(
+        { disk, node },
+        {
+          async operation() {
+            await (await open(node)).exec(`INSERT INTO t VALUES (randomblob(${bytes}))`);
+            acknowledged += 1;
+          },
+          async after() {
+            const { rows } = await (
+              await open(node)
+            ).query(`SELECT count(*) >= ${acknowledged}, total(length(body) <> ${bytes}) FROM t`);
+            expect(rows).toEqual([[1, 0]]);
+          },
+        },
+      );
+
+      expect(flushes).toBeGreaterThan(1);
+    });
+
     it('of a truncation loses nothing', async ({ annotate }) => {
       const cluster = await formerLeader(12);
       const [own, leaders] = [await lastEntry(cluster.node), await lastEntry(cluster.leader)];

@@ -2,8 +2,7 @@
  * Disconnects a node from its peers while its disk hangs. It would otherwise keep responding to them, so it would stay
  * the leader, and no stand-by would get its vote.
  *
- * The process is not killed. It could not exit before its write returns, and a disk that is only busy with a snapshot
- * would never complete one.
+ * The process is not killed. It could not exit before its write returns.
  */
 import type { DqliteApp, TunnelTrust } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
