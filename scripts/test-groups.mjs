@@ -81,6 +81,7 @@ export const GROUPS = {
   engine: { files: ['libs/engine/', 'libs/dqlite/test/engine/'] },
   database: {
     files: ['libs/dqlite/', 'test/cluster/', 'test/disk/', 'test/faults/', 'test/kill/'],
+    tools: ['xfsprogs'],
   },
   limits: { files: ['test/limits/'] },
   ported: {

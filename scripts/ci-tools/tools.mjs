@@ -28,6 +28,7 @@ export const CI_TOOLS = {
   'mariadb-server-core': fromDebian('1:10.11', ['mariadbd'], 'usr/sbin'),
   'postgresql-15': fromDebian('15', ['initdb', 'postgres'], 'usr/lib/postgresql/15/bin'),
   systemd: fromDebian('252', ['systemctl'], 'bin'),
+  xfsprogs: fromDebian('6.1.0', ['mkfs.xfs'], 'sbin'),
   'go-microcluster': goMicrocluster,
   'npm-11': fromNpm('npm@11.19.1', '22.13.1', 'npm-11'),
   'npm-12': fromNpm('npm@12.2.3', '26.15.1', 'npm-12'),

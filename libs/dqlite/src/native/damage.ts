@@ -1,6 +1,7 @@
 /** Errors of a node whose files cannot be used. */
 import { join } from 'node:path';
 import { DqliteError } from '../errors/index.js';
+import { lacksDirectIo, lacksInodes } from './file-system.js';
 
 /** What is wrong with a file. The name is empty if the fault concerns the whole directory. */
 export interface FileFault {
@@ -12,6 +13,11 @@ export interface FileFault {
 export const CORRUPTION_ADVICE =
   'remove this node from the cluster and rejoin it with an empty directory, or, if it is the only node, ' +
   'bootstrap a new cluster and restore a backup';
+
+export const INODE_SHORTAGE =
+  'its file system has too few free inodes; delete files that are not needed, and check with df -i';
+const NO_DIRECT_IO =
+  'its file system does not support direct I/O, which dqlite needs; use a file system such as ext4 or XFS';
 
 /** Raft error codes that libdqlite returns without a message. */
 const RAFT_ERRORS: Readonly<Record<number, string>> = {
@@ -25,12 +31,16 @@ const RAFT_ERRORS: Readonly<Record<number, string>> = {
 
 /** Explains why libdqlite cannot use `directory`, from its error code and its message, if any. */
 export function unusableDirectory(directory: string, code: number, detail: string | null): string {
+  if (lacksDirectIo(directory)) return `the directory ${directory} cannot be used: ${NO_DIRECT_IO}`;
+  if (lacksInodes(directory)) return `the directory ${directory} cannot be used: ${INODE_SHORTAGE}`;
   const meaning = RAFT_ERRORS[code];
   const what = [meaning, detail === null || detail === '' ? undefined : detail]
     .filter((part) => part !== undefined)
     .join('; ');
   const why = what === '' ? `code ${code}` : what;
-  return `the directory ${directory} cannot be used (${why}); if its files are damaged, ${CORRUPTION_ADVICE}`;
+  // libdqlite probes the file system before it reads a file, so such a failure says nothing about damage.
+  const advice = why.includes('probe') ? '' : `; if its files are damaged, ${CORRUPTION_ADVICE}`;
+  return `the directory ${directory} cannot be used (${why})${advice}`;
 }
 
 export function describeFault(directory: string, { file, reason }: FileFault): string {

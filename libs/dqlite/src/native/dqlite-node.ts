@@ -6,6 +6,7 @@ import { DqliteError, toError } from '../errors/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import { damagedFiles, unusableDirectory } from './damage.js';
 import { DirectoryLock } from './directory-lock.js';
+import { limitPreallocation } from './file-system.js';
 import { koffi } from './koffi.js';
 import { findLibrary, type LoadedLibrary, type NodePointer } from './library.js';
 import { prepareLog } from './log-check/log-check.js';
@@ -97,6 +98,7 @@ export class DqliteNode {
     const library = findLibrary();
     const lock = DirectoryLock.acquire(directory);
     try {
+      limitPreallocation(directory);
       const dropped = prepareLog(directory);
       const out = new BigUint64Array(1);
       const code = library.create(options.id, address, directory, out);

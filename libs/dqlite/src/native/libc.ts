@@ -1,4 +1,4 @@
-/** The handful of C library calls that Node lacks: raw sockets, their options, and file locks (Linux). */
+/** The handful of C library calls that Node lacks: raw sockets, their options, file locks and file systems (Linux). */
 import { koffi } from './koffi.js';
 
 /** Constants of the Linux ABI, equal on every architecture that Node supports there. */
@@ -31,6 +31,7 @@ export const LINUX = {
   LOCK_EX_NB: 2 | 4,
   POSIX_FADV_DONTNEED: 4,
   EWOULDBLOCK: 11,
+  EINVAL: 22,
   EINPROGRESS: 115,
 } as const;
 
@@ -60,6 +61,9 @@ interface LibC {
   readonly fcntl: (fd: number, command: number, argument: number) => number;
   readonly flock: (fd: number, operation: number) => number;
   readonly fadvise: (fd: number, offset: number, length: number, advice: number) => number;
+  readonly ioctl: (fd: number, request: number, argument: Uint32Array) => number;
+  /** It runs on the thread pool, because a file system may not respond. */
+  readonly statvfs: { async(path: string, fields: BigUint64Array, done: () => void): void };
   /** The error number of the last call on this thread. */
   readonly errno: () => number;
 }
@@ -90,6 +94,8 @@ function bind(): LibC {
     fcntl: scope.func('fcntl', 'int', ['int', 'int', 'int']),
     flock: scope.func('flock', 'int', ['int', 'int']),
     fadvise: scope.func('posix_fadvise', 'int', ['int', 'long', 'long', 'int']),
+    ioctl: scope.func('ioctl', 'int', ['int', 'unsigned long', 'void *']),
+    statvfs: scope.func('statvfs', 'int', ['str', 'void *']),
     errno: () => ffi.errno(),
   };
 }

@@ -3,6 +3,8 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { anySignal } from '../any-signal.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
+import { INODE_SHORTAGE } from '../native/damage.js';
+import { lacksInodes } from '../native/file-system.js';
 import type { LibraryProfile } from '../native/library-profile.js';
 import type {
   NodeChange,
@@ -313,7 +315,11 @@ export class DqliteProcess implements NodeHost {
 
   async #spawn(run: Run, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const child = DatabaseChild.spawn((event) => this.#storage.record(event));
+    const child = DatabaseChild.spawn((event) => {
+      // libdqlite reports a file that it cannot create as an I/O error.
+      const isShortage = event.kind === 'failed' && lacksInodes(run.options.directory);
+      this.#storage.record(isShortage ? { ...event, detail: INODE_SHORTAGE } : event);
+    });
     run.child = child;
     try {
       await this.#startNode(run, child, signal);

@@ -5,7 +5,8 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { StateDirectory } from '../state/state-directory.js';
 import { MicroclusterError } from './microcluster-error.js';
-import { findSystemProblem, withFileHint } from './hints.js';
+import { withFileHint } from './file-hint.js';
+import { findSystemProblem } from './hints.js';
 
 function systemError(code: string, more: object = { path: '/state/server.key' }): Error {
   return Object.assign(new Error(`${code}: refused, open '/state/server.key'`), { code, ...more });

@@ -1,5 +1,5 @@
 /** Looks up advice in the catalog of problems. The CLI loads this file, so keep its imports light. */
-import { causesOf, errorMessage, stringProperty, toError } from './causes.js';
+import { causesOf, errorMessage, stringProperty } from './causes.js';
 import {
   PROBLEMS,
   REASONS,
@@ -77,17 +77,4 @@ export function explainCommandError(error: unknown, isInteractive: boolean): str
   }
   const reason = isInteractive ? findReason(identifyReason(error) ?? '') : undefined;
   return reason?.fixedMessage === undefined ? message : `${message}; ${reason.hint}`;
-}
-
-/** Appends advice if a file system error caused `error`. Returns any other error unchanged. */
-export function withFileHint(error: unknown): Error {
-  const failure = toError(error);
-  for (const cause of causesOf(failure)) {
-    // Match only file errors, which have a path. EACCES from listen(), for example, needs different advice.
-    if (stringProperty(cause, 'path') === undefined) continue;
-    const problem = findSystemProblem('daemon-file', cause);
-    if (problem === undefined) continue;
-    return new Error(`${failure.message}; ${explain(problem)}`, { cause: failure });
-  }
-  return failure;
 }

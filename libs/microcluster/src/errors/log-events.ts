@@ -92,9 +92,9 @@ export const WARNING_EVENTS = {
   'disk-limit-reached':
     "The database has reached the limit of the voters' disks, so inserts are rejected. Delete rows, or enlarge the disks.",
   'disk-space-exhausted':
-    'The disk is almost full, so the member stops replicating. Free some space.',
+    'The disk is almost full or out of inodes, so the member stops replicating. Free some space.',
   'disk-space-low':
-    'Free space is below the minimum, so the member is not ready, and rejects writes except deletes. Free some space.',
+    'Free space or inodes are below the minimum, so the member is not ready, and rejects writes except deletes. Free some space.',
   'entity-mismatch':
     'An entity does not match its table. [Add the missing migration](../how-to/add-a-migration.md).',
   'exposed-key-not-remembered':

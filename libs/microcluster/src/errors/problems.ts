@@ -234,6 +234,14 @@ export const PROBLEMS = {
     description: 'its file system is full',
     hint: 'delete what is not needed, or enlarge it',
   },
+  INODES_EXHAUSTED: {
+    description: 'its file system has too few free inodes',
+    hint: 'delete files that are not needed, and check with df -i',
+  },
+  DIRECT_IO_UNSUPPORTED: {
+    description: 'its file system does not support direct I/O, which dqlite needs',
+    hint: 'move the state directory to a file system such as ext4 or XFS (see docs/how-to/disk-faults.md#choose-a-file-system)',
+  },
   QUOTA_EXCEEDED: {
     system: ['daemon-file', 'EDQUOT'],
     description: "the daemon's account has exceeded its disk quota",

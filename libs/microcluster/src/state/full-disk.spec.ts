@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { writeFileAtomic, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { expect, it, onTestFinished } from 'vitest';
-import { withFileHint } from '../errors/hints.js';
+import { withFileHint } from '../errors/file-hint.js';
 
 it('names the file when the disk is full, and keeps the old content', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'atomic-'));

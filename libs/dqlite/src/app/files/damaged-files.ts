@@ -1,7 +1,8 @@
 /** Takes the Raft files of a damaged node out of use. */
-import { readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createDirectory, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
+import { readSpace } from '../../native/file-system.js';
 import { DirectoryLock } from '../../native/index.js';
 import { DAMAGE_MARKER, listRaftFiles, snapshotsOf } from '../../native/raft-files.js';
 import { NODE_FILE_MODE } from './node-directory.js';
@@ -50,7 +51,6 @@ export async function setDamagedFilesAside(
 async function makeRoom(copy: string): Promise<void> {
   const snapshots = snapshotsOf(await readdir(copy)).map(({ name }) => join(copy, name));
   const sizes = await Promise.all(snapshots.map(async (file) => (await stat(file)).size));
-  const { bavail, bsize } = await statfs(copy);
-  if (bavail * bsize >= SNAPSHOTS_OF_ROOM * Math.max(0, ...sizes)) return;
+  if ((await readSpace(copy)).free >= SNAPSHOTS_OF_ROOM * Math.max(0, ...sizes)) return;
   for (const file of snapshots) await rm(file);
 }

@@ -3,7 +3,7 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { errorMessage } from '../../errors/causes.js';
-import { withFileHint } from '../../errors/hints.js';
+import { withFileHint } from '../../errors/file-hint.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MAX_SECRETS } from '../../protocol/formation.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';

@@ -1,5 +1,7 @@
 /** The first steps, last steps and rollback that bootstrap and join share (protocol.md, "Bootstrap and join"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { lacksInodes } from '@microcluster/dqlite/internal/file-system';
+import { inodeShortage } from '../../database/engine/space-guard.js';
 import { causesOf } from '../../errors/causes.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -78,6 +80,8 @@ export async function initializeMember(
   const signal = anySignal(daemon.signal, caller);
   const run = new StepRun(deps);
   try {
+    // Check before the first step, because a rollback creates files too.
+    if (lacksInodes(state.path)) throw inodeShortage(state.path);
     await run.run(steps({ ...request, operation, signal, progress }));
     daemon.transition({ type: 'opened' });
   } catch (error) {

@@ -1,12 +1,7 @@
 /** Decides from a file system's free space whether the database may still accept writes. */
+import { MIN_FREE_INODES, type DiskSpace } from '@microcluster/dqlite/internal/file-system';
 
-/** The capacity of a file system. */
-export interface DiskSpace {
-  /** Bytes available to this process. */
-  readonly free: number;
-  /** Total bytes. */
-  readonly size: number;
-}
+export type { DiskSpace };
 
 /**
  * - `enough`: normal operation.
@@ -37,6 +32,11 @@ export function enoughFrom(space: DiskSpace, minimumFreeBytes: number): number {
   return reserveOf(space, minimumFreeBytes) * HYSTERESIS;
 }
 
+/** Whether the member rejects writes whatever its free space is. */
+export function isShortOfInodes({ freeInodes = Infinity }: DiskSpace): boolean {
+  return freeInodes < MIN_FREE_INODES;
+}
+
 /** The state that follows `before` when the file system has `space`. */
 export function decideSpace(
   before: SpaceState,
@@ -44,7 +44,10 @@ export function decideSpace(
   minimumFreeBytes: number,
 ): SpaceState {
   const reserve = reserveOf(space, minimumFreeBytes);
+  const { freeInodes = Infinity } = space;
   if (space.free < exhaustedBelow(space, minimumFreeBytes)) return 'exhausted';
+  if (freeInodes < MIN_FREE_INODES * (1 - REPLICATION_SHARE)) return 'exhausted';
+  if (isShortOfInodes(space)) return before === 'enough' ? 'low' : before;
   if (before === 'enough') return space.free < reserve ? 'low' : 'enough';
   // Keep the previous state until the free space has passed the hysteresis.
   return space.free < enoughFrom(space, minimumFreeBytes) ? before : 'enough';

@@ -1,4 +1,6 @@
 /** Chooses a member's engine. The choice is explicit, is recorded at bootstrap, and never changes silently. */
+import { dirname } from 'node:path';
+import { limitPreallocation } from '@microcluster/dqlite/internal/file-system';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
@@ -44,6 +46,9 @@ async function open(
     // dqlite's.
     await engineFile.write(options.directory, name);
   }
+  // The guard would also count what XFS reserves for the temporary files in the state directory.
+  for (const directory of [dirname(options.directory), options.directory])
+    limitPreallocation(directory);
   const { minimumFreeBytes, logger } = args;
   const guard = new SpaceGuard({ directory: options.directory, minimumFreeBytes, logger });
   try {

@@ -1,16 +1,21 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
-import { statfs } from 'node:fs/promises';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { readSpace } from '@microcluster/dqlite/internal/file-system';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
+import { explain } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { PROBLEMS } from '../../errors/problems.js';
 import {
   decideSpace,
   enoughFrom,
+  isShortOfInodes,
   reserveOf,
   type DiskSpace,
   type SpaceState,
 } from './decide-space.js';
+
+export { readSpace };
 
 /** Each poll is one system call of a few microseconds. */
 const POLL_INTERVAL_MS = 250;
@@ -45,9 +50,9 @@ export class SpaceGuard {
     return this.state === 'enough';
   }
 
-  /** The free bytes at the last poll. */
+  /** The bytes that new files could take at the last poll. */
   get free(): number {
-    return this.space.free;
+    return isShortOfInodes(this.space) ? 0 : this.space.free;
   }
 
   /** The free bytes with which a member that has rejected writes accepts them again. */
@@ -82,6 +87,7 @@ export class SpaceGuard {
   requireSpace(cause?: unknown): void {
     if (this.hasSpace) return;
     const { directory, minimumFreeBytes } = this.deps;
+    if (isShortOfInodes(this.space)) throw inodeShortage(directory, cause);
     const free = Math.floor(this.space.free / MEBIBYTE);
     const minimum = Math.ceil(reserveOf(this.space, minimumFreeBytes) / MEBIBYTE);
     throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { cause });
@@ -99,12 +105,12 @@ export class SpaceGuard {
       // A system call cannot be aborted, so `close()` must not wait for one on a hung disk.
       if (!(await untilAbort(reading, signal))) return POLL_INTERVAL_MS;
       this.space = await reading;
-      const { free, size } = this.space;
+      const { free } = this.space;
       const reusable =
         free < this.enoughFree ? await this.readReusable?.(signal).catch(() => 0) : 0;
       const next = decideSpace(
         this.state,
-        { free: free + (reusable ?? 0), size },
+        { ...this.space, free: free + (reusable ?? 0) },
         minimumFreeBytes,
       );
       if (next !== this.state) this.enter(next);
@@ -126,7 +132,8 @@ export class SpaceGuard {
       call(this.regainedListeners);
       return;
     }
-    logger.error({ event: `disk-space-${next}`, directory, free });
+    const reason = isShortOfInodes(this.space) && { reason: explain(PROBLEMS.INODES_EXHAUSTED) };
+    logger.error({ event: `disk-space-${next}`, directory, free, ...reason });
     if (before === 'enough') call(this.lowListeners);
   }
 }
@@ -135,7 +142,8 @@ function call(listeners: ReadonlySet<() => void>): void {
   for (const listener of listeners) listener();
 }
 
-export async function readSpace(directory: string): Promise<DiskSpace> {
-  const { bavail, blocks, bsize } = await statfs(directory);
-  return { free: bavail * bsize, size: blocks * bsize };
+/** The `DISK_FULL` of a file system that has space, but cannot create enough files. */
+export function inodeShortage(directory: string, cause?: unknown): MicroclusterError {
+  const message = `Cannot write to ${directory}: ${explain(PROBLEMS.INODES_EXHAUSTED)}`;
+  return new MicroclusterError('DISK_FULL', { directory, free: 0, minimum: 0 }, { message, cause });
 }

@@ -9,7 +9,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { STARTUP_ERROR_CONTEXT } from '../../compat/nest/log-contexts.js';
 import { errorMessage, stackOf } from '../../errors/causes.js';
 import { ConfigurationError, isExpectedFailure } from '../../errors/expected-failure.js';
-import { withFileHint } from '../../errors/hints.js';
+import { withFileHint } from '../../errors/file-hint.js';
 import {
   MicroclusterAdapter,
   type MicroclusterAdapterOptions,

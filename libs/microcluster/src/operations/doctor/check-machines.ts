@@ -1,6 +1,8 @@
-/** Checks the members' disk space. */
+/** Checks the members' disk space and file systems. */
+import { repairFor } from '../../errors/hints.js';
+import { PROBLEMS } from '../../errors/problems.js';
 import { sameAddress } from '../../protocol/address.js';
-import type { Facts } from './facts.js';
+import type { Facts, FileSystemFault } from './facts.js';
 import type { Finding } from './finding.js';
 import { microctl, reportersOf, type Reporter } from './fact-queries.js';
 
@@ -16,6 +18,22 @@ const CAPACITY_WARNING = 0.8;
 export function checkMachines(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
   return [...limitReached(reporters), ...reporters.flatMap(capacity), ...reporters.flatMap(disk)];
+}
+
+export function checkFileSystems(facts: Facts): Finding[] {
+  const faults = new Map<string, FileSystemFault>();
+  if (facts.fileSystemFault) faults.set(facts.self?.name ?? '', facts.fileSystemFault);
+  for (const { name, report } of reportersOf(facts)) {
+    if (report.disk_lacks_inodes) faults.set(name, 'INODES_EXHAUSTED');
+  }
+  return Array.from(faults, ([member, fault]) => ({
+    // A daemon without a cluster may be meant for the embedded engine.
+    severity: member === '' && fault === 'DIRECT_IO_UNSUPPORTED' ? 'warning' : 'critical',
+    check: 'disk',
+    member,
+    problem: `${member || 'The daemon'} cannot use its state directory: ${PROBLEMS[fault].description}`,
+    repair: repairFor(fault),
+  }));
 }
 
 function limitReached(reporters: readonly Reporter[]): Finding[] {
@@ -50,7 +68,7 @@ function disk({ name, address, report }: Reporter): Finding[] {
   if (total === 0) return [];
   const below = (limit: { fraction: number; bytes: number }) =>
     free < Math.min(limit.fraction * total, limit.bytes);
-  const isFull = report.disk_full === true;
+  const isFull = report.disk_full === true && !report.disk_lacks_inodes;
   const rejected = sameAddress(report.leader, address) ? (report.rejected_write_size ?? 0) : 0;
   const consequence =
     (isFull && 'it rejects writes') ||

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
+import { lacksDirectIo, lacksInodes } from '@microcluster/dqlite/internal/file-system';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { RequestOptions } from '../../client/exchange.js';
@@ -15,6 +16,7 @@ import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readClock } from '../../cluster/clock/read-clock.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
+import { engineFile } from '../../database/engine/recorded-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { findSystemProblem } from '../../errors/hints.js';
@@ -30,7 +32,7 @@ import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { withClock } from './clock-probe.js';
 import { reportersOf } from './fact-queries.js';
-import type { Facts, MemberResponse, MemberFacts } from './facts.js';
+import type { Facts, FileSystemFault, MemberResponse, MemberFacts } from './facts.js';
 import { describeCertificate } from './reported-certificate.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 import { SplitProbe } from './split-probe.js';
@@ -86,7 +88,20 @@ export async function collectFacts(
   const table = isCurrent ? undefined : await tableFromPeers(facts, credentials, call);
   // Throw after an abort, because aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
-  return { ...files, ...facts, ...(table && { table, isTableStale: false }) };
+  const isOpen = reportersOf(facts).some(
+    ({ name, report }) => name === facts.self?.name && report.database_open,
+  );
+  const fileSystemFault = isOpen ? undefined : await findFileSystemFault(daemon.stateDir);
+  return { ...files, ...facts, fileSystemFault, ...(table && { table, isTableStale: false }) };
+}
+
+async function findFileSystemFault(stateDir: string): Promise<FileSystemFault | undefined> {
+  const database = path.join(stateDir, 'database');
+  if ([stateDir, database].some(lacksInodes)) return 'INODES_EXHAUSTED';
+  const engine = await engineFile.read(database).catch(() => undefined);
+  // The database directory can be a mount point, and is missing or empty before initialization.
+  const directory = engine === undefined ? stateDir : database;
+  return engine !== 'sqlite' && lacksDirectIo(directory) ? 'DIRECT_IO_UNSUPPORTED' : undefined;
 }
 
 type ClusterFacts = Omit<Facts, keyof FileFacts>;

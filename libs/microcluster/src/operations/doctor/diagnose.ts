@@ -9,7 +9,7 @@ import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
 import { checkFormation } from './check-formation.js';
 import { checkLayout } from './check-layout.js';
-import { checkFreePages, checkMachines } from './check-machines.js';
+import { checkFileSystems, checkFreePages, checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkMemory } from './check-memory.js';
 import { checkOnlineUpgrade } from './check-online-upgrade.js';
@@ -37,6 +37,7 @@ import type { Finding, Severity } from './finding.js';
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkSplit,
   checkAddresses,
+  checkFileSystems,
   checkLocalDaemon,
   checkClocks,
   checkMachines,

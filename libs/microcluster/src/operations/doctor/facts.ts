@@ -43,9 +43,13 @@ export interface Facts {
   readonly exposedKeys: readonly string[];
   /** Local keys that were exposed in the past, for use when the local daemon gives no report. */
   readonly recordedKeys: MemberReport['exposed_keys'];
+  /** Why no node can run in the local state directory. Only the command collects it, while the database is closed. */
+  readonly fileSystemFault?: FileSystemFault | undefined;
   /** Local paths that are writable by accounts that are not allowed to control the daemon. */
   readonly insecurePaths: readonly InsecurePath[];
 }
+
+export type FileSystemFault = 'INODES_EXHAUSTED' | 'DIRECT_IO_UNSUPPORTED';
 
 export interface SplitMember {
   readonly name: string;

@@ -1,6 +1,7 @@
 /** The facts for this member's report that come from files. A hung disk can delay all of them without limit. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { isShortOfInodes } from '../../database/engine/decide-space.js';
 import { MEMORY_FACTORS, usableMemory } from '../../database/engine/memory-model.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
@@ -21,7 +22,10 @@ export interface LocalFilesDeps {
 }
 
 export interface LocalFiles {
-  readonly resources: Pick<MemberReport, 'disk_free' | 'disk_total' | 'disk_full' | 'memory'>;
+  readonly resources: Pick<
+    MemberReport,
+    'disk_free' | 'disk_total' | 'disk_full' | 'disk_lacks_inodes' | 'memory'
+  >;
   readonly exposedKeys: readonly { readonly name: string; readonly file: string }[];
   readonly lostMembers: readonly { name: string; address: string; fingerprint: string }[];
   readonly storage: MemberReport['storage'];
@@ -85,5 +89,10 @@ async function disk({ state, runtime }: LocalFilesDeps): Promise<LocalFiles['res
   const spaces = read.flatMap((space) => (space.status === 'fulfilled' ? [space.value] : []));
   const [{ free, size } = { free: 0, size: 0 }] = spaces.toSorted((a, b) => a.free - b.free);
   const isFull = runtime.isOpen && !runtime.opened.space.hasSpace;
-  return { disk_free: free, disk_total: size, ...(isFull && { disk_full: true }) };
+  return {
+    disk_free: free,
+    disk_total: size,
+    ...(isFull && { disk_full: true }),
+    ...(spaces.some(isShortOfInodes) && { disk_lacks_inodes: true }),
+  };
 }

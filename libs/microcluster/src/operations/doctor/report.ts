@@ -158,6 +158,8 @@ export const memberReportSchema = goObject({
   disk_total: countSchema,
   /** Present while the member rejects writes because its disk is full. Earlier releases omit it. */
   disk_full: z.boolean().optional(),
+  /** Present while either of those file systems has too few free inodes. */
+  disk_lacks_inodes: z.boolean().optional(),
   /** The free space plus the database's files. Absent if the member does not limit the database. */
   disk_capacity: countSchema.optional(),
   /** Faults of the disk and of the database's files. Absent if there are none, and in the reports of earlier releases. */

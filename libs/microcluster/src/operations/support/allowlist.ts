@@ -37,6 +37,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'disk_free',
   'disk_total',
   'disk_full',
+  'disk_lacks_inodes',
   'memory',
   'database_size',
   'database_free',
