@@ -111,8 +111,9 @@ describe.runIf(canInjectDiskFaults)('a member', () => {
     await expect.poll(() => readinessOf(c1)).toBe(200);
     expect(await nodeOf(c1)).toBe(node);
 
+    // Without an inode, the control socket fails. With one, the node does.
     await c1.stop();
-    for (const left of [0, 1, 3]) {
+    for (const left of [0, 1]) {
       freeInodes = disk.useUpInodes(left);
       const child = c1.spawn();
       await expect.poll(() => child.exitCode).toBe(1);
@@ -120,6 +121,11 @@ describe.runIf(canInjectDiskFaults)('a member', () => {
       expectCause(await diagnosisOf(c1), NO_INODES);
       freeInodes();
     }
+
+    freeInodes = disk.useUpInodes(8);
     await c1.start();
+    expectCause(await diagnosisOf(c1), NO_INODES);
+    freeInodes();
+    await expect.poll(() => readinessOf(c1)).toBe(200);
   });
 });
