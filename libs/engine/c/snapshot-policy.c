@@ -140,8 +140,9 @@ bool microcluster_start_snapshot(struct raft *r)
 	bool is_compacted = s->log.compaction_end != 0 && r->last_applied >= s->log.compaction_end;
 	bool is_possible = r->last_applied > s->log.snapshot_index && r->last_applied <= logLastIndex(r->log);
 	bool has_failed = s->log.retry_at != 0;
-	bool is_due = has_failed ? now >= s->log.retry_at || microcluster_has_shortage_ended(s)
-				 : is_compacted || has_interval_passed(r) || would_release_space(s);
+	/* A snapshot before the end of a pending compaction would be followed by a second one at once. */
+	bool is_wanted = s->log.compaction_end != 0 ? is_compacted : has_interval_passed(r) || would_release_space(s);
+	bool is_due = has_failed ? now >= s->log.retry_at || microcluster_has_shortage_ended(s) : is_wanted;
 	if (!is_possible || !is_due) {
 		return false;
 	}
