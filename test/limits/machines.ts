@@ -36,7 +36,10 @@ export async function machines(sizes: readonly Size[]) {
   const disks = sizes.flatMap(({ disk }, at) =>
     disk === undefined ? [] : new SmallDisk(cluster.member(at + 1).stateDir, disk),
   );
-  onTestFinished(async () => {
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') {
+      for (const member of cluster.members) console.log(await member.log(15));
+    }
     for (const disk of disks) disk[Symbol.dispose]();
     await cluster.close();
     for (const limit of limits) await limit.remove();

@@ -25,7 +25,9 @@ uint64_t microcluster_unwritten_bytes(struct uv *uv)
 	queue *item;
 	QUEUE_FOREACH(item, &uv->append_segments) {
 		struct uvAliveSegment *segment = QUEUE_DATA(item, struct uvAliveSegment, queue);
-		bytes += segment->size > segment->written ? segment->size - segment->written : 0;
+		/* Unlike `written`, this includes the completed pieces of a large batch. */
+		size_t stored = (size_t)segment->next_block * uv->block_size;
+		bytes += segment->size > stored ? segment->size - stored : 0;
 	}
 	return bytes;
 }

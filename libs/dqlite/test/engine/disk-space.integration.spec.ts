@@ -3,11 +3,13 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { DqliteClient } from '../../src/client/index.js';
+import { readSpace } from '../../src/native/file-system.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
 import { snapshotsOf } from '../../src/native/raft-files.js';
 import { canMount, SmallDisk } from '../../src/native/small-disk.fixture.js';
 import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
+import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
 import {
   addVoter,
   clientOf,
@@ -292,3 +294,27 @@ describe.runIf(isPinned)('the capacity', () => {
     expect(await valueOf(client, 'PRAGMA integrity_check')).toBe('ok');
   });
 });
+
+it.runIf(isPinned && canInjectDiskFaults)(
+  'a follower accepts an entry while it writes one that takes most of its free space',
+  async () => {
+    const disk = await FaultyDisk.create(160);
+    onTestFinished(() => disk[Symbol.asyncDispose]());
+    const leader = await startNode();
+    await addVoter(leader, { id: 2n });
+    const follower = await addVoter(leader, { id: 3n, directory: disk.path, reservedBytes: MIB });
+    const client = clientOf([leader]);
+    await client.exec(CREATE);
+    await disk.set({ bytesPerSecond: 15 * MIB });
+
+    await client.exec(`INSERT INTO t (body) VALUES (zeroblob(${75 * MIB}))`);
+    const freeMib = async () => (await readSpace(disk.path)).free / MIB;
+    await expect.poll(freeMib, WAIT).toBeLessThan(70);
+    await client.exec('INSERT INTO t (body) VALUES (1)');
+
+    await expect
+      .poll(() => follower.crashes.length + snapshotIndexes(follower).length, WAIT)
+      .toBeGreaterThan(0);
+    expect(follower.crashes).toEqual([]);
+  },
+);
