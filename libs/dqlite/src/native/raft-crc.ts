@@ -24,12 +24,16 @@ function tables(): Int32Array {
   return all;
 }
 
-/** The checksum of `bytes`, as an unsigned 32-bit number. */
-export function raftCrc(bytes: Uint8Array): number {
+/**
+ * The checksum of `bytes`, as an unsigned 32-bit number.
+ *
+ * @param before the checksum of the preceding bytes
+ */
+export function raftCrc(bytes: Uint8Array, before = 0): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   // Always within the table.
   const of = (table: number, byte: number): number => TABLES[table * 256 + byte] ?? 0;
-  let crc = 0;
+  let crc = before | 0;
   let at = 0;
   for (; at + STEP <= bytes.length; at += STEP) {
     const first = view.getInt32(at) ^ crc;

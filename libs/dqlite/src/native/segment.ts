@@ -14,6 +14,11 @@ const ENTRY_HEADER = 16;
 /** The type of an entry that holds a Raft configuration. */
 const CONFIGURATION = 3;
 
+/** The usual size of a segment. It also holds the header of the largest batch. */
+const PIECE_BYTES = 8 * 2 ** 20;
+/** An open segment ends with zeros up to the next block. */
+const MAX_PADDING_BYTES = 64 * 1024;
+
 /** A summary of a segment. */
 export interface SegmentContent {
   readonly entries: number;
@@ -132,6 +137,38 @@ export function scanSegment(segment: Buffer): SegmentScan {
   };
 }
 
+/**
+ * Like {@link scanSegment}, in constant memory, for a segment that one batch has made larger than usual. No write follows
+ * such a batch. Returns `undefined` for any other segment.
+ *
+ * @param read returns fewer bytes at the end of the file
+ */
+export function scanSingleBatch(
+  size: number,
+  read: (start: number, end: number) => Buffer,
+): SegmentScan | undefined {
+  if (size <= PIECE_BYTES) return undefined;
+  const head = read(0, PIECE_BYTES);
+  const batch = batchAt(head, WORD, Infinity);
+  if (batch === undefined || head.readBigUInt64LE(0) !== SEGMENT_FORMAT) return undefined;
+  if (!hasIntactHeader(head, batch) || batch.end + MAX_PADDING_BYTES < size) return undefined;
+  const scan = { size, hasBadFormat: false, hasLaterFormat: false, laterStamps: new Set<number>() };
+  const broken = { ...scan, terms: [], intactBytes: WORD, hasBrokenBatch: true };
+  if (batch.end > size) return { ...broken, stamp: undefined };
+
+  const stamp = stampIn(head, WORD);
+  let checksum = 0;
+  for (let at = batch.data; at < batch.end; at += PIECE_BYTES) {
+    checksum = raftCrc(read(at, Math.min(at + PIECE_BYTES, batch.end)), checksum);
+  }
+  if (checksum !== head.readUInt32LE(WORD + 4)) return { ...broken, stamp };
+  const terms = Array.from({ length: batch.entries }, (_, at) =>
+    head.readBigUInt64LE(batch.data - (batch.entries - at) * ENTRY_HEADER),
+  );
+  const hasBrokenBatch = read(batch.end, size).some((byte) => byte !== 0);
+  return { ...scan, terms, intactBytes: batch.end, hasBrokenBatch, stamp };
+}
+
 export function stampOf(index: bigint): number {
   return Number(BigInt.asUintN(8 * STAMP.bytes, index));
 }
@@ -140,7 +177,12 @@ export function stampOf(index: bigint): number {
 function stampAt(segment: Buffer, start: number): number | undefined {
   const type = segment[start + STAMP.offset - 1] ?? 0;
   const batch = type === 0 || type > CONFIGURATION ? undefined : batchAt(segment, start);
-  if (batch === undefined || !hasIntactHeader(segment, batch)) return undefined;
+  return batch !== undefined && hasIntactHeader(segment, batch)
+    ? stampIn(segment, start)
+    : undefined;
+}
+
+function stampIn(segment: Buffer, start: number): number {
   const stamp = segment.readUIntLE(start + STAMP.offset, STAMP.bytes);
   return stampOf(BigInt(stamp - Math.floor(start / WORD) + 1));
 }
@@ -154,7 +196,8 @@ function* batchesOf(segment: Buffer): Generator<Batch> {
   }
 }
 
-function batchAt(segment: Buffer, start: number): Batch | undefined {
+/** @param length the size of the whole segment, if `segment` has only its beginning */
+function batchAt(segment: Buffer, start: number, length = segment.length): Batch | undefined {
   const header = start + 8;
   if (header + 8 > segment.length) return undefined;
   const count = segment.readBigUInt64LE(header);
@@ -167,7 +210,7 @@ function batchAt(segment: Buffer, start: number): Batch | undefined {
     const size = segment.readUInt32LE(entry + 12);
     end += size;
     // Stop early, because a search for headers also tries the application's data.
-    if (size === 0 || end > segment.length) return undefined;
+    if (size === 0 || end > length) return undefined;
   }
   return { entries, lastTerm: segment.readBigUInt64LE(data - ENTRY_HEADER), start, data, end };
 }

@@ -1,5 +1,13 @@
 /** Reads what a node's files contain. It changes nothing, and leaves all conclusions to `plan-log.ts`. */
-import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { isSystemError } from '../../errors/thrown.js';
 import type { FileFault } from '../damage.js';
@@ -15,8 +23,7 @@ import {
   type SegmentFile,
   type SnapshotFile,
 } from '../raft-files.js';
-import { scanSegment, type SegmentScan } from '../segment.js';
-import { withContents } from './file-contents.js';
+import { scanSegment, scanSingleBatch, type SegmentScan } from '../segment.js';
 import { isIntactMeta, isIntactSnapshot } from './snapshots.js';
 import { checkVote, parseRecord, type LogRecord, type StoredVote } from './votes.js';
 
@@ -71,7 +78,15 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
   }
 }
 
-const scanFile = (fd: number): SegmentScan => withContents(fd, scanSegment);
+/** A segment with a large entry is read in pieces, because a running node has no memory for another copy of it. */
+function scanFile(fd: number): SegmentScan {
+  const { size } = fstatSync(fd);
+  const read = (start: number, end: number): Buffer => {
+    const piece = Buffer.allocUnsafe(end - start);
+    return piece.subarray(0, readSync(fd, piece, 0, piece.length, start));
+  };
+  return scanSingleBatch(size, read) ?? scanSegment(readFileSync(fd));
+}
 
 function readSnapshots(files: OpenFiles, names: string[], readsAll: boolean): StoredSnapshot[] {
   const snapshots: StoredSnapshot[] = [];
