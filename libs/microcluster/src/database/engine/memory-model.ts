@@ -18,8 +18,8 @@ export const MEMORY_FACTORS = {
   schemaChange: 2.25,
   /** Times the pages that a transaction changes, in addition to the database: once in the WAL, and once in the log. */
   transaction: 2,
-  /** Times the data that remains. The leader also holds it in a temporary database. */
-  compaction: 3,
+  /** Times the data that remains. The leader also holds it in a temporary database, and was measured at 3.1. */
+  compaction: 3.5,
   /** Times the data. A second node holds a copy, and runs the migrations on it. */
   dryRun: 3,
 } as const;

@@ -32,7 +32,7 @@ describe('requireCompactable', () => {
     ['voter', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2, but only 239 MiB'],
     ['spare', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2'],
     ['stand-by', { ...ROOMY, memory_available: 499 * MIB }, '500 MiB of memory on c2'],
-    ['voter', { ...ROOMY, moves_pages: true, memory_available: 299 * MIB }, '300 MiB of memory'],
+    ['voter', { ...ROOMY, moves_pages: true, memory_available: 349 * MIB }, '350 MiB of memory'],
   ] as const)('rejects a %s with %j', (role, storage, message) => {
     expect(withSecond(role, storage)).toThrow(message);
   });
