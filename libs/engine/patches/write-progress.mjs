@@ -6,34 +6,17 @@ export default {
     'meanwhile, so the supervisor took the disk for a hung one.',
   test: 'libs/dqlite/test/engine/slow-disks.integration.spec.ts',
   suitsUpstream: false,
-  files: ['write-progress.c'],
+  files: ['write-progress.c', 'long-write.inc.h'],
   edits: [
     {
       file: 'src/raft/uv_writer.c',
       before: '/* Run blocking syscalls involved in a file write request.',
-      insert: `static bool isLongWrite(const struct UvWriterReq *req)
-{
-\treturn req->iocb.aio_nbytes == 1 && req->len > MICROCLUSTER_LONG_WRITE_BYTES;
-}
-
-`,
+      insert: '#include "../../microcluster/long-write.inc.h"\n\n',
     },
     {
       file: 'src/raft/uv_writer.c',
       before: '\tiocbs = &req->iocb;\n\n\t/* If more than one write',
-      insert: `\tif (isLongWrite(req)) {
-\t\tconst uv_buf_t *buf = (void *)(uintptr_t)req->iocb.aio_buf;
-\t\trv = lseek(w->fd, req->iocb.aio_offset, SEEK_SET) < 0
-\t\t\t ? -errno
-\t\t\t : microcluster_write_parts(&(struct microcluster_parts){ 0 }, w->fd, buf->base, buf->len);
-\t\treq->status = 0;
-\t\tif (rv != 0) {
-\t\t\tuvWriterReqSetStatus(req, rv);
-\t\t}
-\t\treturn;
-\t}
-
-`,
+      insert: '\tif (isLongWrite(req)) {\n\t\treturn writeInParts(w->fd, req);\n\t}\n\n',
     },
     ...['\t\treq->iocb.aio_flags |=', '\t\tqueue_insert_tail(&w->poll_queue'].map((next) => ({
       file: 'src/raft/uv_writer.c',
