@@ -121,11 +121,13 @@ function closedSegments(
   return { closed: segments, overlap };
 }
 
-/** Two logs that have the same term at an index are equal up to it (Raft's log matching property). */
+/**
+ * Two logs that have the same term at an index are equal up to it (Raft's log matching property). Older builds write the
+ * copy in place, so a crash can leave it without any entry.
+ */
 function isPrefix({ first, terms }: ClosedSegment, other: ClosedSegment | undefined): boolean {
-  return (
-    first === other?.first && terms.length > 0 && terms.at(-1) === other.terms[terms.length - 1]
-  );
+  if (first !== other?.first) return false;
+  return terms.length === 0 || terms.at(-1) === other.terms[terms.length - 1];
 }
 
 /** The last index that is in two segments. */
