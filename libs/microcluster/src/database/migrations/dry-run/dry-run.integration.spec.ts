@@ -183,14 +183,14 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
 
 describe('the resources for a copy', () => {
   it.each([
-    [{ database: 10 * MIB, disk: 40 * MIB, memory: 30 * MIB }, undefined],
+    [{ database: 10 * MIB, disk: 40 * MIB, memory: 94 * MIB }, undefined],
     [
-      { database: 10 * MIB, disk: 39 * MIB, memory: 30 * MIB },
+      { database: 10 * MIB, disk: 39 * MIB, memory: 94 * MIB },
       'it needs 40 MiB of disk, and 39 are free',
     ],
     [
-      { database: 10 * MIB, disk: 40 * MIB, memory: 29 * MIB },
-      'it needs 30 MiB of memory, and 29 are free',
+      { database: 10 * MIB, disk: 40 * MIB, memory: 93 * MIB },
+      'it needs 94 MiB of memory, and 93 are free',
     ],
   ])('%j', (resources, expected) => {
     expect(describeShortage(resources)).toBe(expected);
