@@ -11,7 +11,11 @@
 #define DATABASE_TO_LOG_RATIO 4
 #define MIN_LOG_BYTES (16 << 20)
 #define MAX_LOG_BYTES (512 << 20)
+#define MIN_ENTRIES 64
 #define MAX_ENTRIES (64 << 10)
+
+/* From this size, MIN_ENTRIES no longer delays a snapshot, because a few large entries could fill the memory. */
+#define LARGE_LOG_BYTES (2 * MIN_LOG_BYTES)
 
 /* A database at its limit takes 2/7 of the capacity, so this is the same ratio for a disk that is too small for those. */
 #define CAPACITY_TO_LOG_RATIO 14
@@ -75,8 +79,10 @@ static void scan_log(struct raft *r)
 		memset(&s->log, 0, sizeof s->log);
 		s->log.snapshot_index = snapshot_index;
 		s->log.scanned_index = r->log->offset;
-		/* A snapshot has dropped entries, and has kept the WAL from being emptied. */
-		s->has_unused_memory = true;
+		/* After a compaction, and after a snapshot from the leader, the log has no older entry. */
+		s->has_unused_memory |= r->log->offset == snapshot_index;
+		/* A snapshot has dropped entries, and has kept the WAL from being emptied. A small log soon reuses that memory. */
+		s->has_unused_memory |= microcluster_database_bytes(s->vfs) / DATABASE_TO_LOG_RATIO > MIN_LOG_BYTES;
 	}
 	/* A leader whose own write has failed can have dropped entries that it has applied. */
 	while (s->log.scanned_index < r->last_applied && s->log.scanned_index < logLastIndex(r->log)) {
@@ -126,8 +132,9 @@ static bool has_interval_passed(struct raft *r)
 	if (s->interval_scale == 0) {
 		return entries >= r->snapshot.threshold;
 	}
+	bool is_long = entries >= MIN_ENTRIES * s->interval_scale || s->log.bytes >= LARGE_LOG_BYTES * s->interval_scale;
 	return entries >= MAX_ENTRIES * s->interval_scale ||
-	       s->log.bytes >= interval_bytes(s, microcluster_database_bytes(s->vfs));
+	       (is_long && s->log.bytes >= interval_bytes(s, microcluster_database_bytes(s->vfs)));
 }
 
 /* Returns whether the caller must take a snapshot now. None may be in progress. */

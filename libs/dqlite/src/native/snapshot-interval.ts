@@ -1,6 +1,6 @@
 /**
  * Derives a node's snapshot interval, and the length of the log that it keeps, from the size of its data at startup.
- * The pinned engine applies the same limits, except `MIN_ENTRIES`, itself while it runs (`snapshot-policy.c`).
+ * The pinned engine applies the same limits itself while it runs (`snapshot-policy.c`).
  */
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
