@@ -7,6 +7,7 @@ import { LeaderConnector, type DqliteClient } from '../../src/client/index.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
 import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
 import { segmentsOf } from '../../src/native/raft-files.js';
+import { scanSegment } from '../../src/native/segment.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import {
   addVoter,
@@ -142,36 +143,43 @@ describe.runIf(isPinned)('a compaction', () => {
     expect(nodes.flatMap(({ crashes }) => crashes)).toEqual([]);
   });
 
-  it('deletes the old files that a crash has left next to the new snapshot', async () => {
-    const node = await startNode();
-    const client = clientOf([node]);
-    await client.exec(CREATE);
-    await fill(client, 2);
-    await client.exec('DELETE FROM t');
-    await node.host.stop();
-    await node.start();
-    await client.exec('INSERT INTO t VALUES (1, 1)');
-    const saved = temporaryDirectory();
-    onTestFinished(() => saved.remove());
-    const segments = segmentsOf(readdirSync(node.directory));
-    for (const { name } of segments) linkSync(join(node.directory, name), join(saved.path, name));
-    const index = await compact([node]);
-    await untilReleased(node, index);
-    await node.host.stop();
-    // The first open segment has received the compaction, and was closed before the snapshot.
-    let next = 1n;
-    for (const segment of segments) {
-      const range = [next, index].map((it) => String(it).padStart(16, '0')).join('-');
-      const name = segment.kind === 'closed' ? segment.name : range;
-      linkSync(join(saved.path, segment.name), join(node.directory, name));
-      if (segment.kind === 'open') break;
-      next = segment.last + 1n;
-    }
+  // At its start, a node does not load an entry of the second size if a snapshot covers it.
+  it.each([0, 32])(
+    'deletes the old files that a crash has left next to a new snapshot of %i MiB',
+    async (mebibytes) => {
+      const node = await startNode();
+      const client = clientOf([node]);
+      await client.exec(CREATE);
+      await fill(client, mebibytes + 2);
+      await client.exec('DELETE FROM t WHERE id IN (SELECT id FROM t LIMIT 2000)');
+      await node.host.stop();
+      await node.start();
+      await client.exec('CREATE TABLE later (id)');
+      const saved = temporaryDirectory();
+      onTestFinished(() => saved.remove());
+      const segments = segmentsOf(readdirSync(node.directory));
+      for (const { name } of segments) linkSync(join(node.directory, name), join(saved.path, name));
+      const index = await compact([node]);
+      await untilReleased(node, index);
+      await client.exec('INSERT INTO later VALUES (1)');
+      await node.host.stop();
+      // An open segment has received the compaction, and was closed before the snapshot.
+      let next = 1n;
+      for (const segment of segments) {
+        if (next > index) break;
+        const file = join(saved.path, segment.name);
+        const first = segment.kind === 'closed' ? segment.first : next;
+        next = first + BigInt(scanSegment(readFileSync(file)).terms.length);
+        const name = [first, next - 1n].map((it) => String(it).padStart(16, '0')).join('-');
+        linkSync(file, join(node.directory, name));
+      }
+      expect(next).toBe(BigInt(index + 1));
 
-    await node.start();
-    await client.exec('INSERT INTO t VALUES (2, 2)');
+      await node.start();
+      await client.exec('INSERT INTO later VALUES (2)');
 
-    await untilReleased(node, index);
-    expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(2);
-  });
+      await untilReleased(node, index);
+      expect(await valueOf(client, 'SELECT count(*) FROM later')).toBe(2);
+    },
+  );
 });
