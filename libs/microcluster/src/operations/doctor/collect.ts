@@ -2,21 +2,16 @@
  * Collects the doctor's facts for `microctl`: from the state directory, and from the daemon's survey. If the daemon is
  * down or has no survey, this process queries every member that any record mentions.
  */
-import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
-import { lacksDirectIo, lacksInodes } from '@microcluster/dqlite/internal/file-system';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readClock } from '../../cluster/clock/read-clock.js';
-import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
-import { engineFile } from '../../database/engine/recorded-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { findSystemProblem } from '../../errors/hints.js';
@@ -24,24 +19,20 @@ import { PROBLEMS } from '../../errors/problems.js';
 import { Address, sameAddress } from '../../protocol/address.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
-import { exposedKeys } from '../../state/certificates/exposed-keys.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
-import { findInsecurePaths } from '../../state/insecure-paths.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { withClock } from './clock-probe.js';
 import { reportersOf } from './fact-queries.js';
-import type { Facts, FileSystemFault, MemberResponse, MemberFacts } from './facts.js';
-import { describeCertificate } from './reported-certificate.js';
+import type { Facts, MemberResponse, MemberFacts } from './facts.js';
+import { findFileSystemFault, readFileFacts, type FileFacts } from './file-facts.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 import { SplitProbe } from './split-probe.js';
 import { REQUEST_TIMEOUT_MS, SURVEY_PATH, surveySchema } from './survey.js';
 
 /** A survey has several steps, and queries a large cluster in batches. */
 const SURVEY_TIMEOUT_FACTOR = 4;
-const PRIVATE_KEYS = ['server.key', 'cluster.key'];
-const GROUP_AND_OTHERS = 0o077;
 
 /** The daemon of one state directory. */
 export interface LocalDaemon {
@@ -93,15 +84,6 @@ export async function collectFacts(
   );
   const fileSystemFault = isOpen ? undefined : await findFileSystemFault(daemon.stateDir);
   return { ...files, ...facts, fileSystemFault, ...(table && { table, isTableStale: false }) };
-}
-
-async function findFileSystemFault(stateDir: string): Promise<FileSystemFault | undefined> {
-  const database = path.join(stateDir, 'database');
-  if ([stateDir, database].some(lacksInodes)) return 'INODES_EXHAUSTED';
-  const engine = await engineFile.read(database).catch(() => undefined);
-  // The database directory can be a mount point, and is missing or empty before initialization.
-  const directory = engine === undefined ? stateDir : database;
-  return engine !== 'sqlite' && lacksDirectIo(directory) ? 'DIRECT_IO_UNSUPPORTED' : undefined;
 }
 
 type ClusterFacts = Omit<Facts, keyof FileFacts>;
@@ -225,47 +207,6 @@ export function withTestimonies(
         : member,
     ),
     unreachableFrom: forwarded === undefined ? [] : observers(forwarded, false),
-  };
-}
-
-export type FileFacts = Pick<
-  Facts,
-  | 'stateDir'
-  | 'failedUpdates'
-  | 'lastNodes'
-  | 'exposedKeys'
-  | 'recordedKeys'
-  | 'insecurePaths'
-  | 'certificates'
->;
-
-/** The facts that the state directory provides without a daemon. */
-export async function readFileFacts({
-  stateDir,
-  socketPath,
-}: Pick<LocalDaemon, 'stateDir' | 'socketPath'>): Promise<FileFacts> {
-  const [lastNodes, readableKeys, recorded, failedUpdates, insecurePaths] = await Promise.all([
-    new NodeDirectory(path.join(stateDir, 'database')).readServers().catch(() => undefined),
-    findReadableKeys(stateDir),
-    exposedKeys(stateDir).catch(() => []),
-    new FailedMigrations(stateDir).release().catch(() => undefined),
-    stat(socketPath)
-      .catch(() => undefined)
-      .then((socket) => findInsecurePaths(stateDir, socket?.gid)),
-  ]);
-  const describeFile = (name: string) =>
-    readFile(path.join(stateDir, `${name}.crt`), 'utf8').then(
-      (pem) => [describeCertificate(name, pem)],
-      () => [],
-    );
-  return {
-    stateDir,
-    failedUpdates,
-    lastNodes: [...(lastNodes ?? [])],
-    exposedKeys: readableKeys,
-    recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
-    insecurePaths,
-    certificates: (await Promise.all(['server', 'cluster'].map(describeFile))).flat(),
   };
 }
 
@@ -410,12 +351,6 @@ function selfOf(config: Endpoint | undefined, response: MemberResponse): Endpoin
 async function trustedMembers(directory: string): Promise<TrustedMember[]> {
   const files = await readTrustFiles(directory).catch(() => undefined);
   return [...(files?.entries.values() ?? [])];
-}
-
-async function findReadableKeys(stateDir: string): Promise<string[]> {
-  const files = PRIVATE_KEYS.map((name) => path.join(stateDir, name));
-  const modes = await Promise.all(files.map((file) => stat(file).catch(() => undefined)));
-  return files.filter((_, at) => ((modes[at]?.mode ?? 0) & GROUP_AND_OTHERS) !== 0);
 }
 
 /** Removes duplicate addresses. The first occurrence provides the name. */

@@ -28,12 +28,11 @@ import {
   failedResponse,
   fetchReport,
   lostResponse,
-  readFileFacts,
   withTestimonies,
   type Endpoint,
-  type FileFacts,
 } from '../doctor/collect.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
+import { readFileFacts, type FileFacts } from '../doctor/file-facts.js';
 import { fetchSummary, localSummary, type MemberSummary } from '../doctor/member-summary.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
