@@ -17,6 +17,11 @@ export interface LibraryProfile {
    */
   readonly managesSpace?: boolean;
   /**
+   * `true` if it holds a transaction only twice in memory, and rejects one that does not fit. The pinned engine of
+   * release 0.4 does not.
+   */
+  readonly managesMemory?: boolean;
+  /**
    * Whether we know its Raft messages and log files. The workarounds that synthesize a message or repair a file are
    * disabled otherwise.
    */
@@ -28,7 +33,7 @@ export interface LibraryProfile {
 /** What the loaded libdqlite reports about itself. */
 export interface LibraryIdentity extends Pick<
   LibraryProfile,
-  'name' | 'file' | 'isPinned' | 'isUntested' | 'managesSpace'
+  'name' | 'file' | 'isPinned' | 'isUntested' | 'managesSpace' | 'managesMemory'
 > {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;
@@ -56,6 +61,7 @@ export function profileOf({
   isPinned,
   isUntested = false,
   managesSpace = false,
+  managesMemory = false,
   versionNumber,
 }: LibraryIdentity): LibraryProfile {
   const hasKnownFormats = versionNumber >= VERSION_1_11 && versionNumber < FIRST_UNKNOWN[name];
@@ -74,6 +80,7 @@ export function profileOf({
     isPinned,
     ...(isUntested && { isUntested }),
     ...(managesSpace && { managesSpace }),
+    ...(managesMemory && { managesMemory }),
     hasKnownFormats,
     dataLossRisks,
   };

@@ -65,6 +65,7 @@ const WAITING_INDEX_SYMBOL = 'microcluster_waiting_index';
 const REPORT_CRASHES_SYMBOL = 'microcluster_report_crashes';
 const SCALE_SNAPSHOTS_SYMBOL = 'microcluster_scale_snapshots';
 const RESERVE_DISK_SPACE_SYMBOL = 'microcluster_reserve_disk_space';
+const SET_MEMORY_SYMBOL = 'microcluster_set_memory';
 
 const found = new Map<string, LoadedLibrary>();
 
@@ -130,11 +131,20 @@ function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'):
   const isPinned = hasSymbol(handle, PINNED_SYMBOL);
   const isUntested = hasSymbol(handle, UNTESTED_SYMBOL);
   const managesSpace = hasSymbol(handle, RESERVE_DISK_SPACE_SYMBOL);
+  const managesMemory = hasSymbol(handle, SET_MEMORY_SYMBOL);
   const name = `lib${prefix}` as const;
   return {
     file,
     versionNumber,
-    profile: profileOf({ name, file, isPinned, isUntested, managesSpace, versionNumber }),
+    profile: profileOf({
+      name,
+      file,
+      isPinned,
+      isUntested,
+      managesSpace,
+      managesMemory,
+      versionNumber,
+    }),
     connectCallback: callback,
     create: bindFunction('node_create', 'int', ['uint64_t', 'str', 'str', 'void *']),
     destroy: bindFunction('node_destroy', 'void', ['void *']),

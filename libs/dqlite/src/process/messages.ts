@@ -230,6 +230,7 @@ function parseLibrary(value: unknown): LibraryIdentity {
     isPinned: booleanIn(fields, 'isPinned'),
     isUntested: fields['isUntested'] === true,
     managesSpace: fields['managesSpace'] === true,
+    managesMemory: fields['managesMemory'] === true,
     versionNumber: numberIn(fields, 'versionNumber'),
   };
 }

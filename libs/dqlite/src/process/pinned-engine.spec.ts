@@ -76,7 +76,12 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
   });
 
   it('reports itself', () => {
-    expect(host.library).toMatchObject({ name: 'libdqlite', isPinned: true, dataLossRisks: [] });
+    expect(host.library).toMatchObject({
+      name: 'libdqlite',
+      isPinned: true,
+      managesMemory: true,
+      dataLossRisks: [],
+    });
   });
 
   it('interrupts a read at its deadline', async () => {

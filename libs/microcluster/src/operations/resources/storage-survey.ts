@@ -62,7 +62,7 @@ export class StorageSurvey {
       disk_free: space.free + (await fallbackBytes(state.databasePath)),
       disk_minimum: exhaustedBelow(space, args.minimumFreeBytes),
       memory_available: (await processMemory(process.pid)).available,
-      ...(library?.isPinned === true && { moves_pages: true }),
+      ...(library?.managesMemory === true && { moves_pages: true }),
       ...(oldest !== undefined && { oldest_index: oldest }),
     };
   }
