@@ -141,18 +141,31 @@ async function formerLeader(uncommitted: number) {
   return { disk, node, leader };
 }
 
-/** Lets the stopped follower catch up from the same files again and again. */
-function cutWhileCatchingUp(cluster: Awaited<ReturnType<typeof formerLeader>>): Promise<number> {
-  const { node, leader } = cluster;
+/** Copies the files of a stopped node. Returns a function that puts them back. */
+function saveFiles({ directory }: TestNode): () => void {
   const saved = temporaryDirectory();
   onTestFinished(() => saved.remove());
-  cpSync(node.directory, saved.path, { recursive: true });
+  cpSync(directory, saved.path, { recursive: true });
+  return () => {
+    for (const name of readdirSync(directory)) rmSync(join(directory, name));
+    cpSync(saved.path, directory, { recursive: true });
+  };
+}
+
+/**
+ * Lets the stopped follower catch up from the same files again and again. The leader's files are reset too, because a
+ * log that grows with each cut would add flushes faster than the test reaches them.
+ */
+async function cutWhileCatchingUp(
+  cluster: Awaited<ReturnType<typeof formerLeader>>,
+): Promise<number> {
+  const { node, leader } = cluster;
+  await kill(leader);
+  const resets = [leader, node].map(saveFiles);
   return cutAtEveryFlush(cluster, {
     async before() {
-      // The leader must forget what the follower has acknowledged.
       await Promise.all([kill(leader), kill(node)]);
-      for (const name of readdirSync(node.directory)) rmSync(join(node.directory, name));
-      cpSync(saved.path, node.directory, { recursive: true });
+      for (const reset of resets) reset();
       await node.start();
     },
     async operation() {
