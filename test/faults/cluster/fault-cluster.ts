@@ -139,12 +139,18 @@ export class FaultCluster implements AsyncDisposable {
   /** @returns the backup's file */
   async backUp(): Promise<string> {
     const file = join(this.directory, 'backup');
-    await this.anywhere('a backup', ({ daemon }) => daemon.control('backup', file, '--yes'));
+    await this.controlOnce('a backup', 'backup', file, '--yes');
     return file;
   }
 
   async restore(file: string): Promise<void> {
-    await this.anywhere('a restore', ({ daemon }) => daemon.control('restore', file, '--yes'));
+    await this.controlOnce('a restore', 'restore', file, '--yes');
+  }
+
+  /** Runs a command on one member. With {@link anywhere}, a slow member would repeat its effect later. */
+  private async controlOnce(what: string, ...args: string[]): Promise<void> {
+    const first = this.serving.slice(0, 1);
+    await this.anywhere(what, ({ daemon }) => daemon.control(...args), TIMEOUT_MS, first);
   }
 
   async join(member: Member, token: string): Promise<void> {
