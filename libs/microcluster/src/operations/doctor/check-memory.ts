@@ -16,8 +16,8 @@ export function checkMemory(facts: Facts): Finding[] {
 
 function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
   const { database_size: size = 0, database_free: free = 0, memory } = report;
-  const limit = memory?.database_limit;
-  if (memory === undefined || limit === undefined || size < limit * WARNING_SHARE) return [];
+  const limit = memory?.database_limit ?? 0;
+  if (memory === undefined || limit === 0 || size < limit * WARNING_SHARE) return [];
   const [severity, consequence]: [Severity, string] =
     size > limit * RESTORE_SHARE
       ? [

@@ -182,7 +182,7 @@ export const memberReportSchema = goObject({
       available: countSchema,
       /** The cgroup's limit, or the machine's memory. */
       total: countSchema,
-      /** The database size at which this member rejects new rows. Absent without a database process. */
+      /** The database size at which this member rejects new rows. Absent or 0 without a database process. */
       database_limit: countSchema.optional(),
     })
     .optional(),

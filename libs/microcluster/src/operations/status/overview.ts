@@ -106,7 +106,7 @@ function databaseOf(
   const sizes = reports.flatMap((report) => report.database_size ?? []);
   const limits = reports
     .filter((report) => members.some(({ name, role }) => name === report.name && role !== 'spare'))
-    .flatMap(({ memory }) => memory?.database_limit ?? []);
+    .flatMap(({ memory }) => memory?.database_limit || []);
   return {
     size: sizes.length === 0 ? null : Math.max(...sizes),
     limit: limits.length === 0 ? null : Math.min(...limits),
