@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -6,6 +6,7 @@ import { openFixtureSession } from '../../database/sql/sqlite-session.fixture.js
 import { AuditTable, type AuditRetention } from '../../database/tables/audit-table.js';
 import type { AuditRecord } from '../../http/authorization/audit-log.js';
 import { AttemptLimit, MAX_ACTORS, MAX_ATTEMPTS } from './attempt-limit.js';
+import { MAX_APPENDED } from './audit-file.js';
 import { AuditTrail } from './audit-trail.js';
 import { toEntry } from './entries.js';
 import { LocalEntries, MAX_UNSTORED } from './local-entries.js';
@@ -220,6 +221,56 @@ describe('AuditTrail', () => {
       'audit',
       'audit-file-failed',
     ]);
+  });
+});
+
+describe('the file', () => {
+  async function withEntries(count: number) {
+    const started = await member();
+    started.database.hasQuorum = false;
+    for (let at = 0; at < count; at++)
+      await started.trail.begin(change({ outcome: 'unknown' }))(change());
+    return { ...started, file: path.join(started.directory, 'audit.json') };
+  }
+
+  it('is appended to, and survives a torn append', async () => {
+    const { trail, start, file } = await withEntries(2);
+    const before = await readFile(file, 'utf8');
+    await trail.record(change());
+    expect((await readFile(file, 'utf8')).startsWith(`${before}\n`)).toBe(true);
+
+    await truncate(file, before.length + 20);
+    await (await start()).trail.record(change({ action: 'after' }));
+
+    const { entries } = await (await start()).trail.read({ limit: 10 });
+    expect(entries.map(({ action, outcome }) => `${action} ${outcome}`)).toEqual([
+      'after succeeded',
+      'member.remove succeeded',
+      'member.remove succeeded',
+    ]);
+  });
+
+  it('is replaced when it has grown, and keeps only the recent entries', async () => {
+    const { trail, local, start, delivered, directory } = await member();
+    for (let count = 0; count < 6; count++) {
+      const detail = 'x'.repeat(1_000);
+      await Promise.all(Array.from({ length: 100 }, () => trail.record(change({ detail }))));
+      await delivered();
+    }
+    await local.save();
+
+    expect((await stat(path.join(directory, 'audit.json'))).size).toBeLessThan(2.5 * MAX_APPENDED);
+    expect((await start()).local.in('stored', 'pending')).toEqual(local.in('stored'));
+  });
+
+  it('has the format of version 0.4 after a shutdown', async () => {
+    const { trail, file } = await withEntries(3);
+
+    await trail.beforeApplicationShutdown();
+
+    expect(JSON.parse(await readFile(file, 'utf8'))).toMatchObject(
+      Array.from({ length: 3 }, () => ({ entry: { outcome: 'succeeded' }, isStored: false })),
+    );
   });
 });
 

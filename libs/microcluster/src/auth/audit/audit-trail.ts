@@ -66,6 +66,10 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
     if (this.admit(entry, { mayOmit: true })) await this.write(entry);
   }
 
+  flush(): Promise<void> {
+    return this.deps.local.save();
+  }
+
   /** Causes no commit. */
   async read(query: AuditQuery): Promise<AuditPage> {
     const { local } = this.deps;
@@ -91,7 +95,7 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
     this.isClosed = true;
     clearTimeout(this.retry);
     this.endPeriod();
-    await this.deps.local.save();
+    await this.deps.local.close();
   }
 
   /** Counts a failed or denied attempt. Returns whether the entry is to be stored. */

@@ -1,10 +1,8 @@
 /** This member's recent audit entries, in memory and in `audit.json`. */
-import { z } from 'zod';
-import type { EventLogger } from '../../errors/log-events.js';
-import { auditEntrySchema, type AuditEntry } from '../../protocol/audit.js';
-import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../async/serial-queue.js';
-import { jsonFormat, StateFile } from '../../state/state-file.js';
+import type { EventLogger } from '../../errors/log-events.js';
+import type { AuditEntry } from '../../protocol/audit.js';
+import { AuditFile, type EntryChange } from './audit-file.js';
 
 /**
  * - `pending`: not yet known to be in the table.
@@ -17,30 +15,26 @@ export type EntryState = 'pending' | 'stored' | 'held';
 const MAX_STORED = 100;
 export const MAX_UNSTORED = 1_000;
 
-const file = new StateFile({
-  entry: STATE_LAYOUT.auditLog,
-  format: jsonFormat(z.array(z.object({ entry: auditEntrySchema, isStored: z.boolean() }))),
-  onCorrupt: { action: 'delete' },
-});
-
 export class LocalEntries {
   /** By ID, in the order of their last change. */
   private readonly items = new Map<string, { readonly entry: AuditEntry; state: EntryState }>();
   private readonly writes = new SerialQueue();
-  private hasChanged = false;
+  private readonly file: AuditFile;
+  private unsaved: EntryChange[] = [];
+  private isClosing = false;
 
   constructor(
-    private readonly directory: string,
+    directory: string,
     private readonly logger: Pick<EventLogger, 'warn' | 'error'>,
-  ) {}
+  ) {
+    this.file = new AuditFile(directory);
+  }
 
   async load(): Promise<void> {
-    const saved = await file.read(this.directory, (error) => {
+    const changes = await this.file.read((error) => {
       this.logger.warn({ event: 'audit-file-unreadable', error });
     });
-    for (const { entry, isStored } of saved ?? []) {
-      this.items.set(entry.id, { entry, state: isStored ? 'stored' : 'pending' });
-    }
+    for (const change of changes) this.apply(change);
   }
 
   /** The entries in these states, oldest first. */
@@ -52,52 +46,82 @@ export class LocalEntries {
 
   /** Adds the entry, or replaces the one with its ID. */
   put(entry: AuditEntry, state: EntryState): void {
-    this.items.delete(entry.id);
-    this.items.set(entry.id, { entry, state });
-    this.hasChanged = true;
-    for (const { id } of this.removeOldest(entry.outcome, MAX_UNSTORED, 'pending', 'held')) {
+    this.change({ entry, isStored: state === 'stored' }, state);
+    for (const id of this.removeOldest(entry.outcome, MAX_UNSTORED, 'pending', 'held')) {
       this.logger.warn({ event: 'audit-entry-dropped', id });
     }
   }
 
   remove(id: string): void {
-    if (this.items.delete(id)) this.hasChanged = true;
+    if (this.items.has(id)) this.change({ removed: id });
   }
 
   /** An entry that was replaced during the write stays pending. */
   markStored(entries: readonly AuditEntry[]): void {
     for (const entry of entries) {
-      const item = this.items.get(entry.id);
-      if (item?.entry === entry) item.state = 'stored';
+      if (this.items.get(entry.id)?.entry === entry) this.change({ stored: entry.id });
       this.removeOldest(entry.outcome, MAX_STORED, 'stored');
     }
-    this.hasChanged = true;
   }
 
   /** Resolves when all earlier changes are durable. Concurrent calls share a write. A failure is only logged. */
   save(): Promise<void> {
+    const { file } = this;
     return this.writes.run(async () => {
-      if (!this.hasChanged) return;
-      this.hasChanged = false;
-      const saved = [...this.items.values()].map(({ entry, state }) => ({
-        entry,
-        isStored: state === 'stored',
-      }));
-      await file.write(this.directory, saved).catch((error: unknown) => {
+      const changes = this.unsaved;
+      if (changes.length === 0 && !(this.isClosing && file.hasAppended)) return;
+      this.unsaved = [];
+      try {
+        await (file.hasRoom && !this.isClosing
+          ? file.append(changes)
+          : file.replace(this.contents()));
+      } catch (error) {
         this.logger.error({ event: 'audit-file-failed', error });
-      });
+      }
     });
   }
 
+  /** Saves the file as one line from now on, which version 0.4 can read after a rollback. */
+  close(): Promise<void> {
+    this.isClosing = true;
+    return this.save();
+  }
+
+  private contents(): EntryChange[] {
+    return [...this.items.values()].map(({ entry, state }) => ({
+      entry,
+      isStored: state === 'stored',
+    }));
+  }
+
+  private change(change: EntryChange, state?: EntryState): void {
+    this.apply(change, state);
+    this.unsaved.push(change);
+  }
+
+  private apply(change: EntryChange, unstored: EntryState = 'pending'): void {
+    if ('removed' in change) this.items.delete(change.removed);
+    else if ('stored' in change) {
+      const item = this.items.get(change.stored);
+      if (item !== undefined) item.state = 'stored';
+    } else {
+      const { entry, isStored } = change;
+      this.items.delete(entry.id);
+      this.items.set(entry.id, { entry, state: isStored ? 'stored' : unstored });
+    }
+  }
+
+  /** @returns the IDs of the removed entries */
   private removeOldest(
     outcome: AuditEntry['outcome'],
     keep: number,
     ...states: EntryState[]
-  ): AuditEntry[] {
+  ): string[] {
     const oldest = this.in(...states)
       .filter((entry) => entry.outcome === outcome)
-      .slice(0, -keep);
-    for (const { id } of oldest) this.items.delete(id);
+      .slice(0, -keep)
+      .map(({ id }) => id);
+    for (const id of oldest) this.remove(id);
     return oldest;
   }
 }
