@@ -121,6 +121,10 @@ export const catalog: readonly Row[] = [
   }),
   row('POST',   '/core/1.0/database/compact',             internal, false, false),
   row('POST',   '/core/1.0/database/verify',              internal, false, false),
+  row('DELETE', '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
+    sent: '/core/1.0/cluster/certificates/cluster',
+    reached: { closed: { status: 400 }, preInit: { status: 403, error: 'not authorized' }, open: { status: 400 } },
+  }),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
     sent: '/core/1.0/cluster/certificates/cluster',
     body: '{"cert":"x","key":"x","ca":""}',

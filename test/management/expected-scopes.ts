@@ -69,6 +69,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
   ],
   certificates: [
     'PUT /core/1.0/cluster/certificates/{name}',
+    'DELETE /core/1.0/cluster/certificates/{name}',
     'POST /core/control/certificate',
     'GET /core/1.0/server-certificates',
     'PUT /core/1.0/server-certificates',

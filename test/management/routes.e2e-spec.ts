@@ -131,6 +131,7 @@ describe('the routes', () => {
         .filter((route) => routesOn(MANAGEMENT_LISTENER).includes(route))
         .toSorted(),
     ).toEqual([
+      'DELETE /core/1.0/cluster/certificates/{name}',
       'DELETE /core/1.0/cluster/{name}',
       'DELETE /core/1.0/tokens/{name}',
       'GET /core/1.0',

@@ -3,6 +3,7 @@ import { ManagementServer } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { generateKeyPair } from '../../libs/microcluster/dist/state/certificates/generate.js';
+import { issueCertificate } from '../support/issued-certificates.js';
 import { ManagedApplication, ManagementClient } from './support.js';
 
 const PATH = '/core/1.0/server-certificates';
@@ -21,11 +22,12 @@ afterAll(async () => {
   await cluster.close();
 });
 
-const install = ({ certificate, privateKey }, servers = ['management', 'web']) =>
-  client.local('PUT', PATH, {
-    servers,
-    files: [certificate, privateKey].map((text) => ({ name: 'file', content: btoa(text) })),
-  });
+const uploadOf = ({ certificate, privateKey }, servers) => ({
+  servers,
+  files: [certificate, privateKey].map((text) => ({ name: 'file', content: btoa(text) })),
+});
+const install = (pair, servers = ['management', 'web']) =>
+  client.local('PUT', PATH, uploadOf(pair, servers));
 
 it('changes nothing for a wrong key, an expired certificate or another server', async () => {
   const before = await client.local('GET', PATH);
@@ -44,6 +46,33 @@ it('changes nothing for a wrong key, an expired certificate or another server', 
 
   expect(before).toMatchObject([{ server: 'management', issuer: null }, { server: 'web' }]);
   expect(await client.local('GET', PATH)).toEqual(before);
+});
+
+it('rejects a certificate that would lock browsers out of the console', async () => {
+  const before = await client.local('GET', PATH);
+
+  await expect(install(issueCertificate({ key: 'ed25519' }))).rejects.toThrow(
+    'Browsers do not support a key of the type ed25519; request a certificate for a P-256, P-384 or RSA key',
+  );
+
+  expect(await client.local('GET', PATH)).toEqual(before);
+});
+
+it("only warns about such a certificate for a script's public server, and about a missing issuer", async () => {
+  const pair = issueCertificate({ key: 'ed25519' });
+  const asUser = await cluster.member(1).inject({
+    actor: { scopes: ['admin'] },
+    method: 'PUT',
+    url: PATH,
+    payload: uploadOf(pair, ['web']),
+  });
+
+  expect(asUser.statusCode).toBe(400);
+  expect((await install({ ...pair, certificate: pair.leaf }, ['web'])).warnings).toEqual([
+    expect.stringContaining('ed25519'),
+    expect.stringContaining('The certificate of the issuer "Issuer" is missing'),
+  ]);
+  expect(await install(issueCertificate(), ['web'])).not.toHaveProperty('warnings');
 });
 
 it('tells a browser how to use a name that the server does not know', async () => {

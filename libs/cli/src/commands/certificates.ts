@@ -25,13 +25,9 @@ export async function setCertificate(
   const options =
     files === undefined ? { query: { generate: '1' } } : { body: await wireOf(files) };
   const response = await withProgress(settings, 'Rotating the certificate on all members', () =>
-    request(settings, 'PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, options),
+    request(settings, 'PUT', pathOf(name), options),
   );
-  const { members = {} } = parseResponse(rotationReplySchema, 'the new certificate', response);
-  for (const [member, reason] of Object.entries(members)) {
-    settings.terminal.err(`${member}: ${reason}\n`);
-  }
-  const late = Object.keys(members);
+  const late = reportProblems(settings, response);
   if (name === 'cluster' && late.length > 0) {
     settings.terminal.err(
       'A member gets the new key when it proves its own. If you no longer trust one of these machines, remove it ' +
@@ -40,8 +36,16 @@ export async function setCertificate(
     );
   }
   const owner = name === 'cluster' ? 'the cluster' : `the server "${name}"`;
-  const except = late.length === 0 ? '' : `, except on ${late.join(', ')}`;
-  settings.terminal.out(`Replaced the certificate of ${owner}${except}.\n`);
+  settings.terminal.out(`Replaced the certificate of ${owner}${exceptOn(late)}.\n`);
+}
+
+/** Deletes the key pair that was installed for a server, on all members. */
+export async function resetCertificate(settings: Settings, name: string): Promise<void> {
+  const response = await withProgress(settings, 'Resetting the certificate on all members', () =>
+    request(settings, 'DELETE', pathOf(name)),
+  );
+  const late = reportProblems(settings, response);
+  settings.terminal.out(`Reset the certificate of the server "${name}"${exceptOn(late)}.\n`);
 }
 
 /** Rotates the certificate that identifies this member to its peers. Without `files`, the daemon generates it. */
@@ -51,6 +55,23 @@ export async function renewCertificate(settings: Settings, files?: KeyPairFiles)
     request(settings, 'POST', '/core/control/certificate', body === undefined ? {} : { body }),
   );
   settings.terminal.out('Replaced the certificate of this member.\n');
+}
+
+function pathOf(name: string): string {
+  return `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`;
+}
+
+/** @returns the members that have missed the change */
+function reportProblems({ terminal }: Settings, response: unknown): string[] {
+  const reply = parseResponse(rotationReplySchema, 'the new certificate', response);
+  const { members = {}, warnings = [] } = reply;
+  for (const warning of warnings) terminal.err(`Warning: ${warning}\n`);
+  for (const [member, reason] of Object.entries(members)) terminal.err(`${member}: ${reason}\n`);
+  return Object.keys(members);
+}
+
+function exceptOn(members: readonly string[]): string {
+  return members.length === 0 ? '' : `, except on ${members.join(', ')}`;
 }
 
 async function wireOf({ certificate, key, ca }: KeyPairFiles) {

@@ -16,7 +16,7 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
     .option('--ca <file>', 'certificate of the CA that signed it')
     .addHelpText(
       'after',
-      '\n<name> is "cluster" or the name of an additional server. The files are PEM.',
+      '\n<name> is "cluster", "management" or the name of an additional server. The files are PEM.',
     )
     .action(
       (
@@ -32,6 +32,25 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
           );
           return setCertificate(settings, name, { certificate, key, ...options });
         }),
+    );
+
+  leaf(
+    certificates,
+    'reset <name>',
+    'Return a server to its self-signed certificate, on all members',
+    '5m',
+  )
+    .addHelpText(
+      'after',
+      '\n<name> is "management" or the name of an additional server. The installed key pair is deleted.',
+    )
+    .action((name: string, _options: object, command: Command) =>
+      perform(command, async (settings) => {
+        const { resetCertificate } = await loadOnDemand(
+          () => import('../commands/certificates.js'),
+        );
+        return resetCertificate(settings, name);
+      }),
     );
 
   leaf(certificates, 'renew [certificate] [key]', "Rotate this member's certificate", '5m')

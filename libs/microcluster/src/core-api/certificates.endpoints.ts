@@ -2,9 +2,13 @@
  * Certificate rotation: `PUT /core/1.0/cluster/certificates/{name}` (protocol.md, "Certificates") and its first phase.
  */
 import { Inject, Injectable } from '@nestjs/common';
-import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
+import {
+  CertificateRotation,
+  type RotationReport,
+} from '../cluster/certificates/certificate-rotation.js';
 import { KEY_PROOF_PATH, KeyProofs, keyProofsSchema } from '../cluster/certificates/key-proofs.js';
 import { LocalCertificates } from '../cluster/certificates/local-certificates.js';
+import { ServerCertificates } from '../cluster/certificates/server-certificates.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import {
   CLUSTER_LISTENERS,
@@ -23,6 +27,7 @@ export class CertificatesEndpoints {
     private readonly rotation: CertificateRotation,
     private readonly local: LocalCertificates,
     private readonly proofs: KeyProofs,
+    private readonly servers: ServerCertificates,
   ) {}
 
   @CoreRoute('GET', KEY_PROOF_PATH, {
@@ -53,10 +58,7 @@ export class CertificatesEndpoints {
     },
   })
   async replace({ params, query, body, context }: CoreRequest) {
-    // Require the option, because the pre-init listener trusts every client.
-    if (context.listener === PRE_INIT_LISTENER && !this.args.allowPreInitCertificateChanges) {
-      throw new MicroclusterError('NOT_AUTHORIZED', {});
-    }
+    this.requireChangesAllowed(context);
     const name = params['name'] ?? '';
     const pair =
       query.get('generate') === '1'
@@ -66,7 +68,26 @@ export class CertificatesEndpoints {
       fanOut: !context.isNotification,
       replaces: query.get('replaces') ?? undefined,
     });
-    return Object.keys(failures).length === 0 ? {} : { members: failures };
+    const warnings = context.isNotification
+      ? []
+      : this.servers.warningsAbout(name, { certificate: pair.cert, ca: pair.ca });
+    return { ...lateMembers(failures), ...(warnings.length > 0 && { warnings }) };
+  }
+
+  @CoreRoute('DELETE', '/core/1.0/cluster/certificates/{name}', {
+    scope: 'certificates',
+    audit: 'certificate.reset',
+    listeners: CLUSTER_LISTENERS,
+    allowedBeforeInit: true,
+    doc: {
+      summary: 'Return a server to its self-signed certificate on all members',
+      reply: rotationReplySchema,
+    },
+  })
+  async reset({ params, context }: CoreRequest): Promise<{ members?: RotationReport }> {
+    this.requireChangesAllowed(context);
+    const scope = { fanOut: !context.isNotification };
+    return lateMembers(await this.rotation.reset(params['name'] ?? '', scope));
   }
 
   /**
@@ -93,4 +114,15 @@ export class CertificatesEndpoints {
   async withdraw({ params }: CoreRequest): Promise<void> {
     await this.local.withdraw(params['name'] ?? '');
   }
+
+  /** Requires the option, because the pre-init listener trusts every client. */
+  private requireChangesAllowed({ listener }: CoreRequest['context']): void {
+    if (listener === PRE_INIT_LISTENER && !this.args.allowPreInitCertificateChanges) {
+      throw new MicroclusterError('NOT_AUTHORIZED', {});
+    }
+  }
+}
+
+function lateMembers(members: RotationReport): { members?: RotationReport } {
+  return Object.keys(members).length === 0 ? {} : { members };
 }

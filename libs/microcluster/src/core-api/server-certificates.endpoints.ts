@@ -37,10 +37,10 @@ export class ServerCertificatesEndpoints {
       reply: installedCertificateSchema,
     },
   })
-  async install({ body, audit }: CoreRequest): Promise<InstalledCertificate> {
+  async install({ body, actor, audit }: CoreRequest): Promise<InstalledCertificate> {
     const upload = parseValue(certificateUploadSchema, body, 'certificate upload');
     audit({ target: upload.servers.join() });
-    const installed = await this.certificates.install(upload);
+    const installed = await this.certificates.install(upload, actor);
     audit({ detail: `fingerprint ${installed.fingerprint}` });
     return installed;
   }

@@ -157,6 +157,8 @@ export type WireKeyPair = z.output<typeof keyPairSchema>;
 export const rotationReplySchema = z.object({
   /** The reason for each member that did not get the new certificate, by name. Go members omit it. */
   members: z.record(z.string(), z.string()).optional(),
+  /** Why browsers may reject the new certificate of a server. */
+  warnings: z.array(z.string()).optional(),
 });
 
 /** The response to an authorized join request. */

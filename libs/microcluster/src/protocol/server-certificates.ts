@@ -44,5 +44,7 @@ export type CertificateUpload = z.output<typeof certificateUploadSchema>;
 export const installedCertificateSchema = serverCertificateSchema.omit({ server: true }).extend({
   /** The members that get the certificate when they are online again. */
   late_members: z.array(z.string()),
+  /** Why some browsers may reject the certificate. */
+  warnings: z.array(z.string()).optional(),
 });
 export type InstalledCertificate = z.output<typeof installedCertificateSchema>;

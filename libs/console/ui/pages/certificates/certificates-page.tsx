@@ -108,7 +108,7 @@ function InstallDialog({ servers }: { readonly servers: readonly string[] }): JS
 }
 
 function Installed(certificate: InstalledCertificate): JSX.Element {
-  const { names, issuer, expires_at: expiry, late_members: late } = certificate;
+  const { names, issuer, expires_at: expiry, late_members: late, warnings = [] } = certificate;
   return (
     <Dialog title="The certificate is installed">
       <Details
@@ -121,6 +121,11 @@ function Installed(certificate: InstalledCertificate): JSX.Element {
       <p>
         Use one of these names from now on. Under any other address, your browser shows a warning.
       </p>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          {warning}.
+        </Notice>
+      ))}
       {late.length > 0 && (
         <Notice tone="warning">
           These members get the certificate when they are online again: {late.join(', ')}.

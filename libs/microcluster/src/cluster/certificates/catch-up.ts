@@ -14,6 +14,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { PeerRoundRobin } from '../peers/peer-round-robin.js';
 import type { Peers } from '../peers/peers.js';
+import { certificatePath } from './certificate-rotation.js';
 import { wireOf } from './check-key-pair.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
 import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
@@ -105,6 +106,16 @@ export class CertificateCatchUp {
     }
   }
 
+  private async deliverReset(
+    { address }: TrustedMember,
+    name: string,
+    options: RequestOptions,
+  ): Promise<void> {
+    await this.deps.peers.with(address, (client) =>
+      client.request('DELETE', certificatePath(name), { ...options, notification: true }),
+    );
+  }
+
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
     const { state, peers, pendingUpdates, logger } = this.deps;
     for (const [name, members] of Object.entries(await pendingUpdates.pending())) {
@@ -112,15 +123,15 @@ export class CertificateCatchUp {
         // Reload it for each member, because it may have been rotated while the previous request was timing out.
         const pair = await loadKeyPair(state.certificatesPath, name);
         const member = peers.others().find((other) => other.name === memberName);
-        if (member === undefined || pair === undefined) {
+        if (member === undefined) {
           await pendingUpdates.settle(name, memberName);
           continue;
         }
         try {
-          await this.deliver(member, name, pair, {
-            signal,
-            timeoutMs: this.deps.args.timeouts.probe,
-          });
+          const options = { signal, timeoutMs: this.deps.args.timeouts.probe };
+          await (pair === undefined
+            ? this.deliverReset(member, name, options)
+            : this.deliver(member, name, pair, options));
           await pendingUpdates.settle(name, memberName);
           logger.log({ event: 'certificate-caught-up', certificate: name, member: memberName });
         } catch {

@@ -61,6 +61,26 @@ export class CertificateRotation {
       .finally(() => recipients.close());
   }
 
+  /** Returns a server to its default certificate. It needs no majority, because members do not verify that one. */
+  reset(name: string, { fanOut }: RotationScope): Promise<RotationReport> {
+    const { args, local, peers, pendingUpdates } = this.deps;
+    return this.queue.run(async () => {
+      await local.reset(name);
+      if (!fanOut) return {};
+      const members = peers.others();
+      // Record all members first, so that the catch-up finishes an interrupted reset.
+      await pendingUpdates.set(
+        name,
+        members.map((member) => member.name),
+      );
+      const timeoutMs = Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request);
+      const replies = await peers.callEach(members, (client) =>
+        client.request('DELETE', certificatePath(name), { notification: true, timeoutMs }),
+      );
+      return this.report(name, replies);
+    });
+  }
+
   private async run(
     name: string,
     wire: WireKeyPair,
@@ -160,6 +180,10 @@ export class CertificateRotation {
     if (name !== 'cluster') await pendingUpdates.set(name, Object.keys(late));
     return late;
   }
+}
+
+export function certificatePath(name: string): string {
+  return `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`;
 }
 
 /** The path for announcing a certificate (`PUT`) and withdrawing the announcement (`DELETE`). */

@@ -18,7 +18,7 @@ export type Role = 'server' | 'client';
 
 /** The handshake takes milliseconds, but much longer on a busy machine. */
 const TIMEOUT_MS = 20_000;
-const KIND_OF_KEY = 'TLS 1.3 does not support this key type; use P-256, P-384, Ed25519 or RSA';
+const KIND_OF_KEY = 'TLS 1.3 does not support this key type; use P-256, P-384 or RSA';
 
 /**
  * Checks that members can use a matching certificate and key. OpenSSL loads keys that TLS 1.3 does not support, and

@@ -12,7 +12,11 @@ import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf, isSameCertificate } from '../../state/certificates/inspect.js';
-import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
+import {
+  loadKeyPair,
+  removeKeyPair,
+  writeKeyPair,
+} from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -67,13 +71,7 @@ export class LocalCertificates implements OnApplicationShutdown {
         reason: 'Cannot replace server certificate after initialization',
       });
     }
-    if (
-      !isOurs &&
-      name !== MANAGEMENT_CERTIFICATE &&
-      this.deps.declared.additionalNamed(name) === undefined
-    ) {
-      throw badRequest(`No matching additional server found for "${name}"`);
-    }
+    if (!isOurs) this.requireServer(name);
     const requirements = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
     return checkNewKeyPair(name, wire, requirements, name === 'server' ? 'client' : 'server');
   }
@@ -144,6 +142,27 @@ export class LocalCertificates implements OnApplicationShutdown {
   }
 
   /**
+   * Deletes the key pair that was installed for a server, which then presents its default one.
+   *
+   * @throws MicroclusterError `BAD_REQUEST` unless `name` is the management server or an additional one
+   */
+  async reset(name: string): Promise<void> {
+    const { state, servers, management, logger } = this.deps;
+    if (name === 'cluster' || name === 'server') {
+      throw badRequest(
+        'Only the certificate of a server can be reset; replace this one with "microctl certificates renew"',
+      );
+    }
+    this.requireServer(name);
+    await this.queue.run(async () => {
+      await removeKeyPair(state.certificatesPath, name);
+      await servers.refreshCertificates();
+      if (name === MANAGEMENT_CERTIFICATE) await management.refreshCertificate();
+    });
+    logger.log({ event: 'certificate-reset', certificate: name });
+  }
+
+  /**
    * Forgets the previous certificates. Does nothing if the certificate that all members presented has been
    * rotated since, or if a rotation is in progress.
    *
@@ -158,6 +177,11 @@ export class LocalCertificates implements OnApplicationShutdown {
       identity.previousCertificates = [];
     });
     logger.log({ event: 'previous-certificates-forgotten' });
+  }
+
+  private requireServer(name: string): void {
+    if (name === MANAGEMENT_CERTIFICATE || this.deps.declared.additionalNamed(name)) return;
+    throw badRequest(`No matching additional server found for "${name}"`);
   }
 
   private async acceptNext(pair: KeyPair): Promise<void> {

@@ -1,8 +1,10 @@
 /** Lists and replaces the certificates that browsers see: those of the management server and the public servers. */
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { systemCas } from '../../client/system-cas.js';
 import { failedWith } from '../../errors/failed-with.js';
 import { badRequest } from '../../errors/microcluster-error.js';
+import type { Actor } from '../../http/access/actor.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
@@ -13,6 +15,8 @@ import type {
   ServerCertificate,
 } from '../../protocol/server-certificates.js';
 import { formatTime } from '../../protocol/time.js';
+import { browserProblems, commonNameIn, textOf } from '../../state/certificates/browser-support.js';
+import type { KeyPair } from '../../state/certificates/generate.js';
 import {
   dnsNamesOf,
   expiryOf,
@@ -56,7 +60,10 @@ export class ServerCertificates {
    *
    * @throws MicroclusterError `BAD_REQUEST`, or the errors of {@link CertificateRotation.replace}
    */
-  async install({ servers, files, password }: CertificateUpload): Promise<InstalledCertificate> {
+  async install(
+    { servers, files, password }: CertificateUpload,
+    actor: Pick<Actor, 'kind'>,
+  ): Promise<InstalledCertificate> {
     const known = [...this.publicServers, MANAGEMENT_CERTIFICATE];
     const unknown = servers.find((server) => !known.includes(server));
     if (unknown !== undefined) {
@@ -73,6 +80,12 @@ export class ServerCertificates {
         `The certificate expired at ${described.expires_at}; get a new one from your CA`,
       );
     }
+    const problems = browserProblems(pair, systemCas);
+    const unusable = problems.find(({ kind }) => kind === 'unusable');
+    // A script's public server may have other clients than browsers.
+    const isScript = actor.kind === 'api-token' || actor.kind === 'local';
+    if (unusable !== undefined && (!isScript || servers.includes(MANAGEMENT_CERTIFICATE)))
+      throw badRequest(textOf(unusable));
     const done: string[] = [];
     const late = new Set<string>();
     for (const server of known.filter((it) => servers.includes(it))) {
@@ -84,7 +97,17 @@ export class ServerCertificates {
       done.push(server);
       for (const member of Object.keys(report)) late.add(member);
     }
-    return { ...described, late_members: [...late] };
+    return {
+      ...described,
+      late_members: [...late],
+      ...(problems.length > 0 && { warnings: problems.map(textOf) }),
+    };
+  }
+
+  /** Why browsers may reject the key pair on the server `name`. Empty for a server that is not meant for them. */
+  warningsAbout(name: string, pair: Omit<KeyPair, 'privateKey'>): string[] {
+    const isForBrowsers = name === MANAGEMENT_CERTIFICATE || this.publicServers.includes(name);
+    return isForBrowsers ? browserProblems(pair, systemCas).map(textOf) : [];
   }
 
   private get publicServers(): string[] {
@@ -96,7 +119,7 @@ function describe(pem: string): Omit<ServerCertificate, 'server'> {
   const { issuer = '', subject = '' } = new X509Certificate(pem);
   return {
     names: [...new Set([...dnsNamesOf(pem), ...ipAddressesOf(pem)])],
-    issuer: issuer === subject ? null : (/^CN=(.*)$/m.exec(issuer)?.[1] ?? issuer),
+    issuer: issuer === subject ? null : commonNameIn(issuer),
     expires_at: formatTime(expiryOf(pem)),
     fingerprint: fingerprintOf(pem),
   };

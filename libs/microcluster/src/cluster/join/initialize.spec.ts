@@ -148,7 +148,7 @@ it('rejects an unusable cluster certificate, and keeps its files', async () => {
   await writeFile(path.join(directory, 'cluster.crt'), certificate);
   await writeFile(path.join(directory, 'cluster.key'), privateKey);
   await expect(client.control(bootstrap)).rejects.toThrow(
-    `TLS 1.3 does not support this key type; use P-256, P-384, Ed25519 or RSA (files cluster.crt and cluster.key in ${directory})`,
+    `TLS 1.3 does not support this key type; use P-256, P-384 or RSA (files cluster.crt and cluster.key in ${directory})`,
   );
   expect(await readFile(path.join(directory, 'cluster.key'), 'utf8')).toBe(privateKey);
   await client.close();

@@ -227,6 +227,13 @@ export class ListenerSet {
     }
   }
 
+  /** The key pairs of the management server and the public servers, by listener. */
+  keyPairsForBrowsers(): [name: string, keyPair: ListenerKeyPair][] {
+    return [...this.open].flatMap(([name, { isPublic, keyPair }]) =>
+      keyPair !== undefined && (isPublic || name === MANAGEMENT_LISTENER) ? [[name, keyPair]] : [],
+    );
+  }
+
   /**
    * Presents a different certificate on new connections. Open connections are not affected.
    *

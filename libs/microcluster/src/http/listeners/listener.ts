@@ -119,6 +119,11 @@ export class Listener {
     return this.settings.isPublic === true;
   }
 
+  /** `undefined` without TLS. */
+  get keyPair(): ListenerKeyPair | undefined {
+    return this.tls?.keyPair;
+  }
+
   /**
    * Starts accepting connections.
    *

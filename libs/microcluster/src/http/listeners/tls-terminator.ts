@@ -49,7 +49,7 @@ export class TlsTerminator {
   /** @throws MicroclusterError `INVALID_KEY_PAIR` if the key pair is unusable */
   constructor(
     private readonly name: string,
-    keyPair: ListenerKeyPair,
+    public keyPair: ListenerKeyPair,
     private readonly http: HttpServer,
     private readonly limits: ListenerLimits,
     private readonly handlers: TlsHandlers,
@@ -64,6 +64,7 @@ export class TlsTerminator {
    */
   setKeyPair(keyPair: ListenerKeyPair): void {
     this.context = this.contextFor(keyPair);
+    this.keyPair = keyPair;
   }
 
   /** Reads the ClientHello of an accepted connection and starts its handshake. Destroys the connection on failure. */

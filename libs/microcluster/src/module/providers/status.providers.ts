@@ -6,6 +6,7 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
+import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
@@ -50,6 +51,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     writes: WriteMonitor,
     management: ManagementServer,
     servers: ServerListeners,
+    listeners: ListenerSet,
     entities: EntityCheck,
     virtualAddress: VirtualAddress,
   }),

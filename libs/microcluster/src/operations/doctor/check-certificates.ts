@@ -24,6 +24,7 @@ export function checkCertificates(facts: Facts): Finding[] {
     ...identities(facts, reporters),
     ...clusterCertificate(facts, reporters),
     ...renewals(facts, holders),
+    ...browserSupport(facts, reporters),
   ];
 }
 
@@ -109,6 +110,25 @@ function renewals(facts: Facts, holders: readonly Holder[]): Finding[] {
       },
     ];
   });
+}
+
+/** The members usually present the same certificate, so they share one finding. */
+function browserSupport(facts: Facts, reporters: readonly Reporter[]): Finding[] {
+  const findings = new Map<string, Finding>();
+  for (const { name, report } of reporters) {
+    for (const { server, kind, problem, advice } of report.browser_problems ?? []) {
+      const text = `The certificate of the server "${server}": ${problem}`;
+      findings.set(text, {
+        // A private root CA that is left out looks the same as a missing intermediate one.
+        severity: kind === 'incomplete' ? 'info' : 'warning',
+        check: 'certificates',
+        member: findings.has(text) ? '' : name,
+        problem: text,
+        repair: `${advice.replace(/^./, (first) => first.toUpperCase())}. To return to the self-signed certificate, run: ${microctl(facts, `certificates reset ${server}`)}`,
+      });
+    }
+  }
+  return [...findings.values()];
 }
 
 /** How to rotate a certificate while the members still trust each other. */

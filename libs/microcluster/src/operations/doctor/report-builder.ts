@@ -18,6 +18,7 @@ import {
 import { isRejected } from '../../database/engine/decide-capacity.js';
 import type { RaftView } from '../../database/engine/database-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
+import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
@@ -36,7 +37,7 @@ import {
 } from './local-files.js';
 import { askLocalNode } from './member-summary.js';
 import type { FailedCheck, MemberReport, ReportedFinding } from './report.js';
-import { describeCertificate } from './reported-certificate.js';
+import { describeBrowserProblems, describeCertificate } from './reported-certificate.js';
 import { SingleFlight } from '../../async/single-flight.js';
 import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
 
@@ -96,6 +97,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly servers: Pick<ServerListeners, 'closedPublicServers'>;
+  readonly listeners: Pick<ListenerSet, 'keyPairsForBrowsers'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
   readonly virtualAddress: { readonly status: MemberReport['virtual_address'] };
 }
@@ -195,6 +197,7 @@ export class ReportBuilder {
         failure_domain: String(this.deps.runtime.failureDomain),
       },
       certificates: this.certificates(),
+      browser_problems: describeBrowserProblems(this.deps.listeners),
       exposed_keys: exposed,
       ...files.resources,
       ...(Object.keys(storage).length > 0 && { storage }),

@@ -151,6 +151,12 @@ export const memberReportSchema = goObject({
     })
     .optional(),
   certificates: z.array(certificateSchema),
+  /** Why browsers may reject the certificates of its servers. Earlier releases omit this field. */
+  browser_problems: z
+    .array(
+      z.object({ server: z.string(), kind: z.string(), problem: z.string(), advice: z.string() }),
+    )
+    .optional(),
   /** Keys in use that may be compromised. Earlier releases omit this field. */
   exposed_keys: z.array(exposedKeySchema).default([]),
   /** The free and total bytes of the state directory's file system, or of the database's if that has less free. */

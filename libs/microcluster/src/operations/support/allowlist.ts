@@ -33,6 +33,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'placement',
   'layout',
   'certificates',
+  'browser_problems',
   'exposed_keys',
   'disk_free',
   'disk_total',

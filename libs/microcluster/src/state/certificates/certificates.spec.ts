@@ -237,6 +237,14 @@ describe('key pair files', () => {
     expect(await loadKeyPair(directory, 'cluster')).toEqual(first);
   });
 
+  it('are deleted after a crash that removed only the certificate', async () => {
+    await loadOrGenerateKeyPair(directory, 'web', { commonName: 'c1' });
+    await writeFile(path.join(directory, '.web.pair'), 'null');
+    await rm(path.join(directory, 'web.crt'));
+    expect(await loadKeyPair(directory, 'web')).toBeUndefined();
+    expect(await readdir(directory)).toEqual([]);
+  });
+
   it('are completed after a crash that replaced only the key', async () => {
     await loadOrGenerateKeyPair(directory, 'cluster', { commonName: 'c1' });
     const next = { ...(await generateKeyPair()), ca: 'chain' };

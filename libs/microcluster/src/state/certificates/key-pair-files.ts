@@ -1,7 +1,7 @@
 /** Stores a key pair as `<name>.crt`, `<name>.key` and optionally `<name>.ca`. The files are replaced as a unit. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey, privateKeyIn } from '../../protocol/pem.js';
@@ -24,12 +24,12 @@ const storedPairSchema = z.object({
   ca: z.string().optional(),
 });
 
-/** The journal of a replacement of the pair `name`. It holds the complete new pair. */
-function journalOf(name: string): Journal<z.output<typeof storedPairSchema>> {
+/** The journal of a replacement of the pair `name`. It holds the complete new pair, or `null` for a removal. */
+function journalOf(name: string): Journal<z.output<typeof storedPairSchema> | null> {
   const entry = STATE_LAYOUT.keyPairJournal;
   return new Journal({
     entry: { ...entry, name: fileNameOf(entry, name) },
-    format: jsonFormat(storedPairSchema),
+    format: jsonFormat(storedPairSchema.nullable()),
     onCorrupt: { action: 'delete' },
   });
 }
@@ -47,6 +47,11 @@ export async function writeKeyPair(directory: string, name: string, pair: KeyPai
   await journalOf(name).run(directory, stored, () => writePairFiles(directory, name, stored));
 }
 
+/** Deletes a key pair through the same journal, because a daemon does not start with half of a pair. */
+export function removeKeyPair(directory: string, name: string): Promise<void> {
+  return journalOf(name).run(directory, null, () => removePairFiles(directory, name));
+}
+
 /**
  * Reads a key pair, after completing any interrupted write.
  *
@@ -55,7 +60,9 @@ export async function writeKeyPair(directory: string, name: string, pair: KeyPai
  */
 export async function loadKeyPair(directory: string, name: string): Promise<KeyPair | undefined> {
   await journalOf(name).resume(directory, (pair) =>
-    writePairFiles(directory, name, asKeyPair(pair)),
+    pair === null
+      ? removePairFiles(directory, name)
+      : writePairFiles(directory, name, asKeyPair(pair)),
   );
   const [certificate, privateKey, ca] = await Promise.all([
     readIfPresent(path.join(directory, `${name}.crt`)),
@@ -104,6 +111,11 @@ async function writePairFiles(directory: string, name: string, pair: KeyPair): P
   if (pair.ca !== undefined) {
     await writeFileAtomic(path.join(directory, `${name}.ca`), pair.ca, KEY_PAIR_MODES.ca);
   }
+}
+
+async function removePairFiles(directory: string, name: string): Promise<void> {
+  for (const extension of Object.keys(KEY_PAIR_MODES))
+    await removeFileDurably(path.join(directory, `${name}.${extension}`));
 }
 
 /**

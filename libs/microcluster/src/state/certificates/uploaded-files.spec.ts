@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import forge from 'node-forge';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { certificateBlocks } from '../../protocol/pem.js';
 import { keyPairIn } from './uploaded-files.js';
@@ -31,6 +32,8 @@ beforeAll(() => {
     pfx() { openssl pkcs12 -export -in $2.crt -inkey $2.key -certfile bundle.crt -out $1.pfx -passout "pass:$3" "\${@:4}"; }
     pfx aes rsa secret; pfx ec ec secret; pfx open rsa ''; pfx slow rsa secret -iter 100001; pfx umlaut rsa geheimö
     pfx 3des rsa geheimö -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1
+    new pss rsa:2048 -CA ca.crt -CAkey ca.key -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max; pfx pss pss secret
+    new mixed rsa:2048 -CA root.crt -CAkey root.key; pfx mixed mixed secret -certpbe NONE
     openssl pkcs12 -in aes.pfx -passin pass:secret -passout pass:secret -out bags.pem
     openssl rsa -in rsa.key -traditional -aes128 -passout pass:secret -out traditional.key
     openssl req -new -key rsa.key -subj /CN=rsa -out rsa.csr`;
@@ -40,6 +43,10 @@ beforeAll(() => {
   write('powershell.key', Buffer.from(withCrlf('rsa.key'), 'utf16le'));
   write('cut.crt', String(read('rsa.crt')).replace(/\n.{64}\n.{64}\n/, '\n'));
   write('empty.crt', '');
+  // Like Azure Key Vault, this derives the keys from no bytes instead of from an empty string.
+  const key = forge.pki.privateKeyFromPem(String(read('rsa.key')));
+  const vault = forge.pkcs12.toPkcs12Asn1(key, String(read('rsa.crt')), null, { useMac: true });
+  write('vault.pfx', Buffer.from(forge.asn1.toDer(vault).getBytes(), 'binary'));
 });
 
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -53,6 +60,7 @@ it.each([
   ['der.p7b rsa.key'],
   ['labeled.p7b rsa.key'],
   ['open.pfx'],
+  ['vault.pfx bundle.crt'],
   ['aes.pfx', 'secret'],
   ['3des.pfx', 'geheimö'],
   ['ec.pfx', 'secret'],
@@ -67,6 +75,12 @@ it.each([
     [leaf, 'ca', 'root'].map((it) => String(read(`${it}.crt`))),
   );
   expect(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey))).toBe(true);
+});
+
+it.each(['pss', 'mixed'])('keeps the bytes of the certificate in %s.pfx', (name) => {
+  const [leaf] = certificateBlocks(upload(`${name}.pfx`, 'secret').certificate);
+
+  expect(leaf).toBe(String(read(`${name}.crt`)));
 });
 
 it.each([

@@ -5,10 +5,11 @@ import { badRequest } from '../../errors/microcluster-error.js';
 import { decodeKeyFile } from '../../protocol/operator-input/key-file-text.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
 import { certificateBlocks, holdsPrivateKey, labelsIn, privateKeyIn } from '../../protocol/pem.js';
+import { childrenOf, derOf, nodeAt, parseDer, taggedChildOf, type Asn1 } from './asn1.js';
 import type { KeyPair } from './generate.js';
+import { readPkcs12 } from './pkcs12.js';
 
-const { asn1, pki, pkcs12 } = forge;
-type Asn1 = forge.asn1.Asn1;
+const { asn1 } = forge;
 
 /** node-forge derives the keys of a PKCS#12 file on the event loop. Windows and OpenSSL use about 2,000 iterations. */
 const MAX_ITERATIONS = 100_000;
@@ -92,32 +93,23 @@ function itemsInPem(text: string, password: string, file: string): Item[] {
 function certificatesInPkcs7(root: Asn1 | undefined): X509Certificate[] | undefined {
   const [type, content] = childrenOf(root);
   if (type?.type !== asn1.Type.OID) return undefined;
-  const fields = childrenOf(childrenOf(content)[0]);
-  const list = fields.find((it) => it.tagClass === asn1.Class.CONTEXT_SPECIFIC && it.type === 0);
+  const list = taggedChildOf(nodeAt(content, 0), 0);
   return childrenOf(list).map((it) => certificateOf(derOf(it), 'A PKCS#7 file'));
 }
 
 function itemsInPkcs12(root: Asn1, password: string, file: string): Item[] {
-  const iterations = childrenOf(childrenOf(root)[2])[2]?.value;
+  const iterations = nodeAt(root, 2, 2)?.value;
   if (Number.parseInt(forge.util.bytesToHex(String(iterations ?? '')), 16) > MAX_ITERATIONS)
     throw badRequest(`${file} takes too long to decrypt; ${CONVERT}`);
   try {
-    const { safeContents } = pkcs12.pkcs12FromAsn1(root, false, password);
-    return safeContents.flatMap(({ safeBags }) => safeBags.flatMap(itemsInBag));
+    return readPkcs12(root, password);
   } catch (error) {
-    if (String(error).includes('MAC could not be verified')) throw wrongPassword(file, password);
+    if (password === '' || String(error).includes('MAC could not be verified'))
+      throw wrongPassword(file, password);
     throw badRequest(
       `${file} has an unsupported encryption; export it with a password of only ASCII characters, or ${CONVERT}`,
     );
   }
-}
-
-/** node-forge decodes only RSA, and leaves the ASN.1 of other keys and certificates in the bag. */
-function itemsInBag({ type, cert, key, asn1: raw }: forge.pkcs12.Bag): Item[] {
-  if (type === pki.oids['certBag'])
-    return [new X509Certificate(derOf(cert ? pki.certificateToAsn1(cert) : raw))];
-  if (key) return [createPrivateKey(pki.privateKeyToPem(key))];
-  return [createPrivateKey({ key: derOf(raw), format: 'der', type: 'pkcs8' })];
 }
 
 function certificateOf(der: Buffer, file: string): X509Certificate {
@@ -134,20 +126,4 @@ function wrongPassword(file: string, password: string): Error {
       ? `${file} is encrypted; enter its password`
       : `${file} is encrypted with another password`,
   );
-}
-
-function parseDer(bytes: Buffer): Asn1 | undefined {
-  try {
-    return asn1.fromDer(bytes.toString('binary'));
-  } catch {
-    return undefined;
-  }
-}
-
-function derOf(node: Asn1): Buffer {
-  return Buffer.from(asn1.toDer(node).getBytes(), 'binary');
-}
-
-function childrenOf(node: Asn1 | undefined): Asn1[] {
-  return Array.isArray(node?.value) ? node.value : [];
 }
