@@ -40,6 +40,7 @@ const optionsSchema = z.strictObject({
   address: z.custom<ManagementOptions['address']>().optional(),
   url: z.custom<ManagementOptions['url']>().optional(),
   hostNames: z.custom<ManagementOptions['hostNames']>().optional(),
+  trustedProxies: z.custom<ManagementOptions['trustedProxies']>().optional(),
   users: z.custom<ManagementOptions['users']>().optional(),
   scopes: z.custom<ManagementOptions['scopes']>().optional(),
 });

@@ -88,8 +88,9 @@ export {
 } from './extension-api/decorators.js';
 export { StaleStateError } from './errors/stale-state-error.js';
 export { NeedsProvider } from './extension-api/needs-provider.js';
-export type { Actor } from './http/access/actor.js';
+export type { Actor, IdentifiedActor } from './http/access/actor.js';
 export {
+  actorOf,
   CurrentActor,
   RequireScope,
   type RequireScopeOptions,

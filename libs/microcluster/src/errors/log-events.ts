@@ -215,6 +215,8 @@ export const WARNING_EVENTS = {
     'Nest lifecycle hooks have used the database for a long time. No requests are served until they finish.',
   'status-not-saved':
     'The start times of problems could not be saved, so a restart resets them. Check the disk.',
+  'target-ignored':
+    'A client with a token sent `?target=`, and the request ran on this member. Only members and the control socket can forward. Call the other member directly. Logged once for each route.',
   'trust-file-invalid':
     'A damaged file in `truststore/` was skipped. The next heartbeat rewrites it.',
   'trust-files-missing':

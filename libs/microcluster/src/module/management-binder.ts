@@ -4,6 +4,7 @@ import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import { MANAGEMENT_LISTENER } from '../http/access/listener-names.js';
 import { Authorizer } from '../http/authorization/authorizer.js';
+import { protectRoutes } from '../http/routing/protect-routes.js';
 import { declaredScopesOf, documentScopes } from '../http/routing/require-scope.js';
 import type { ManagementFile } from '../http/routing/management-dispatch.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
@@ -11,6 +12,7 @@ import { ManagementServer } from '../http/servers/management-server.js';
 import { ExtensionMethods } from '../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../protocol/scopes.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../state/member-identity.js';
 import { controllersIn, declaredClasses } from './application-classes.js';
 
 @Injectable()
@@ -23,6 +25,7 @@ export class ManagementBinder {
     private readonly methods: ExtensionMethods,
     private readonly modules: ModulesContainer,
     private readonly discovery: DiscoveryService,
+    private readonly identity: MemberIdentity,
   ) {
     // An application may generate its OpenAPI document before it is initialized.
     for (const controller of controllersIn(discovery)) documentScopes(controller);
@@ -38,6 +41,12 @@ export class ManagementBinder {
       this.scopes.requireDeclared(scope, `The route ${method} ${path}`);
     }
     this.checkRequiredScopes();
+    protectRoutes(adapter.getInstance(), {
+      controllers: controllersIn(this.discovery),
+      authorizer: this.authorizer,
+      identity: this.identity,
+      logger: this.args.logger,
+    });
     const sources = this.methods.of('management-files');
     adapter.serveManagement(this.authorizer, {
       names: () => this.server.names,

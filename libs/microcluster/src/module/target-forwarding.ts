@@ -13,6 +13,7 @@ import {
 import { requestContext } from '../http/access/request-context.js';
 import { sendRaw } from '../http/core-router/send-raw.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
+import { protectedRequestOf } from '../http/routing/protected-request.js';
 import { routeAccessIn } from '../http/routing/route-access.js';
 
 /** The body of a forwarded request is buffered in memory. A larger body is rejected with 413. */
@@ -82,12 +83,15 @@ export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
     const [path, query] = split(request.raw);
     const { method, headers } = request;
     const signal = abortWhenEnded(reply);
+    const report = protectedRequestOf(request)?.startHandler();
     try {
       const response = await proxy.forward(target, { method, path, query, headers, body, signal });
+      report?.();
       if (response === undefined) return false;
       await sendRaw(reply.hijack().raw, response);
     } catch (error) {
-      // A caller that has left is not a server error.
+      // The target may continue after the caller has left, which is not a server error either.
+      if (!signal.aborted) report?.({ error });
       if (!signal.aborted || reply.raw.errored) throw error;
     }
     return true;

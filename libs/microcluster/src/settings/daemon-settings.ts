@@ -132,6 +132,12 @@ export interface ManagementArgs {
    */
   readonly hostNames?: readonly string[];
   /**
+   * The IP addresses or networks of [the reverse proxies](../how-to/console.md#run-behind-a-proxy) whose header
+   * `X-Forwarded-For` names the client. Default: the environment variable `MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES`,
+   * separated by commas, or else a library's default, or else none.
+   */
+  readonly trustedProxies?: readonly string[];
+  /**
    * Lets [built-in users](../how-to/users.md) log in with a password. Default: the environment variable
    * `MICROCLUSTER_MANAGEMENT_USERS`, or else a library's default, such as the console's, or else `false`.
    */

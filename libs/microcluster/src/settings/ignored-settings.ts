@@ -91,7 +91,7 @@ export function allIgnoredSettings(
   },
   server: { readonly isEnabled: boolean },
 ): IgnoredSetting[] {
-  const { address, url, hostNames } = args.management;
+  const { address, url, hostNames, trustedProxies = [] } = args.management;
   const given =
     server.isEnabled || address === 'off'
       ? []
@@ -100,6 +100,9 @@ export function allIgnoredSettings(
           ...(hostNames.length === 0
             ? []
             : ['MICROCLUSTER_MANAGEMENT_HOST_NAMES or management.hostNames']),
+          ...(trustedProxies.length === 0
+            ? []
+            : ['MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES or management.trustedProxies']),
         ];
   return [
     ...(args.ignoredSettings ?? []),

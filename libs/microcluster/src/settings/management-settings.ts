@@ -5,6 +5,7 @@ import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address } from '../protocol/address.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { PRESETS, type ScopeDeclaration } from '../protocol/scopes.js';
+import { TrustedProxies } from '../protocol/trusted-proxies.js';
 import type { ManagementArgs } from './daemon-settings.js';
 import { allInterfaces } from './member-addresses.js';
 import { readSettings, schemasOf } from './read-settings.js';
@@ -18,6 +19,8 @@ export interface ManagementOptions {
   readonly url?: string | undefined;
   /** Names to add to `management.hostNames`. */
   readonly hostNames?: readonly string[] | undefined;
+  /** The default of `management.trustedProxies`. */
+  readonly trustedProxies?: readonly string[] | undefined;
   /** The default of `management.users`. */
   readonly users?: boolean | undefined;
   /** The scopes that the module's routes, commands and pages use, by name. Default: none. */
@@ -38,6 +41,7 @@ export interface ParsedManagement {
   readonly url: string | undefined;
   /** In lowercase. */
   readonly hostNames: readonly string[];
+  readonly trustedProxies?: readonly string[] | undefined;
   readonly users?: boolean | undefined;
   /** Only in tests: the `ip:port` that replaces the address and the URL, whichever module supplies them. */
   readonly movedTo?: string;
@@ -57,7 +61,7 @@ export interface ManagementSettings extends ParsedManagement {
 const HOST_NAME = /^(?=.{1,253}$)[a-z\d_-]{1,63}(?:\.[a-z\d_-]{1,63})*$/;
 
 export const managementOptions = z.strictObject(schemasOf('management.'), {
-  error: 'must be an object with address, url, hostNames and users',
+  error: 'must be an object with address, url, hostNames, trustedProxies and users',
 });
 
 const defaultsSchema = z.strictObject({
@@ -70,7 +74,7 @@ const defaultsSchema = z.strictObject({
     .optional(),
 });
 
-/** @throws InvalidValueError if an address, the URL or a host name is invalid */
+/** @throws InvalidValueError if an address, the URL, a host name or a proxy is invalid */
 export function parseManagement(
   options: ManagementArgs | z.output<typeof managementOptions> = {},
   environment: NodeJS.ProcessEnv = {},
@@ -79,12 +83,14 @@ export function parseManagement(
     address = '',
     url = '',
     hostNames = [],
+    trustedProxies,
     users,
   } = readSettings('management.', options, environment);
   return {
     address: address.trim() ? parseManagementAddress(address.trim()) : undefined,
     url: url.trim() ? parseUrl(url.trim()) : undefined,
     hostNames: hostNames.filter((name) => name.trim() !== '').map(parseHostName),
+    trustedProxies: trustedProxies && parseProxies(trustedProxies),
     users,
   };
 }
@@ -110,7 +116,7 @@ export function resolveManagement(
   own: ParsedManagement,
   defaults: readonly ParsedManagement[],
 ): ManagementSettings {
-  const pick = <Key extends 'address' | 'url' | 'users'>(
+  const pick = <Key extends 'address' | 'url' | 'trustedProxies' | 'users'>(
     key: Key,
   ): ParsedManagement[Key] | undefined => {
     if (own[key] !== undefined) return own[key];
@@ -129,6 +135,7 @@ export function resolveManagement(
         : { ...address, bind: movedTo ?? address.bind },
     url: movedTo === undefined ? pick('url') : undefined,
     hostNames: [...new Set([own, ...defaults].flatMap(({ hostNames }) => hostNames))],
+    trustedProxies: pick('trustedProxies'),
     users: pick('users'),
   };
 }
@@ -164,6 +171,10 @@ function parseUrl(text: string): string {
     );
   }
   return base.endsWith('/') ? base : `${base}/`;
+}
+
+function parseProxies(typed: readonly string[]): readonly string[] {
+  return new TrustedProxies(typed.map((entry) => entry.trim()).filter(Boolean)).entries;
 }
 
 function parseHostName(text: string): string {

@@ -127,6 +127,10 @@ export const SETTINGS = {
       type: types.list('must be an array of host names', ','),
       variable: 'MICROCLUSTER_MANAGEMENT_HOST_NAMES',
     },
+    'management.trustedProxies': {
+      type: types.list('must be an array of IP addresses or networks', ','),
+      variable: 'MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES',
+    },
     'management.users': {
       type: types.optionalBoolean(),
       variable: 'MICROCLUSTER_MANAGEMENT_USERS',

@@ -30,6 +30,21 @@ export interface Actor {
   readonly owner?: { readonly id: string; readonly isLogin: boolean };
 }
 
+/** An actor with a key under which to store its data. */
+export interface IdentifiedActor extends Actor {
+  /**
+   * No other user or token has it, even with the same name. All password logins of a user share one, while each API
+   * token and each login link has its own.
+   */
+  readonly identity: string;
+}
+
+export function withIdentity(actor: Actor): IdentifiedActor {
+  const { kind, id, name, owner } = actor;
+  const identity = owner?.isLogin === true ? `user:${owner.id}` : `${kind}:${id ?? name}`;
+  return { ...actor, identity };
+}
+
 /** Every client of the control socket. */
 export const LOCAL_ACTOR: Actor = { name: 'local', kind: 'local', scopes: ['admin'] };
 

@@ -37,4 +37,7 @@ export abstract class AuditLog {
    * @returns a function like {@link record}, which replaces that entry
    */
   abstract begin(entry: AuditRecord): AuditLog['record'];
+
+  /** Resolves when the earlier entries are on disk, or have failed to be written. */
+  abstract flush(): Promise<void>;
 }

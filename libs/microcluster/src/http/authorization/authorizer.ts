@@ -5,6 +5,7 @@ import { messageOf } from '../../errors/error-mapping.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { AUTHENTICATED, PUBLIC, type ScopeCatalog } from '../../protocol/scopes.js';
+import { withoutMapping, type TrustedProxies } from '../../protocol/trusted-proxies.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
@@ -29,6 +30,7 @@ export interface AuthorizerDeps {
   readonly credentials: Credentials;
   readonly users: Pick<ApplicationUsers, 'authenticate'>;
   readonly audit: AuditLog;
+  readonly proxies: Pick<TrustedProxies, 'clientOf'>;
   readonly logger: Pick<EventLogger, 'warn' | 'error'>;
 }
 
@@ -50,7 +52,7 @@ export class Authorizer {
     scope: string,
     closed: AbortSignal,
   ): Promise<Identified> {
-    const source = sourceOf(request);
+    const source = this.clientOf(request);
     if (scope === PUBLIC) return { actor: ANONYMOUS_ACTOR, source, isAudited: true };
     const listener = listenerOf(request);
     const assumed = listener?.assumedActor;
@@ -77,7 +79,7 @@ export class Authorizer {
   countFailure(request: IncomingMessage, error: unknown): unknown {
     const reason = messageOf(error);
     if (reason === NO_CREDENTIAL) return error;
-    const source = sourceOf(request);
+    const source = this.clientOf(request);
     const count = this.failures.add(source, performance.now());
     if (count === 1 || count === MAX_FAILED_ATTEMPTS + 1) {
       this.deps.logger.warn({ event: 'authentication-failed', source, count, reason });
@@ -112,6 +114,18 @@ export class Authorizer {
     }
   }
 
+  flushAudit(): Promise<void> {
+    return this.deps.audit.flush();
+  }
+
+  private clientOf(request: IncomingMessage): string {
+    const peer = sourceOf(request);
+    const forwardedFor = request.headers['x-forwarded-for'];
+    if (forwardedFor === undefined || listenerOf(request)?.name !== MANAGEMENT_LISTENER)
+      return peer;
+    return this.deps.proxies.clientOf(peer, forwardedFor);
+  }
+
   private auditFailed({ action, actor, outcome }: AuditRecord, error: unknown): void {
     this.deps.logger.error({ event: 'audit-failed', action, actor: actor.name, outcome, error });
   }
@@ -141,5 +155,5 @@ export function callerOnClusterListener(
 }
 
 function sourceOf({ socket }: IncomingMessage): string {
-  return socket.remoteAddress?.replace(/^::ffff:/, '') ?? '';
+  return withoutMapping(socket.remoteAddress ?? '');
 }

@@ -2,6 +2,7 @@
 import { describeError } from '../../errors/error-mapping.js';
 import type { Actor } from '../access/actor.js';
 import type { AuditDetails, AuditOutcome, AuditRecord } from './audit-log.js';
+import { INTERRUPTED } from './decide-outcome.js';
 
 /** The parts of a route that determine its entry. */
 export interface AuditedRoute {
@@ -13,6 +14,7 @@ export interface AuditedRoute {
 /** How a request ended, if it has. */
 export type RequestResult =
   | 'running'
+  | { readonly outcome: AuditOutcome; readonly code: string | undefined }
   | { readonly status: number; readonly code?: string | undefined }
   | { readonly error: unknown; readonly handler: 'not-run' | 'failed' | 'aborted' };
 
@@ -50,10 +52,9 @@ export class RequestAudit {
   }
 }
 
-const INTERRUPTED = new Set(['OUTCOME_UNKNOWN', 'TIMEOUT']);
-
-function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string } {
+function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string | undefined } {
   if (result === 'running') return { outcome: 'unknown' };
+  if ('outcome' in result) return result;
   if ('status' in result) {
     if (result.status < 400) return { outcome: 'succeeded' };
     const { code = `HTTP ${result.status}` } = result;

@@ -5,8 +5,8 @@ import { statusOf } from '../../errors/error-mapping.js';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { PUBLIC } from '../../protocol/scopes.js';
 import type { RequestContext } from '../access/request-context.js';
-import { ANONYMOUS_ACTOR } from '../access/actor.js';
-import type { AuditLog, AuditRecord } from '../authorization/audit-log.js';
+import { ANONYMOUS_ACTOR, type Actor } from '../access/actor.js';
+import type { AuditDetails, AuditLog, AuditRecord } from '../authorization/audit-log.js';
 import {
   callerOnClusterListener,
   type Authorizer,
@@ -26,9 +26,14 @@ import type { CoreRequest, CoreRouteDefinition, RequestAuthorization } from './c
 /** How long a transfer may continue after its credential has ended, in milliseconds. */
 const ENDED_GRACE_MS = 1_000;
 
+/** Shared, because the default reason of an abort captures a stack. */
+const RESPONSE_CLOSED = new Error('The response has ended');
+
 const UNIDENTIFIED: Identified = { actor: ANONYMOUS_ACTOR, source: '', isAudited: false };
 
 export class RequestAccess {
+  /** Called when the response has ended. A forwarded response has no room for another listener. */
+  onClose: (() => void) | undefined;
   private caller = UNIDENTIFIED;
   private readonly audit: RequestAudit;
   private readonly aborted = new AbortController();
@@ -47,7 +52,8 @@ export class RequestAccess {
   ) {
     this.audit = new RequestAudit(route, params);
     response.once('close', () => {
-      this.closing?.abort();
+      this.closing?.abort(RESPONSE_CLOSED);
+      this.onClose?.();
       if (response.writableFinished) return;
       this.aborted.abort(new Error('The client disconnected before it received the response'));
     });
@@ -71,9 +77,7 @@ export class RequestAccess {
     if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, closed);
     const { ended } = this.caller;
     if (ended?.aborted) throw credentialEnded();
-    const end = (): void => this.endCredential(closed);
-    ended?.addEventListener('abort', end);
-    closed.addEventListener('abort', () => ended?.removeEventListener('abort', end));
+    ended?.addEventListener('abort', () => this.endCredential(closed));
   }
 
   /**
@@ -90,8 +94,13 @@ export class RequestAccess {
   }
 
   /** @throws if the credential has ended while the body was read */
-  forHandler(): RequestAuthorization & { readonly signal: AbortSignal; readonly source: string } {
+  requireCredential(): void {
     if (this.caller.ended?.aborted) throw credentialEnded();
+  }
+
+  /** @throws as {@link requireCredential} does */
+  forHandler(): RequestAuthorization & { readonly signal: AbortSignal; readonly source: string } {
+    this.requireCredential();
     this.hasReachedHandler = true;
     return {
       actor: this.caller.actor,
@@ -118,6 +127,17 @@ export class RequestAccess {
     this.audit.update({ detail: `on member ${target}` });
     this.route.auditForwarding(request);
     this.begin();
+  }
+
+  /**
+   * Writes the entry with an unknown outcome now, for a handler that cannot refine it.
+   *
+   * @returns whether the request has an entry
+   */
+  open(details: AuditDetails | undefined): boolean {
+    if (details !== undefined && this.entry('running') !== undefined) this.audit.update(details);
+    this.begin();
+    return this.replaceEntry !== undefined;
   }
 
   /**
@@ -150,6 +170,12 @@ export class RequestAccess {
     return counted;
   }
 
+  /** `undefined` until the caller is authenticated. It may lack the route's scope. */
+  get actor(): Actor | undefined {
+    const { actor } = this.caller;
+    return actor.kind === 'anonymous' ? undefined : actor;
+  }
+
   /** Whether the client is unauthenticated on the management server, and must not see the message of a defect. */
   get isUnauthenticated(): boolean {
     return this.closing !== undefined && this.caller.actor.kind === 'anonymous';
@@ -177,6 +203,7 @@ export class RequestAccess {
   /** A handler should end its stream when its signal aborts. A transfer that continues anyway is disconnected. */
   private endCredential(closed: AbortSignal): void {
     const { response } = this;
+    if (closed.aborted) return;
     this.aborted.abort(credentialEnded());
     const timer = setInterval(() => {
       if (response.headersSent || !response.req.complete) response.destroy();

@@ -15,6 +15,7 @@ import { LogSummaries } from '../../logging/log-summaries.js';
 import { requestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
+import { protectedRequestOf } from './protected-request.js';
 
 /** An error body in Nest's format. The adapter wraps it in the envelope if the route uses one. */
 interface ErrorBody {
@@ -54,6 +55,7 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     }
     const request: FastifyRequest | FastifyRequest['raw'] = host.switchToHttp().getRequest();
     const response: unknown = host.switchToHttp().getResponse();
+    protectedRequestOf(request)?.noteError(exception);
     const known = isOnPublicServer(request) ? outageIn(exception) : describeUncaught(exception);
     const body =
       known === undefined

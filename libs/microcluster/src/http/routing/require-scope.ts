@@ -1,5 +1,4 @@
 /** Protects the application's own routes with the sessions, API tokens, scopes and audit log of the management server. */
-import type { IncomingMessage } from 'node:http';
 import {
   createParamDecorator,
   ForbiddenException,
@@ -9,27 +8,20 @@ import {
   Optional,
   UnauthorizedException,
   UseGuards,
-  UseInterceptors,
-  type CallHandler,
+  type ArgumentsHost,
   type CanActivate,
   type ExecutionContext,
-  type NestInterceptor,
   type Type,
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { catchError, concatMap, finalize, type Observable } from 'rxjs';
 import { methodsOn, ownRouteHandlers, requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { setOperationSecurity } from '../../compat/swagger/operation-security.js';
 import { describeError } from '../../errors/error-mapping.js';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { AUTHENTICATED, PUBLIC } from '../../protocol/scopes.js';
-import { UNIX_LISTENER } from '../access/listener-names.js';
-import { requestContext } from '../access/request-context.js';
-import type { Actor } from '../access/actor.js';
+import type { IdentifiedActor } from '../access/actor.js';
 import { Authorizer } from '../authorization/authorizer.js';
-import { RequestAccess } from '../core-router/request-access.js';
-import { isSafeMethod } from '../listeners/request-observer.js';
-import { requestTarget } from '../listeners/request-target.js';
+import { ProtectedRequest, protectedRequestOf, type Requirement } from './protected-request.js';
 
 /** The name of the security scheme of sessions and API tokens in OpenAPI documents. */
 export const BEARER_TOKEN = 'bearerToken';
@@ -42,10 +34,6 @@ export interface RequireScopeOptions {
    * method and path, unless the method is GET, HEAD or OPTIONS.
    */
   readonly audit?: string | false;
-}
-
-interface Requirement extends RequireScopeOptions {
-  readonly scope: string;
 }
 
 /**
@@ -72,16 +60,28 @@ export function RequireScope(
     Reflect.defineMetadata(REQUIREMENT, { ...options, scope } satisfies Requirement, decorated);
     // This copy stays if the method is replaced, which the startup then notices.
     if (key !== undefined) Reflect.defineMetadata(REQUIREMENT, { scope }, target, key);
-    for (const decorate of [UseGuards(ScopeGuard), UseInterceptors(AuditInterceptor)])
-      Reflect.apply(decorate, undefined, [target, key, descriptor]);
+    Reflect.apply(UseGuards(ScopeGuard), undefined, [target, key, descriptor]);
   };
+}
+
+/**
+ * Returns the actor of a request to a route with `@RequireScope()`, in any guard, interceptor or exception filter. An
+ * earlier guard or a filter can also see an actor who lacks the scope, and whom the route rejects.
+ *
+ * @returns `undefined` if the request has no valid credential, or the route needs none
+ * @example
+ * const key = actorOf(context)?.identity ?? 'anonymous';
+ */
+export function actorOf(context: ArgumentsHost): IdentifiedActor | undefined {
+  if (context.getType() !== 'http') return undefined;
+  return protectedRequestOf(context.switchToHttp().getRequest<FastifyRequest>())?.actor;
 }
 
 /** Injects the `Actor` whom `@RequireScope()` has admitted. On a route without a scope, the request fails with 500. */
 export const CurrentActor = createParamDecorator(
-  (_data: unknown, context: ExecutionContext): Actor => {
-    const admission = admissionOf(context);
-    if (admission !== undefined) return admission.actor;
+  (_data: unknown, context: ExecutionContext): IdentifiedActor => {
+    const actor = actorOf(context);
+    if (actor !== undefined) return actor;
     throw new TypeError(
       `${context.getHandler().name}() uses @CurrentActor(), so it needs @RequireScope() with a scope other than "public"`,
     );
@@ -123,27 +123,18 @@ export function declaredScopesOf(type: Type): DeclaredScope[] {
 export function documentScopes(controller: Type): void {
   if (declaredScopesOf(controller).length === 0) return;
   for (const handler of ownRouteHandlers(controller.prototype)) {
-    const { scope = PUBLIC } = requirementOn(handler) ?? requirementOn(controller) ?? {};
+    const { scope = PUBLIC } = requirementOf(controller, handler) ?? {};
     const listed = scope === AUTHENTICATED ? [] : [scope];
     setOperationSecurity(handler, BEARER_TOKEN, scope === PUBLIC ? undefined : listed);
   }
 }
 
+export function requirementOf(controller: Type, handler: object): Requirement | undefined {
+  return requirementOn(handler) ?? requirementOn(controller);
+}
+
 function requirementOn(target: object): Requirement | undefined {
   return Reflect.getMetadata(REQUIREMENT, target);
-}
-
-interface Admission {
-  readonly access: RequestAccess;
-  readonly actor: Actor;
-  isRecording: boolean;
-}
-
-/** Nest runs the guard and the interceptor twice if both a method and its class have the decorator. */
-const admissions = new WeakMap<IncomingMessage, Admission>();
-
-function admissionOf(context: ExecutionContext): Admission | undefined {
-  return admissions.get(context.switchToHttp().getRequest<FastifyRequest>().raw);
 }
 
 @Injectable()
@@ -152,52 +143,24 @@ class ScopeGuard implements CanActivate {
   constructor(@Optional() @Inject(Authorizer) private readonly authorizer?: Authorizer) {}
 
   async canActivate(context: ExecutionContext): Promise<boolean> {
-    const requirement = requirementOn(context.getHandler()) ?? requirementOn(context.getClass());
+    const requirement = requirementOf(context.getClass(), context.getHandler());
     if (requirement === undefined || context.getType() !== 'http') return false;
-    if (requirement.scope === PUBLIC || admissionOf(context) !== undefined) return true;
-    const { raw, method, params, routeOptions } = context
-      .switchToHttp()
-      .getRequest<FastifyRequest>();
-    const response = context.switchToHttp().getResponse<FastifyReply>().raw;
-    // The credential is watched until the response closes, which must not have happened yet.
-    if (this.authorizer === undefined || response.destroyed) return false;
-
-    const audit = requirement.audit ?? (isSafeMethod(method) ? false : undefined);
-    const route = { method, path: routeOptions.url ?? '', scope: requirement.scope, audit };
-    const access = new RequestAccess(this.authorizer, route, Object(params), response);
-    const caller = requestContext(raw);
+    if (requirement.scope === PUBLIC) return true;
+    const reply = context.switchToHttp().getResponse<FastifyReply>();
+    if (this.authorizer === undefined || reply.raw.destroyed) return false;
+    const early = protectedRequestOf(reply.request);
+    // Enforce the guard's own scope. Controllers that share a method, as mixins do, share its route's configuration.
+    const request =
+      early?.scope === requirement.scope
+        ? early
+        : new ProtectedRequest(this.authorizer, reply, requirement);
     try {
-      if (caller.listener === UNIX_LISTENER || caller.peer !== undefined) access.adopt(raw, caller);
-      else await access.authorize(raw, requestTarget(raw));
-      admissions.set(raw, { access, actor: access.forHandler().actor, isRecording: false });
+      await request.admit();
       return true;
     } catch (error) {
-      if (response.destroyed) return false;
-      throw asHttpException(await access.recordFailure(error));
+      if (reply.raw.destroyed) return false;
+      throw asHttpException(error);
     }
-  }
-}
-
-/** Writes the audit entry before the response, so that a client never has a result that the log lacks. */
-@Injectable()
-class AuditInterceptor implements NestInterceptor {
-  intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const admission = admissionOf(context);
-    if (admission === undefined || admission.isRecording) return next.handle();
-    admission.isRecording = true;
-    const { access } = admission;
-    const reply = context.switchToHttp().getResponse<FastifyReply>();
-    const record = (): Promise<void> => access.record({ status: reply.statusCode });
-    access.recordStart();
-    return next.handle().pipe(
-      concatMap((result) => record().then(() => result)),
-      catchError(async (error: unknown) => {
-        await access.recordFailure(error);
-        throw error;
-      }),
-      // A handler's observable can end without a value.
-      finalize(() => void record()),
-    );
   }
 }
 

@@ -15,7 +15,11 @@ import { ACCEPTS_CREDENTIALS } from './tokens.js';
 /** After this time, a read responds with this member's own entries. */
 const READ_TIMEOUT_MS = 3_000;
 
-const DISABLED: AuditLog = { begin: () => () => undefined, record: () => undefined };
+const DISABLED: AuditLog = {
+  begin: () => () => undefined,
+  record: () => undefined,
+  flush: () => Promise.resolve(),
+};
 
 export const AUDIT_PROVIDERS: Provider[] = [
   provide(
@@ -51,7 +55,11 @@ export const AUDIT_PROVIDERS: Provider[] = [
     // Provide a wrapper instead of the trail itself, or Nest would call its shutdown hook twice.
     ({ isEnabled, trail }) =>
       isEnabled
-        ? { begin: (entry) => trail.begin(entry), record: (entry) => trail.record(entry) }
+        ? {
+            begin: (entry) => trail.begin(entry),
+            record: (entry) => trail.record(entry),
+            flush: () => trail.flush(),
+          }
         : DISABLED,
   ),
 ];

@@ -11,6 +11,7 @@ import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ExtensionMethods } from '../../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
+import { TrustedProxies } from '../../protocol/trusted-proxies.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { resolveManagement } from '../../settings/management-settings.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -27,7 +28,16 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     { modules: ModulesContainer },
     ({ modules }) => new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
   ),
+  provide(
+    TrustedProxies,
+    { args: DAEMON_ARGS, modules: ModulesContainer },
+    ({ args, modules }) =>
+      new TrustedProxies(
+        resolveManagement(args.management, declaredManagement(modules)).trustedProxies ?? [],
+      ),
+  ),
   provide(Authorizer, {
+    proxies: TrustedProxies,
     logger: LOGGER,
     scopes: ScopeCatalog,
     credentials: Credentials,
