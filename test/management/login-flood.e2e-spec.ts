@@ -1,4 +1,5 @@
 /** Floods of wrong passwords. */
+import { MANAGEMENT_LISTENER } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Client, PASSWORD, UsersApplication } from './protected-application.js';
@@ -9,7 +10,8 @@ let cluster: TestCluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await TestCluster.create(UsersApplication, { members: 1 });
+  const daemon = { management: { trustedProxies: ['198.51.100.0/24'] } };
+  cluster = await TestCluster.create(UsersApplication, { members: 1, daemon });
   client = new Client(cluster.member(1));
 });
 
@@ -29,6 +31,42 @@ describe('a login', () => {
       headers: { 'retry-after': '60' },
     });
     expect(await client.grantsOf(await client.logIn('guessed'))).toEqual(['viewer']);
+  });
+
+  it('waits for its turn instead of counting as a failure', async () => {
+    await client.addUser('busy', 'viewer');
+    const login = { name: 'busy', password: PASSWORD };
+
+    const responses = await Promise.all(
+      Array.from({ length: 17 }, () => client.send(undefined, LOG_IN, login, '192.0.2.67')),
+    );
+
+    expect(responses.filter(({ statusCode }) => statusCode === 200)).toHaveLength(16);
+    expect(responses.at(-1)?.json().error).toContain('Too many simultaneous logins');
+  });
+
+  it.each([
+    ['the client behind a trusted proxy', '198.51.100.7', 200, '203.0.113.2'],
+    ['the address of any other proxy', '192.0.2.68', 429, '192.0.2.68'],
+  ])('is limited by %s', async (_name, remoteAddress, status, source) => {
+    const name = `proxied-${status}`;
+    await client.local('POST /core/1.0/users', { name, scopes: ['viewer'], password: PASSWORD });
+    const logIn = (password: string, forwarded: string) =>
+      client.member.inject({
+        listener: MANAGEMENT_LISTENER,
+        method: 'POST',
+        url: '/core/1.0/sessions',
+        payload: { name, password },
+        headers: { 'x-forwarded-for': forwarded },
+        remoteAddress,
+      });
+    await logIn(PASSWORD, '203.0.113.2');
+    for (let count = 0; count < 10; count++) await logIn('wrong', `10.9.9.${count}, 203.0.113.1`);
+
+    expect((await logIn(PASSWORD, '203.0.113.1')).statusCode).toBe(429);
+    expect((await logIn(PASSWORD, '203.0.113.2')).statusCode).toBe(status);
+    const { entries } = await client.local(`GET /core/1.0/audit?actor=${name}`);
+    expect(entries[0]).toMatchObject({ source });
   });
 
   it('is limited by name and in its backlog, except for a browser that has logged in before', async () => {

@@ -49,6 +49,20 @@ describe('Login', () => {
     await expect(page.getByRole('banner')).toShow('on c2');
   });
 
+  it("names a proxy's Basic authentication as the reason for the end of a session", async ({
+    cluster,
+    page,
+  }) => {
+    await using proxy = await RecordingProxy.start(cluster.urlOf(cluster.member(1)));
+    await redeem(page, proxy.relocate(await cluster.loginLink(cluster.member(1))));
+
+    proxy.basicLogin = `Basic ${btoa('ann:secret')}`;
+
+    await expect(page.getByRole('main')).toShow(
+      'A proxy in front of the member requires its own login',
+    );
+  });
+
   it('a revocation on another member ends an open stream, and logs its user out', async ({
     cluster,
     page,

@@ -19,6 +19,8 @@ export class RecordingProxy implements AsyncDisposable {
   readonly exchanges: Exchange[] = [];
   /** The requests that were not below the prefix. */
   readonly strayRequests: string[] = [];
+  /** If it is set, every request needs this header `Authorization`. */
+  basicLogin: string | undefined;
   private readonly server: Server;
 
   private constructor(target: string) {
@@ -27,6 +29,10 @@ export class RecordingProxy implements AsyncDisposable {
       if (!url.startsWith(PREFIX)) {
         this.strayRequests.push(url);
         outgoing.writeHead(404).end();
+        return;
+      }
+      if (this.basicLogin !== undefined && incoming.headers.authorization !== this.basicLogin) {
+        outgoing.writeHead(401, { 'www-authenticate': 'Basic' }).end('<h1>Unauthorized</h1>');
         return;
       }
       const path = url.slice(PREFIX.length - 1);

@@ -127,7 +127,7 @@ export async function send(
   throw errorOfResponse(response.status, await response.text(), reason);
 }
 
-/** A response without the envelope comes from a proxy, so the member counts as not having responded. */
+/** A response without the envelope comes from a proxy, so the member counts as not having responded, unless the proxy wants a login. */
 export function errorOfResponse(status: number, body: string, reason: string | null): ApiError {
   try {
     const { error, metadata } = JSON.parse(body) as {
@@ -139,7 +139,12 @@ export function errorOfResponse(status: number, body: string, reason: string | n
   } catch {
     // Handled below.
   }
-  return new ApiError(`A proxy responded with HTTP status ${status}`, 0);
+  if (status !== 401) return new ApiError(`A proxy responded with HTTP status ${status}`, 0);
+  return new ApiError(
+    'A proxy in front of the member requires its own login. Its Basic authentication cannot protect the console, because ' +
+      'both use the header Authorization. Turn it off for this address, or open a member directly',
+    status,
+  );
 }
 
 export function isDatabaseUnavailable(error: unknown): boolean {

@@ -3,7 +3,9 @@ import { LoginLimits } from './login-limits.js';
 
 function guess(limits: LoginLimits, fields: object, now = 0): boolean {
   try {
-    limits.reserve({ name: 'alice', source: '192.0.2.1', isKnown: false, ...fields }, now);
+    const guesser = { name: 'alice', source: '192.0.2.1', isKnown: false, ...fields };
+    limits.requireAttempt(guesser, now);
+    limits.countFailure(guesser, now);
     return true;
   } catch {
     return false;
@@ -17,7 +19,9 @@ it('gives an address, or an IPv6 network, ten guesses and then one a minute', ()
   const from = (at: number) => ({ name: `user${at}`, source: `2001:db8::${at}` });
 
   expect(admitted((at) => guess(limits, from(at)))).toBe(10);
-  expect(() => limits.reserve({ ...from(0), isKnown: false }, 45_000)).toThrow('retry in 15 s');
+  expect(() => limits.requireAttempt({ ...from(0), isKnown: false }, 45_000)).toThrow(
+    'retry in 15 s',
+  );
   expect(admitted((at) => guess(limits, from(at), 60_000))).toBe(1);
 });
 
@@ -36,7 +40,7 @@ it('never lets an address that guesses all day exhaust a name', () => {
 
   for (let now = 0; now < 86_400_000; now += 20_000) {
     guess(limits, {}, now);
-    expect(() => limits.reserve(operator, now)(now)).not.toThrow();
+    expect(() => limits.requireAttempt(operator, now)).not.toThrow();
   }
 });
 

@@ -25,11 +25,9 @@ class Allowance {
     return Math.max(0, (this.fullAt.get(key) ?? now) - now - (this.burst - 1) * this.intervalMs);
   }
 
-  /** Uses up attempts, or refunds them if `count` is negative. */
-  use(key: string, count: number, now: number): void {
-    const fullAt = Math.max(this.fullAt.get(key) ?? now, now) + count * this.intervalMs;
-    if (fullAt > now) this.fullAt.set(key, fullAt);
-    else this.fullAt.delete(key);
+  /** Uses up one attempt. */
+  use(key: string, now: number): void {
+    this.fullAt.set(key, Math.max(this.fullAt.get(key) ?? now, now) + this.intervalMs);
     if (now < this.nextSweep) return;
     // Only a computed hash leaves an entry behind, so the rate of hashes bounds the size of the map.
     this.nextSweep = now + this.intervalMs;
@@ -52,31 +50,29 @@ export class LoginLimits {
   /** Bounds the records of sessions and revocations that one user can cause. */
   private readonly sessions = new Allowance(100, 30_000);
 
-  /**
-   * Counts an attempt before its result is known, so that concurrent attempts cannot exceed a limit.
-   *
-   * @returns a function that refunds the attempt. Call it unless the password was wrong.
-   * @throws MicroclusterError `TOO_MANY_LOGINS`, which counts as no attempt
-   */
-  reserve({ name, source, isKnown }: Guesser, now: number): (now: number) => void {
-    const user = name.toLowerCase();
-    const limits: [Allowance, string][] = isKnown
-      ? [[this.knownClients, user]]
-      : [
-          [this.byAddress, networkOf(source)],
-          [this.byName, user],
-        ];
-    requireNoWait('failed logins', Math.max(...limits.map(([it, key]) => it.waitMs(key, now))));
-    for (const [allowance, key] of limits) allowance.use(key, 1, now);
-    return (later) => {
-      for (const [allowance, key] of limits) allowance.use(key, -1, later);
-    };
+  /** @throws MicroclusterError `TOO_MANY_LOGINS`, which counts as no attempt */
+  requireAttempt(guesser: Guesser, now: number): void {
+    const waits = this.limitsOf(guesser).map(([allowance, key]) => allowance.waitMs(key, now));
+    requireNoWait('failed logins', Math.max(...waits));
+  }
+
+  countFailure(guesser: Guesser, now: number): void {
+    for (const [allowance, key] of this.limitsOf(guesser)) allowance.use(key, now);
   }
 
   /** @throws MicroclusterError `TOO_MANY_LOGINS` */
   countSession(userId: string, now: number): void {
     requireNoWait('new sessions of this user', this.sessions.waitMs(userId, now));
-    this.sessions.use(userId, 1, now);
+    this.sessions.use(userId, now);
+  }
+
+  private limitsOf({ name, source, isKnown }: Guesser): [Allowance, string][] {
+    const user = name.toLowerCase();
+    if (isKnown) return [[this.knownClients, user]];
+    return [
+      [this.byAddress, networkOf(source)],
+      [this.byName, user],
+    ];
   }
 }
 

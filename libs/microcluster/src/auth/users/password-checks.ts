@@ -2,13 +2,15 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { SerialQueue } from '../../async/serial-queue.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { userNamed, type UserRecord } from '../../database/tables/users-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { networkOf } from '../../http/authorization/failed-attempts.js';
 import type { Guesser, LoginLimits } from './login-limits.js';
 import type { PasswordHasher } from './password-hasher.js';
 
-/** Further checks are rejected, except those of known clients, which their own allowance bounds. */
+/** Further checks are rejected. The known clients of each user have this limit to themselves. */
 const MAX_PENDING = 16;
 /** In milliseconds. It covers an election. */
 const DATABASE_TIMEOUT_MS = 5_000;
@@ -16,7 +18,7 @@ const DATABASE_TIMEOUT_MS = 5_000;
 export interface PasswordChecksDeps {
   readonly coreTables: Pick<CoreTables, 'read'>;
   readonly hasher: Pick<PasswordHasher, 'verify'>;
-  readonly limits: Pick<LoginLimits, 'reserve'>;
+  readonly limits: Pick<LoginLimits, 'requireAttempt' | 'countFailure'>;
 }
 
 /** `user` is set if the name exists, which the client must not learn unless the password is right. */
@@ -25,28 +27,48 @@ export type PasswordVerdict =
   | { readonly isRight: false; readonly user: UserRecord | undefined };
 
 export class PasswordChecks {
-  private pending = 0;
+  private readonly pending: Guesser[] = [];
+  private readonly guesses = new SerialQueue();
 
   constructor(private readonly deps: PasswordChecksDeps) {}
 
   /** @throws MicroclusterError `TOO_MANY_LOGINS`, or `UNAVAILABLE` without a quorum or during a flood */
   async check(guesser: Guesser, password: string, signal?: AbortSignal): Promise<PasswordVerdict> {
-    const release = this.deps.limits.reserve(guesser, performance.now());
-    let verdict: PasswordVerdict | undefined;
-    this.pending += 1;
+    this.deps.limits.requireAttempt(guesser, performance.now());
+    this.requireRoom(guesser);
+    this.pending.push(guesser);
     try {
-      if (this.pending > MAX_PENDING && !guesser.isKnown) {
-        const reason = 'This member is checking too many passwords; retry in a few seconds';
-        throw new MicroclusterError('UNAVAILABLE', { reason });
-      }
       const user = await this.find(guesser.name, signal);
-      const isRight = await this.deps.hasher.verify(password, user?.password_hash, signal);
-      verdict = isRight && user !== undefined ? { isRight, user } : { isRight: false, user };
-      return verdict;
+      return await this.guesses.run(() => this.verify(guesser, password, user, signal), signal);
     } finally {
-      this.pending -= 1;
-      if (verdict?.isRight !== false) release(performance.now());
+      this.pending.splice(this.pending.indexOf(guesser), 1);
     }
+  }
+
+  /** Runs for one guess at a time, so that concurrent guesses cannot exceed a limit, and only wrong ones count. */
+  private async verify(
+    guesser: Guesser,
+    password: string,
+    user: UserRecord | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<PasswordVerdict> {
+    const { limits, hasher } = this.deps;
+    limits.requireAttempt(guesser, performance.now());
+    const isRight = await hasher.verify(password, user?.password_hash, signal);
+    if (isRight && user !== undefined) return { isRight, user };
+    limits.countFailure(guesser, performance.now());
+    return { isRight: false, user };
+  }
+
+  /** A client whose own address has most of the waiting logins gets 429, and any other client 503. */
+  private requireRoom(guesser: Guesser): void {
+    const waiting = this.pending.filter((other) => queueOf(other) === queueOf(guesser));
+    if (waiting.length < MAX_PENDING) return;
+    const network = networkOf(guesser.source);
+    if (waiting.filter(({ source }) => networkOf(source) === network).length > MAX_PENDING / 2)
+      throw new MicroclusterError('TOO_MANY_LOGINS', { what: 'simultaneous logins', seconds: 5 });
+    const reason = 'This member is checking too many passwords; retry in a few seconds';
+    throw new MicroclusterError('UNAVAILABLE', { reason });
   }
 
   /** Reads all users, so that the query takes equally long for every name. */
@@ -63,4 +85,8 @@ export class PasswordChecks {
       });
     }
   }
+}
+
+function queueOf({ name, isKnown }: Guesser): string | undefined {
+  return isKnown ? name.toLowerCase() : undefined;
 }
