@@ -2,13 +2,13 @@
  * Measures the cluster against other programs, and against itself: `npm run bench`.
  *
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
- *                     shop, overload, save, items, http, large-results, queue, watches, reconciler, backups,
- *                     large-database, verification, cluster-size, layouts, virtual-address, heartbeats, tcp, tunnel,
- *                     data-source, go
+ *                     shop, overload, save, items, http, api-tokens, large-results, queue, watches, reconciler,
+ *                     backups, large-database, verification, cluster-size, layouts, virtual-address, heartbeats, tcp,
+ *                     tunnel, data-source, go
  *   --duration 3      seconds per measurement; each load of overload lasts ten times as long
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
- *   --connections 20  for http: the number of concurrent clients
+ *   --connections 20  for http and api-tokens: the number of concurrent clients
  *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
  *   --rows NAME,...   for shop: read, local, save, batch, transaction, lone
  *   --networks ...    for shop: loopback, 1ms
@@ -44,6 +44,7 @@ const GO = 'dqlite-benchmark';
 /** The cases that start their own clusters, each with its module in `bench/` and the function that returns its rows. */
 const OWN_CLUSTERS = {
   http: ['http-cases', 'measureHttp'],
+  'api-tokens': ['token-cases', 'measureTokens'],
   heartbeats: ['heartbeat-cases', 'measureHeartbeats'],
   'large-results': ['large-results', 'measureLarge'],
   'large-database': ['growing-data', 'measureGrowingData'],

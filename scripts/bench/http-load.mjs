@@ -55,8 +55,9 @@ export async function underRequests(
 }
 
 /** Returns a function that builds the raw request: a constant GET, or a POST with a new body each time. */
-export function requestsOf({ path, body }) {
-  const head = `${path} HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\n`;
+export function requestsOf({ path, body, token }) {
+  const credential = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
+  const head = `${path} HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\n${credential}`;
   if (body === undefined) return () => `GET ${head}\r\n`;
   return () => {
     const text = JSON.stringify(body());

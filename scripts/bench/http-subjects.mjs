@@ -16,6 +16,7 @@ const DAEMON = fileURLToPath(new URL('http-daemon.mjs', import.meta.url));
  * @property {string} name
  * @property {string | undefined} comparedWith
  * @property {string} path the request path
+ * @property {string} [token] a bearer token
  * @property {() => unknown} [body] generates each request body; makes the request a POST
  * @property {{host: string, port: number, isPlain?: boolean} | {socketPath: string}} at `isPlain` disables TLS
  * @property {readonly number[]} pids the server processes
@@ -72,12 +73,13 @@ export async function startHttpSubjects(directory) {
   }
 }
 
-function tcp(address) {
+export function tcp(address) {
   const [host, port] = address.split(':');
   return { host, port: Number(port) };
 }
 
-function startProcess(program, settings) {
+/** Runs a server until `end()`. `started` resolves with its first message. */
+export function startProcess(program, settings) {
   const child = fork(program, [JSON.stringify(settings)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production' },

@@ -10,6 +10,7 @@ import {
   RequireScope,
   ServeUnix,
   type Actor,
+  type IdentifiedActor,
 } from '@microcluster/nest';
 import type { TestMember } from '@microcluster/testing';
 import { ConflictException, Controller, Delete, Get, Module, Post, Put, Sse } from '@nestjs/common';
@@ -25,6 +26,11 @@ class ThingsController {
   @RequireScope('things:read')
   list(@CurrentActor() { kind, name }: Actor): object {
     return { kind, name };
+  }
+
+  @Get('identity')
+  identity(@CurrentActor() { identity }: IdentifiedActor): string {
+    return identity;
   }
 
   @Sse('events')

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { ManagementServer } from '@microcluster/nest';
 import { Microcluster } from '@microcluster/nest/client';
 import { TestCluster } from '@microcluster/testing';
+import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SessionActors } from '../../libs/microcluster/dist/auth/credentials/session-actors.js';
 import { Sessions } from '../../libs/microcluster/dist/auth/credentials/sessions.js';
@@ -164,6 +165,68 @@ describe('the credentials of a user', () => {
 
     expect(await client.grantsOf(...credentials)).toEqual(['viewer', 'viewer', 401, 'viewer']);
     await Promise.allSettled(streams.map((stream) => stream.text()));
+  });
+
+  it('include unused login links, which need the right to issue them', async () => {
+    const session = await client.addUser('inviting', 'admin');
+    const link = { name: 'guest', scopes: ['viewer'] };
+    const { code } = await client.metadata(session, 'POST /core/control/login-links', link);
+
+    await client.local('PUT /core/1.0/users/inviting', { scopes: ['operator'] });
+
+    expect(await client.status(undefined, LOG_IN, { code })).toBe(401);
+  });
+
+  it.each([
+    ['DELETE', undefined, ['other']],
+    ['PUT', { scopes: ['operator', 'credentials'] }, ['other']],
+    ['PUT', { scopes: ['members'] }, ['direct', 'of-guest', 'of-token', 'other']],
+  ])('include join tokens, of which %s %j leaves %j', async (method, change, expected) => {
+    const name = `joining-${change?.scopes[0] ?? 'removed'}`;
+    const [session, token, ,] = await credentialsOf(name);
+    const issuers = {
+      direct: session,
+      'of-token': token,
+      'of-guest': await client.invite(session, 'members'),
+    };
+    for (const [member, issuer] of Object.entries(issuers))
+      await client.metadata(issuer, 'POST /core/control/tokens', { name: member, expire_after: 0 });
+    await client.local('POST /core/control/tokens', { name: 'other', expire_after: 0 });
+
+    await client.local(`${method} /core/1.0/users/${name}`, change);
+
+    const left = (await client.local('GET /core/control/tokens')).map((it) => it.name);
+    for (const member of left) await client.local(`DELETE /core/control/tokens/${member}`);
+    expect(left.toSorted()).toEqual(expected);
+  });
+
+  it('cannot make a change after a removal that this member has missed', async () => {
+    const session = await client.addUser('missed', 'admin');
+
+    await client.member
+      .get(DataSource)
+      .query("DELETE FROM core_management_users WHERE name = 'missed'");
+
+    expect(await client.status(session, 'PUT /things/1')).toBe(401);
+  });
+
+  it('have an identity that only the logins of one user share', async () => {
+    const identityOf = async (token: string) =>
+      (await client.send(token, 'GET /things/identity')).body;
+    const session = await client.addUser('guest', 'admin');
+    const others = [
+      await client.createToken(session, 'guest', 'admin'),
+      await client.invite(session, 'admin'),
+    ];
+    const identities = await Promise.all([session, ...others].map(identityOf));
+    expect(await identityOf(await client.logIn('guest'))).toBe(identities[0]);
+
+    await client.local('DELETE /core/1.0/users/guest');
+    const successor = await client.addUser('guest', 'admin');
+    for (const token of [successor, await client.createToken(successor, 'guest', 'admin')])
+      identities.push(await identityOf(token));
+
+    expect(new Set(identities).size).toBe(5);
   });
 
   it('include API tokens that outlast the session, unless a login link has started it', async () => {

@@ -96,6 +96,7 @@ export {
   type RequireScopeOptions,
 } from './http/routing/require-scope.js';
 export { importUsers, type ImportedUser } from './auth/users/import-users.js';
+export { BearerTokens } from './auth/credentials/bearer-tokens.js';
 export { UserLogins, type UserLogin } from './auth/users/user-logins.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-router/core-route.js';

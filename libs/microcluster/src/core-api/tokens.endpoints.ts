@@ -4,6 +4,7 @@
  */
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { requireOwnerHas } from '../auth/credentials/decide-grant.js';
 import { ClusterClock } from '../cluster/clock/cluster-clock.js';
 import { encodeTokenOf } from '../cluster/join/encode-token.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -17,6 +18,7 @@ import { generateTokenSecret } from '../protocol/join-token.js';
 import { parseTokenName } from '../protocol/member-name.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { tokenRecordsSchema, tokenRequestSchema } from '../protocol/schemas.js';
+import { ScopeCatalog } from '../protocol/scopes.js';
 import { zeroTime } from '../protocol/time.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { TrustStore } from '../state/trust/trust-store.js';
@@ -36,6 +38,7 @@ export class TokensEndpoints {
     private readonly runtime: MemberRuntime,
     private readonly consistency: ConsistencyCheck,
     private readonly clock: ClusterClock,
+    private readonly scopes: ScopeCatalog,
   ) {}
 
   @CoreRoute('POST', '/core/control/tokens', {
@@ -43,7 +46,7 @@ export class TokensEndpoints {
     audit: 'join-token.create',
     doc: { summary: 'Issue a join token', body: tokenRequestSchema, reply: z.string() },
   })
-  async issue({ body, signal, audit }: CoreRequest): Promise<string> {
+  async issue({ body, actor, signal, audit }: CoreRequest): Promise<string> {
     const request = parseValue(tokenRequestSchema, body, 'TokenRequest');
     const name = parseTokenName(request.name);
     audit({ target: name });
@@ -53,17 +56,12 @@ export class TokensEndpoints {
     await this.consistency.require(signal);
     const now = this.clock.now();
     const secret = generateTokenSecret();
-    await this.coreTables.write(({ tokens }) =>
-      tokens.issue(
-        {
-          name,
-          secret,
-          expiresAt: expiry(now, request.expire_after),
-          anyName: request.any_name === true,
-        },
-        now,
-      ),
-    );
+    const expiresAt = expiry(now, request.expire_after);
+    const token = { name, secret, expiresAt, anyName: request.any_name === true };
+    await this.coreTables.write(async ({ tokens, users }) => {
+      await requireOwnerHas(this.scopes, users, actor, ['members']);
+      await tokens.issue(token, now, actor.owner?.id);
+    });
     return this.tokenFor(secret);
   }
 

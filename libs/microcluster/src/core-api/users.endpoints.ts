@@ -76,7 +76,7 @@ export class UsersEndpoints {
   @CoreRoute('DELETE', `${USERS_PATH}/{name}`, {
     ...MANAGE,
     audit: 'user.remove',
-    doc: { summary: "Remove a user, and end the user's sessions and API tokens" },
+    doc: { summary: "Remove a user, and end the user's sessions and tokens" },
   })
   remove({ params, actor }: CoreRequest): Promise<void> {
     requireUsers(this.server);

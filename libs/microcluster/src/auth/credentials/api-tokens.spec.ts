@@ -27,6 +27,41 @@ it.each(BEYOND_STATUS)(
   },
 );
 
+it('checks concurrent tokens with one keyed read, also if they are invalid', async () => {
+  const { apiTokens, database, sync } = await openMember();
+  const { id, token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  const refresh = vi.spyOn(sync, 'refresh');
+  database.reads = 0;
+
+  const results = await Promise.allSettled(
+    [token, newApiToken(id), newApiToken(newId()), token].map((it) =>
+      apiTokens.authenticate(it, SQL),
+    ),
+  );
+
+  expect(results.map(({ status }) => status)).toEqual([
+    'fulfilled',
+    'rejected',
+    'rejected',
+    'fulfilled',
+  ]);
+  expect([database.reads, refresh.mock.calls.length]).toEqual([1, 0]);
+});
+
+it('applies fewer scopes at once if this member has missed the change', async () => {
+  const { apiTokens, table } = await openMember();
+  const { id, token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  await table.setApiTokenScopes(id, ['viewer']);
+  expect((await apiTokens.authenticate(token, SQL)).scopes).toEqual(['viewer']);
+});
+
+it('rejects a token in a cluster that has never had one', async () => {
+  const { apiTokens } = await openMember();
+  await expect(apiTokens.authenticate(newApiToken(newId()), SQL)).rejects.toMatchObject({
+    status: 401,
+  });
+});
+
 it('allows only reading the status without the database', async () => {
   const { apiTokens, database } = await openMember();
   const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);

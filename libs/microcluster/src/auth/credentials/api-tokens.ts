@@ -12,8 +12,8 @@ import { formatTime } from '../../protocol/time.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { CredentialStore } from './credential-store.js';
 import type { CredentialSync } from './credential-sync.js';
-import { decideScopes, decideTokenExpiry, ownerChanged } from './decide-grant.js';
-import { hashOf, isApiToken, newApiToken, newId } from './formats.js';
+import { decideScopes, decideTokenExpiry, requireOwnerHas } from './decide-grant.js';
+import { hashOf, idOfApiToken, isApiToken, newApiToken, newId } from './formats.js';
 import { expiryText } from './session-claims.js';
 
 /** Every member reads all tokens, and keeps them in memory. */
@@ -25,7 +25,7 @@ const STATUS = 'status';
 export interface ApiTokensDeps {
   readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly store: Pick<CredentialStore, 'apiTokens'>;
-  readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent' | 'announceChange'>;
+  readonly sync: Pick<CredentialSync, 'refreshToken' | 'isCurrent' | 'announceChange'>;
   readonly scopes: ScopeCatalog;
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly clock: Pick<ClusterClock, 'now' | 'isObsolete'>;
@@ -65,11 +65,7 @@ export class ApiTokens {
         const all = await credentials.apiTokens();
         // Stop if an earlier attempt has committed.
         if (all.some((other) => other.id === id)) return;
-        if (record.owner !== undefined) {
-          // Check in the transaction, because a concurrent change of the user has not seen this token.
-          const owner = (await users.all()).find((user) => user.id === record.owner);
-          if (!this.deps.scopes.covers(owner?.scopes ?? [], scopes)) throw ownerChanged();
-        }
+        await requireOwnerHas(this.deps.scopes, users, issuer, scopes);
         const expired = all.filter((other) => hasExpired(other, now));
         requireRoom(
           all.filter((other) => !hasExpired(other, now)),
@@ -113,9 +109,14 @@ export class ApiTokens {
   async authenticate(token: string, route: { method: string; scope: string }): Promise<Actor> {
     const { store, sync, scopes } = this.deps;
     if (!isApiToken(token)) throw invalid('The API token is incomplete or was changed');
-    const isCached = () => store.apiTokens.has(hashOf(token));
+    const hash = hashOf(token);
+    const isCached = (): boolean => store.apiTokens.has(hash);
     const readsStatus = route.method === 'GET' && route.scope === STATUS;
-    if (readsStatus && isCached() ? sync.isCurrent : await sync.refresh()) {
+    if (
+      readsStatus && isCached()
+        ? sync.isCurrent
+        : await sync.refreshToken(idOfApiToken(token), hash)
+    ) {
       const record = this.verify(token);
       this.recordUse(record);
       return actorOf(record);

@@ -5,9 +5,11 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
-import type { CoreTables } from '../../cluster/records/core-tables.js';
-import type { Revocation } from '../../database/tables/credentials-tables.js';
+import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
+import type { ApiTokenRecord, Revocation } from '../../database/tables/credentials-tables.js';
+import type { UserRights } from '../../database/tables/users-table.js';
 import { SerialQueue } from '../../async/serial-queue.js';
+import { SharedLookup } from '../../async/shared-lookup.js';
 import type { CredentialPeers } from './credential-peers.js';
 import type { CredentialStore } from './credential-store.js';
 
@@ -31,6 +33,10 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private readonly reads = new SerialQueue();
   private readonly loop = new BackgroundLoop({ round: () => this.reconcile() });
+  private readonly tokens = this.lookup(({ credentials }, ids) => credentials.apiTokensById(ids));
+  private readonly users = this.lookup(async ({ users }, ids) =>
+    this.deps.hasUsers === true ? users.byId(ids) : [],
+  );
   private queuedRead: Promise<boolean> | undefined;
   /** The revocations that the last successful read found in the database. */
   private replicated: ReadonlyMap<string, Revocation> = new Map();
@@ -59,8 +65,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   /**
-   * Copies the tables to the store with a read that begins after this call. Concurrent calls share one read, so that a
-   * flood of invalid tokens costs the leader one query at a time.
+   * Copies the tables to the store with a read that begins after this call. Concurrent calls share one read.
    *
    * @returns whether the database was available
    */
@@ -72,6 +77,21 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
       return this.wasRead;
     });
     return this.queuedRead;
+  }
+
+  /** Like {@link refresh} for one API token. If the store already agrees with its row, that is one keyed query. */
+  refreshToken(id: string, hash: string): Promise<boolean> {
+    const stored = this.tokens.get(id).then((row) => (row?.hash === hash ? row : undefined));
+    return this.refreshUnless(stored, (row) => {
+      return rightsOfToken(row) === rightsOfToken(this.deps.store.apiTokens.get(hash));
+    });
+  }
+
+  /** Like {@link refreshToken} for a user. */
+  refreshUser(id: string): Promise<boolean> {
+    return this.refreshUnless(this.users.get(id), (row) => {
+      return rightsOfUser(row) === rightsOfUser(this.deps.store.users.get(id));
+    });
   }
 
   /**
@@ -111,6 +131,24 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     }
     const missing = live.filter(({ id }) => !this.replicated.has(id));
     if (missing.length > 0 || this.obsoleteIds().length > 0) await this.write(missing);
+  }
+
+  /** Concurrent requests share a query, so that a flood of invalid tokens costs the leader one query at a time. */
+  private lookup<Row extends { readonly id: string }>(
+    read: (tables: Tables, ids: readonly string[]) => Promise<Row[]>,
+  ): SharedLookup<Row> {
+    const options = { signal: this.closing.signal, deadlineMs: DATABASE_TIMEOUT_MS, direct: true };
+    return new SharedLookup((ids) =>
+      this.deps.coreTables.read((tables) => read(tables, ids), options),
+    );
+  }
+
+  /** Only {@link read} changes the store, so that a slow query cannot overwrite the result of a later one. */
+  private refreshUnless<Row>(row: Promise<Row>, isCached: (row: Row) => boolean): Promise<boolean> {
+    return row.then(
+      (stored) => (this.wasRead && isCached(stored)) || this.refresh(),
+      () => (this.wasRead = false),
+    );
   }
 
   private stop(): Promise<void> {
@@ -157,4 +195,12 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private deadline(): AbortSignal {
     return anySignal(this.closing.signal, timeLimit(DATABASE_TIMEOUT_MS));
   }
+}
+
+function rightsOfToken(token: ApiTokenRecord | undefined): string | undefined {
+  return token && JSON.stringify([token.name, token.scopes, token.expires_at, token.owner]);
+}
+
+function rightsOfUser(user: UserRights | undefined): string | undefined {
+  return user && JSON.stringify([user.scopes, user.password_id, user.changed_in_session]);
 }

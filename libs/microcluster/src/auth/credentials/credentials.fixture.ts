@@ -21,13 +21,16 @@ import { Sessions } from './sessions.js';
 export async function openMember({ isEnabled = true } = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'credentials-'));
   const { tables, coreTables: real, close } = await openTables();
-  const database = { isAvailable: true, writes: 0 };
+  const database = { isAvailable: true, writes: 0, reads: 0 };
   // The fixture has one connection.
   const connection = new SerialQueue();
   const use = <T>(work: () => Promise<T>) =>
     database.isAvailable ? connection.run(work) : Promise.reject(new Error('No leader'));
   const coreTables: typeof real = {
-    read: (work) => use(() => real.read(work)),
+    read: (work) => {
+      database.reads += 1;
+      return use(() => real.read(work));
+    },
     write: (work) => {
       database.writes += 1;
       return use(() => real.write(work));

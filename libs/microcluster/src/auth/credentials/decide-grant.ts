@@ -1,4 +1,5 @@
 /** No credential issues one with more scopes or a later expiry than its own. Times are Unix milliseconds. */
+import type { UsersTable } from '../../database/tables/users-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
@@ -27,6 +28,22 @@ export function ownerChanged(): MicroclusterError {
   return new MicroclusterError('FORBIDDEN', {
     reason: 'The user to whom your credential belongs was removed, or has fewer rights now',
   });
+}
+
+/**
+ * Call it in the transaction that stores a credential, because a concurrent change of the user has not seen that one.
+ *
+ * @throws MicroclusterError `FORBIDDEN` if the issuer depends on a user who lacks one of the grants
+ */
+export async function requireOwnerHas(
+  catalog: ScopeCatalog,
+  users: Pick<UsersTable, 'byId'>,
+  { owner }: Actor,
+  grants: readonly string[],
+): Promise<void> {
+  if (owner === undefined) return;
+  const [user] = await users.byId([owner.id]);
+  if (!catalog.covers(user?.scopes ?? [], grants)) throw ownerChanged();
 }
 
 /** The grants that allow only what both lists allow. */

@@ -37,6 +37,11 @@ export function isApiToken(text: string): boolean {
   return API_TOKEN.test(text);
 }
 
+/** @param token has passed {@link isApiToken} */
+export function idOfApiToken(token: string): string {
+  return token.slice(PREFIXES.apiToken.length, token.lastIndexOf('_'));
+}
+
 /** A login code or a download ticket. It names the member that can redeem it. */
 export function newOneTimeSecret(prefix: string, member: string): string {
   const name = Buffer.from(member).toString('base64url');

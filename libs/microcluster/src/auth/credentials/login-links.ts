@@ -7,6 +7,7 @@ import type { LoginLink, LoginLinkRequest } from '../../protocol/credentials.js'
 import type { ScopeCatalog } from '../../protocol/scopes.js';
 import type { CredentialPeers } from './credential-peers.js';
 import type { CredentialStore } from './credential-store.js';
+import type { CredentialSync } from './credential-sync.js';
 import { decideScopes, ownerChanged } from './decide-grant.js';
 import { issuerOf, linkTo, newId, PREFIXES } from './formats.js';
 import { OneTimeSecrets } from './one-time-secrets.js';
@@ -27,6 +28,7 @@ export interface LoginLinksDeps {
   readonly sessions: Sessions;
   readonly peers: Pick<CredentialPeers, 'redeem'>;
   readonly store: Pick<CredentialStore, 'users'>;
+  readonly sync: Pick<CredentialSync, 'isCurrent' | 'refreshUser'>;
   readonly scopes: ScopeCatalog;
   readonly server: Pick<ManagementServer, 'isEnabled' | 'url' | 'fingerprint'>;
 }
@@ -81,13 +83,20 @@ export class LoginLinks {
     throw loginRequired('This login link was already used, has expired, or is unknown');
   }
 
-  /** @returns `undefined` unless this member issued the code, and has been in the same cluster since */
+  /** @returns `undefined` unless this member issued the code, is still in that cluster, and the code's user may issue it */
   async redeemOwn(code: string): Promise<SignedSession | undefined> {
     const { sessions } = this.deps;
     const claims = this.codes.redeem(code);
     const now = currentDate().getTime();
     if (claims === undefined || !sessions.isValid({ ...claims, signed_at: now })) return undefined;
-    return sessions.issue(claims);
+    return (await this.mayStillIssue(claims)) ? sessions.issue(claims) : undefined;
+  }
+
+  private async mayStillIssue({ owner }: SessionClaims): Promise<boolean> {
+    const { store, sync, scopes } = this.deps;
+    if (owner === undefined) return true;
+    if (sync.isCurrent) await sync.refreshUser(owner.id);
+    return scopes.allows(store.users.get(owner.id)?.scopes ?? [], 'credentials');
   }
 
   /** A link that a user has issued ends with that user's sessions, and loses the rights that the user loses. */

@@ -84,15 +84,8 @@ export class MemberCredentials implements Credentials {
       if (held === undefined || !this.deps.scopes.covers(held, others)) throw ownerChanged();
     });
     this.timer ??= setInterval(() => this.checkOpen(), CHECK_INTERVAL_MS).unref();
-    closed.addEventListener('abort', () => this.release(ended), { once: true });
+    closed.addEventListener('abort', () => this.open.delete(ended));
     return ended.signal;
-  }
-
-  private release(ended: AbortController): void {
-    this.open.delete(ended);
-    if (this.open.size > 0) return;
-    clearInterval(this.timer);
-    this.timer = undefined;
   }
 
   private checkOpen(): void {
@@ -100,10 +93,13 @@ export class MemberCredentials implements Credentials {
       try {
         check();
       } catch (error) {
-        this.release(ended);
+        this.open.delete(ended);
         ended.abort(error);
       }
     }
+    if (this.open.size > 0) return;
+    clearInterval(this.timer);
+    this.timer = undefined;
   }
 }
 

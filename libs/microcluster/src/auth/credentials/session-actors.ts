@@ -9,7 +9,7 @@ import type { SessionGrant } from './session-claims.js';
 
 export interface SessionActorsDeps {
   readonly store: Pick<CredentialStore, 'users'>;
-  readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent'>;
+  readonly sync: Pick<CredentialSync, 'refreshUser' | 'isCurrent'>;
   readonly scopes: ScopeCatalog;
 }
 
@@ -33,15 +33,15 @@ export class SessionActors {
   }
 
   /**
-   * Reads the users first if the cache rejects the session, because it may lack a new user or password. A change reads
-   * them too, unless the database is known to be unavailable: operators need their sessions most without a quorum.
+   * Reads the user first if the cache rejects the session, because it may lack a new user or password. A change reads
+   * the user too, unless the database is known to be unavailable: operators need their sessions most without a quorum.
    *
    * @throws MicroclusterError `UNAUTHENTICATED`
    */
   async confirm(session: SessionGrant, { isChange = false } = {}): Promise<Actor> {
     const { sync } = this.deps;
-    const needsCurrent = isChange && session.owner !== undefined && sync.isCurrent;
-    if (needsCurrent || this.find(session) === undefined) await sync.refresh();
+    const needsCurrent = (isChange && sync.isCurrent) || this.find(session) === undefined;
+    if (needsCurrent && session.owner !== undefined) await sync.refreshUser(session.owner.id);
     const actor = this.find(session);
     if (actor !== undefined) return actor;
     throw new MicroclusterError('UNAUTHENTICATED', {

@@ -1,4 +1,4 @@
-/** Adds, changes and removes the built-in users. A change of rights and its effect on API tokens are one transaction. */
+/** Adds, changes and removes the built-in users. A change of rights and its effect on tokens are one transaction. */
 import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
 import { userNamed, type UserRecord } from '../../database/tables/users-table.js';
@@ -135,8 +135,9 @@ export class UserAccounts {
   private async restrictTokens(
     owner: string,
     held: readonly string[],
-    { credentials }: Tables,
+    { credentials, tokens: joinTokens }: Tables,
   ): Promise<void> {
+    if (!this.deps.scopes.allows(held, 'members')) await joinTokens.revokeIssuedBy(owner);
     for (const token of await credentials.apiTokens()) {
       if (token.owner !== owner) continue;
       const scopes = commonGrants(this.deps.scopes, token.scopes, held);

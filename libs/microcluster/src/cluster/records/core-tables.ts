@@ -1,6 +1,7 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
+import { engineExecutor } from '../../database/sql/engine-executor.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
@@ -68,13 +69,19 @@ export class CoreTables {
     );
   }
 
-  /** Runs `work` on one connection without a transaction, for a single read. @throws the errors of {@link write} */
+  /**
+   * Runs `work` on one connection without a transaction, for a single read.
+   *
+   * @param options with `direct`, the queries skip TypeORM and the async context, which halves their CPU time
+   * @throws the errors of {@link write}
+   */
   async read<T>(
     work: (tables: Tables) => Promise<T>,
-    callOptions: SqlCallOptions = {},
+    { direct = false, ...callOptions }: SqlCallOptions & { readonly direct?: boolean } = {},
   ): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
+    if (direct) return work(tablesOf(engineExecutor(database, { ...callOptions, internal: true })));
     return this.dataSource.withOptions({ ...callOptions, internal: true }, () =>
       sessionsOf(this.dataSource)((session) =>
         work(tablesOf(session, this.lastSeen.watch(session, database))),

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
+import { rowsById } from '../sql/rows-by-id.js';
 
 /** Up to the year 9999, so that every value can be formatted. */
 export const storedTime = z.coerce.number().min(0).max(253_402_300_799_000);
@@ -45,6 +46,10 @@ export class CredentialsTables {
     if (!(await hasTable(this.executor, 'core_api_tokens'))) return [];
     const rows = await this.executor.query('SELECT * FROM core_api_tokens ORDER BY name');
     return parseRows(apiTokenRowSchema, rows);
+  }
+
+  async apiTokensById(ids: readonly string[]): Promise<ApiTokenRecord[]> {
+    return parseRows(apiTokenRowSchema, await rowsById(this.executor, 'core_api_tokens', ids));
   }
 
   async addApiToken(token: Omit<ApiTokenRecord, 'last_used_at'>): Promise<void> {

@@ -73,6 +73,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_token_records', 'definition'),
   frameworkTable('core_token_reservations', 'definition'),
   frameworkTable('core_any_name_tokens', 'definition'),
+  frameworkTable('core_token_owners', 'definition'),
   frameworkTable('core_member_removals', 'definition'),
   frameworkTable('core_exposed_keys', 'definition'),
   frameworkTable('core_api_tokens', 'definition'),

@@ -116,6 +116,17 @@ describe('issuing and listing', () => {
   });
 });
 
+it("does not make a user's reserved token usable again after the user's tokens were revoked", async () => {
+  await tokens.issue(token('a'), NOW, 'bob');
+  await tokens.issue(token('bb'), NOW, 'alice');
+  await admit('secret-a', newMember('a'));
+
+  await tokens.revokeIssuedBy('bob');
+  await undo(newMember('a'));
+
+  expect((await tokens.list(NOW)).map(({ name }) => name)).toEqual(['bb']);
+});
+
 describe('a token for any name', () => {
   const anyName = (secret: string) =>
     session.query('SELECT secret FROM core_any_name_tokens WHERE secret = ?', [secret]);

@@ -7,6 +7,7 @@ import { decodeTime, encodeTime } from '../sql/sql-time.js';
 import { AnyNameTokensTable } from './any-name-tokens-table.js';
 import { MembersTable, PENDING } from './members-table.js';
 import { ReservationsTable } from './reservations-table.js';
+import { TokenOwnersTable } from './token-owners-table.js';
 
 /** A stored join token. The token string that the operator receives is derived from it (protocol.md, "Join token"). */
 export interface StoredToken {
@@ -51,9 +52,11 @@ export class TokensTable {
   private readonly reservations: ReservationsTable;
   private readonly members: MembersTable;
   private readonly anyName: AnyNameTokensTable;
+  private readonly owners: TokenOwnersTable;
 
   constructor(private readonly executor: SqlExecutor) {
     this.anyName = new AnyNameTokensTable(executor);
+    this.owners = new TokenOwnersTable(executor);
     this.reservations = new ReservationsTable(executor);
     this.members = new MembersTable(executor);
   }
@@ -61,16 +64,19 @@ export class TokensTable {
   /**
    * Stores a new token. It replaces an expired one of the same name.
    *
+   * @param owner the ID of the built-in user with whom the token ends
    * @throws MicroclusterError 409 if the name is taken
    */
-  async issue(token: StoredToken, now: Date): Promise<void> {
+  async issue(token: StoredToken, now: Date, owner?: string): Promise<void> {
     const [old] = await this.select('WHERE name = ?', [token.name]);
     if (old !== undefined && !isExpired(old, now)) throw tokenExists(token.name);
     await this.executor.execute('DELETE FROM core_token_records WHERE name = ?', [token.name]);
     await this.insert(token);
     const known = [...(await this.select('')), ...(await this.reservations.list())];
-    await this.anyName.keepOnly(known.map(({ secret }) => secret));
+    for (const table of [this.anyName, this.owners])
+      await table.keepOnly(known.map(({ secret }) => secret));
     if (token.anyName === true) await this.anyName.add(token.secret);
+    if (owner !== undefined) await this.owners.add(token.secret, owner);
   }
 
   /** The usable tokens, ordered by secret. Excludes expired and reserved tokens. */
@@ -111,6 +117,14 @@ export class TokensTable {
     );
     const reserved = await this.reservations.removeByName(name);
     if (affected === 0 && !reserved) throw tokenNotFound();
+  }
+
+  /** Like {@link revoke}, for all tokens that the user with the ID `owner` has issued. */
+  async revokeIssuedBy(owner: string): Promise<void> {
+    for (const { id } of await this.owners.issuedBy(owner, await this.select('')))
+      await this.executor.execute('DELETE FROM core_token_records WHERE id = ?', [id]);
+    for (const { certificate } of await this.owners.issuedBy(owner, await this.reservations.list()))
+      await this.reservations.removeByCertificate(certificate);
   }
 
   /**

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
+import { rowsById } from '../sql/rows-by-id.js';
 import { parseRows, storedScopes, storedTime } from './credentials-tables.js';
 
 /** What a member needs to verify a user's sessions. It has no hash, so it may be cached in a file. */
@@ -40,6 +41,10 @@ export class UsersTable {
     if (!(await this.exists())) return [];
     const sql = 'SELECT * FROM core_management_users ORDER BY name COLLATE NOCASE';
     return parseRows(userRowSchema, await this.executor.query(sql));
+  }
+
+  async byId(ids: readonly string[]): Promise<UserRecord[]> {
+    return parseRows(userRowSchema, await rowsById(this.executor, 'core_management_users', ids));
   }
 
   /** Adds the user, or replaces the one with this ID. */

@@ -8,6 +8,7 @@ import { Authorizer } from '../../http/authorization/authorizer.js';
 import { Credentials } from '../../http/authorization/credentials.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ApiTokens } from '../../auth/credentials/api-tokens.js';
+import { BearerTokens } from '../../auth/credentials/bearer-tokens.js';
 import { CredentialPeers } from '../../auth/credentials/credential-peers.js';
 import { CredentialStore } from '../../auth/credentials/credential-store.js';
 import { CredentialSync } from '../../auth/credentials/credential-sync.js';
@@ -71,6 +72,7 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     sessions: Sessions,
     peers: CredentialPeers,
     store: CredentialStore,
+    sync: CredentialSync,
     scopes: ScopeCatalog,
     server: ManagementServer,
   }),
@@ -96,4 +98,10 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     },
     (deps) => new MemberCredentials(deps),
   ),
+  provide(BearerTokens, {
+    credentials: Credentials,
+    authorizer: Authorizer,
+    scopes: ScopeCatalog,
+    isEnabled: ACCEPTS_CREDENTIALS,
+  }),
 ];
