@@ -1,8 +1,8 @@
 /** `@RequireScope()`, in an application without a management server. */
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import { CurrentActor, MicroclusterModule, RequireScope } from '@microcluster/nest';
+import { BearerTokens, CurrentActor, MicroclusterModule, RequireScope } from '@microcluster/nest';
 import { openApiDocument } from '@microcluster/nest/openapi';
-import { Test, TestCluster } from '@microcluster/testing';
+import { inject, Test, TestCluster } from '@microcluster/testing';
 import { Controller, Get } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test as NestTest } from '@nestjs/testing';
@@ -149,13 +149,13 @@ describe('a protected route', () => {
 });
 
 describe('a mistake', () => {
-  async function start(metadata: object): Promise<void> {
+  async function start(metadata: object, options?: object) {
     const servers = { web: { public: true } };
     const imports = [MicroclusterModule.forRoot({ version: '1.0.0', servers })];
-    const module = await Test.createTestingModule({ imports, ...metadata }).compile();
+    const module = await Test.createTestingModule({ imports, ...metadata }, options).compile();
     const app = module.createNestApplication({ logger: false });
     onTestFinished(() => app.close());
-    await app.init();
+    return app.init();
   }
 
   @Controller()
@@ -205,6 +205,32 @@ describe('a mistake', () => {
 
     for (const controller of [Wrapping, Overriding])
       await expect(start({ controllers: [controller] })).rejects.toThrow('read() has lost its');
+  });
+
+  it("of a mixin that shares a method leaves each controller's scope in force", async () => {
+    class Listing {
+      @Get()
+      list(): void {}
+    }
+    const controllers = ['sql', 'status'].map((scope) => {
+      @Controller(scope)
+      @RequireScope(scope)
+      class Mixed {}
+      return Object.assign(Mixed.prototype, { list: Listing.prototype.list }).constructor;
+    });
+    const app = await start({ controllers }, { bootstrap: true });
+    const statusOf = async (url) =>
+      (await inject(app, { listener: 'web', url, actor: { scopes: ['status'] } })).statusCode;
+
+    expect([await statusOf('/sql'), await statusOf('/status')]).toEqual([403, 200]);
+  });
+
+  it('of BearerTokens on a member that accepts no credentials says what to turn on', async () => {
+    const tokens = (await start({})).get(BearerTokens);
+
+    await expect(
+      tokens.authorize(admin, { scope: 'status', signal: AbortSignal.abort() }),
+    ).rejects.toThrow('Turn on the management server');
   });
 
   it('of two scopes on one route is rejected', () => {

@@ -1,6 +1,7 @@
 /** The built-in users on one member. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { ManagementServer } from '@microcluster/nest';
 import { Microcluster } from '@microcluster/nest/client';
 import { TestCluster } from '@microcluster/testing';
@@ -198,6 +199,20 @@ describe('the credentials of a user', () => {
     const left = (await client.local('GET /core/control/tokens')).map((it) => it.name);
     for (const member of left) await client.local(`DELETE /core/control/tokens/${member}`);
     expect(left.toSorted()).toEqual(expected);
+  });
+
+  it('include no join token from a request that began before the user lost the scope', async () => {
+    const session = await client.addUser('overtaken', 'admin');
+    // The member reads the body after it has authenticated the request.
+    async function* upload() {
+      const sql = "UPDATE core_management_users SET scopes = 'viewer' WHERE name = 'overtaken'";
+      await client.member.get(DataSource).query(sql);
+      yield JSON.stringify({ name: 'late', expire_after: 0 });
+    }
+    const payload = Readable.from(upload());
+
+    expect(await client.status(session, 'POST /core/control/tokens', payload)).not.toBe(200);
+    expect(await client.local('GET /core/control/tokens')).toEqual([]);
   });
 
   it('cannot make a change after a removal that this member has missed', async () => {
