@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { DqliteError } from '@microcluster/dqlite';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import {
@@ -251,6 +252,12 @@ describe.each([
     'succeeded',
   ],
   ['an interceptor repeats a response', { interceptor: () => of({}) }, 201, 'succeeded'],
+  [
+    'the handler waits for the end of its stream',
+    { manual: (reply) => pipeline(['{}'], reply.hijack().raw) },
+    201,
+    'succeeded',
+  ],
   ['the handler returns its reply', { manual: (reply) => reply.send({}) }, 201, 'succeeded'],
   [
     'the handler rejects late',

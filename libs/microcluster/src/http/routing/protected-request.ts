@@ -160,7 +160,7 @@ export class ProtectedRequest {
     if (!this.hasEntry) return;
     this.access.onClose = () => {
       this.isClosed = true;
-      // A handler that returns Fastify's reply ends just after the response.
+      // A handler that waits for its own response ends just after the response.
       if (this.running > 0) setImmediate(() => this.finishEntry());
       else this.finishEntry();
     };

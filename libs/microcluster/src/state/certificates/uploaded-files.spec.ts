@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import forge from 'node-forge';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { certificateBlocks } from '../../protocol/pem.js';
@@ -45,8 +46,16 @@ beforeAll(() => {
   write('empty.crt', '');
   // Like Azure Key Vault, this derives the keys from no bytes instead of from an empty string.
   const key = forge.pki.privateKeyFromPem(String(read('rsa.key')));
-  const vault = forge.pkcs12.toPkcs12Asn1(key, String(read('rsa.crt')), null, { useMac: true });
-  write('vault.pfx', Buffer.from(forge.asn1.toDer(vault).getBytes(), 'binary'));
+  for (const [name, password] of [
+    ['vault', undefined],
+    ['unencrypted', null],
+  ]) {
+    const file = forge.pkcs12.toPkcs12Asn1(key, String(read('rsa.crt')), password, {
+      algorithm: '3des',
+    });
+    write(`${name}.pfx`, Buffer.from(forge.asn1.toDer(file).getBytes(), 'binary'));
+    createSecureContext({ pfx: read(`${name}.pfx`) });
+  }
 });
 
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -61,6 +70,7 @@ it.each([
   ['labeled.p7b rsa.key'],
   ['open.pfx'],
   ['vault.pfx bundle.crt'],
+  ['unencrypted.pfx bundle.crt'],
   ['aes.pfx', 'secret'],
   ['3des.pfx', 'geheimö'],
   ['ec.pfx', 'secret'],
