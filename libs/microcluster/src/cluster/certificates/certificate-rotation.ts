@@ -167,7 +167,9 @@ export class CertificateRotation {
     for (const reply of replies) {
       if (!('error' in reply)) continue;
       late[reply.member.name] =
-        `not updated yet; it gets the certificate when it is back online: ${errorMessage(reply.error)}`;
+        isClientError(reply.error, 'REPLIED') && reply.error.status === 501
+          ? 'not updated yet; its release cannot reset a certificate, so upgrade it'
+          : `not updated yet; it gets the certificate when it is back online: ${errorMessage(reply.error)}`;
       logger.warn({
         event: 'certificate-not-delivered',
         certificate: name,
