@@ -88,6 +88,8 @@ export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
       const response = await proxy.forward(target, { method, path, query, headers, body, signal });
       report?.();
       if (response === undefined) return false;
+      // With those of a protected route, the listeners of a stream pipeline exceed the number at which Node warns.
+      reply.raw.setMaxListeners(20);
       await sendRaw(reply.hijack().raw, response);
     } catch (error) {
       // The target may continue after the caller has left, which is not a server error either.
