@@ -1,6 +1,7 @@
 /** A certificate that browsers reject, from its installation with the command to its reset. The cases run in order. */
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -62,6 +63,16 @@ it.each([
   ['../cluster', 'No matching additional server'],
 ])('the reset rejects the name %s', async (name, message) => {
   await expect(cluster.member(1).control('certificates', 'reset', name)).rejects.toThrow(message);
+});
+
+it('a member deletes no key pair of a late member only because its own files are missing', async () => {
+  const inCertificates = (name) => join(cluster.member(1).stateDir, 'certificates', name);
+  for (const name of ['management.crt', 'management.key']) await rm(inCertificates(name));
+
+  await writeFile(inCertificates('.deliveries.json'), JSON.stringify({ management: ['c2'] }));
+
+  await expect.poll(() => existsSync(inCertificates('.deliveries.json')), WAIT).toBe(false);
+  expect(await presentedAt(addresses[1])).not.toBe(original[1]);
 });
 
 it('the reset needs no quorum, and reaches the members that were offline', async () => {

@@ -17,7 +17,7 @@ import type { Peers } from '../peers/peers.js';
 import { certificatePath } from './certificate-rotation.js';
 import { wireOf } from './check-key-pair.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
-import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
+import { RESET_SUFFIX, type PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
 export interface CatchUpDeps extends KeyRecipientsDeps {
@@ -118,13 +118,16 @@ export class CertificateCatchUp {
 
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
     const { state, peers, pendingUpdates, logger } = this.deps;
-    for (const [name, members] of Object.entries(await pendingUpdates.pending())) {
+    for (const [update, members] of Object.entries(await pendingUpdates.pending())) {
+      const name = update.replace(RESET_SUFFIX, '');
+      const wasReset = name !== update;
       for (const memberName of members) {
         // Reload it for each member, because it may have been rotated while the previous request was timing out.
         const pair = await loadKeyPair(state.certificatesPath, name);
         const member = peers.others().find((other) => other.name === memberName);
-        if (member === undefined) {
-          await pendingUpdates.settle(name, memberName);
+        // Missing files alone are no reason to delete the key pair of another member.
+        if (member === undefined || (pair === undefined && !wasReset)) {
+          await pendingUpdates.settle(update, memberName);
           continue;
         }
         try {
@@ -132,7 +135,7 @@ export class CertificateCatchUp {
           await (pair === undefined
             ? this.deliverReset(member, name, options)
             : this.deliver(member, name, pair, options));
-          await pendingUpdates.settle(name, memberName);
+          await pendingUpdates.settle(update, memberName);
           logger.log({ event: 'certificate-caught-up', certificate: name, member: memberName });
         } catch {
           // The member is still offline. The next round retries.

@@ -18,7 +18,7 @@ import {
   type Readiness,
 } from './announcement.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
-import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
+import { RESET_SUFFIX, type PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
 export interface CertificateRotationDeps extends KeyRecipientsDeps {
@@ -70,14 +70,14 @@ export class CertificateRotation {
       const members = peers.others();
       // Record all members first, so that the catch-up finishes an interrupted reset.
       await pendingUpdates.set(
-        name,
+        `${name}${RESET_SUFFIX}`,
         members.map((member) => member.name),
       );
       const timeoutMs = Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request);
       const replies = await peers.callEach(members, (client) =>
         client.request('DELETE', certificatePath(name), { notification: true, timeoutMs }),
       );
-      return this.report(name, replies);
+      return this.report(name, replies, RESET_SUFFIX);
     });
   }
 
@@ -161,6 +161,7 @@ export class CertificateRotation {
   private async report(
     name: string,
     replies: readonly PeerAnswer<unknown>[],
+    suffix = '',
   ): Promise<RotationReport> {
     const { pendingUpdates, logger } = this.deps;
     const late: Record<string, string> = {};
@@ -179,7 +180,7 @@ export class CertificateRotation {
     }
     // A member that missed a new cluster certificate is detected because it presents the old certificate. A member that
     // missed an additional server's certificate must be recorded.
-    if (name !== 'cluster') await pendingUpdates.set(name, Object.keys(late));
+    if (name !== 'cluster') await pendingUpdates.set(`${name}${suffix}`, Object.keys(late));
     return late;
   }
 }

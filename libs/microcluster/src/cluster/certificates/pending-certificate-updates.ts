@@ -10,6 +10,9 @@ const file = new StateFile<MembersByCertificate>({
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
+/** Follows the name of a certificate whose reset the members have missed. No name contains a slash. */
+export const RESET_SUFFIX = '/reset';
+
 /** Member names by certificate name. */
 export type MembersByCertificate = Readonly<Record<string, readonly string[]>>;
 
