@@ -32,6 +32,7 @@ const addUser = async (name: string) =>
 const click = (page: Page, name: string) =>
   page.getByRole('button', { name, exact: true }).last().click();
 const field = (page: Page, label: string) => page.getByLabel(label, { exact: true });
+const invalidField = (page: Page) => page.locator('.field:has([aria-invalid=true]:focus)');
 const file = (name: string, content: string | Buffer) => ({
   name,
   mimeType: 'text/plain',
@@ -97,7 +98,7 @@ it('adds, changes and removes a user, whose open console follows', async ({ page
     await field(page, 'Repeat the password').fill(password);
     await click(page, 'Add user');
     if (password === NEW_PASSWORD) break;
-    await expect(page.getByRole('alert')).toShow('15 to 256 characters');
+    await expect(invalidField(page)).toShow('15 to 256 characters');
     await expectUsable(page);
   }
   await page.getByText('Added the user bob.').waitFor();
@@ -110,13 +111,50 @@ it('adds, changes and removes a user, whose open console follows', async ({ page
   expect(await bob.getByRole('link', { name: 'Access' }).count()).toBe(0);
 
   await click(page, 'Change scopes of bob');
-  await field(page, 'Scopes').fill('admin');
+  await page.getByLabel('Preset').selectOption('admin');
   await click(page, 'Change scopes');
   await visit(bob, 'Access');
 
   await click(page, 'Remove bob');
   await click(page, 'Remove user');
   await expect(bob.getByRole('main')).toShow('its user was removed');
+});
+
+it('creates an API token with chosen scopes and an expiry, and shows errors beside their fields', async ({
+  page,
+}) => {
+  await member.control('api-tokens', 'create', 'taken', '--scopes', 'viewer');
+  await redeem(page, await loginLink(member));
+  await visit(page, 'Access');
+  await click(page, 'Create API token');
+  const scopes = page.getByRole('group', { name: 'Scopes' });
+  await expect(scopes).toShow(/backup\s*Download backups\./);
+  expect([
+    await field(page, 'status').isChecked(),
+    await field(page, 'leader').isChecked(),
+  ]).toEqual([true, false]);
+  await field(page, 'Name').fill('taken');
+  await click(page, 'Create token');
+  await expect(invalidField(page)).toShow(/^Name.*already exists/);
+  await field(page, 'Name').fill('nightly');
+  await page.getByLabel('Preset').selectOption('None');
+  await click(page, 'Create token');
+  await expect(scopes.getByRole('alert')).toShow('at least one scope');
+  await field(page, 'backup').check();
+  await page.getByRole('combobox', { name: 'Expires' }).selectOption('After 30 days');
+  await click(page, 'Create token');
+  await expect(invalidField(page)).toShow(/^Expires.*cannot outlast the session/);
+  await expectUsable(page);
+
+  await page.getByRole('combobox', { name: 'Expires' }).selectOption('After 1 hour');
+  await expect(page.getByRole('dialog')).toShow('create nightly --scopes backup --expire-after 1h');
+  await click(page, 'Create token');
+
+  await expect(page.getByRole('dialog')).toShow('mcapi_');
+  const { metadata: tokens } = await member.request('GET', '/core/1.0/api-tokens');
+  const token = tokens.find(({ name }) => name === 'nightly');
+  expect(token.scopes).toEqual(['backup']);
+  expect(Date.parse(token.expires_at) - Date.parse(token.created_at)).toBe(3_600_000);
 });
 
 it('prefills a form, keeps line breaks, reads a file, and shows an error beside its field', async ({
@@ -127,7 +165,7 @@ it('prefills a form, keeps line breaks, reads a file, and shows an error beside 
   await click(page, 'Edit web');
   const key = page.getByRole('textbox', { name: 'Key' });
   const license = field(page, 'License (optional)');
-  const invalid = page.locator('.field:has([aria-invalid=true]:focus)');
+  const invalid = invalidField(page);
   expect([await field(page, 'Port').inputValue(), await key.inputValue()]).toEqual([
     '22',
     'first line\nsecond line',
@@ -164,9 +202,13 @@ it('installs a certificate, after it has rejected a wrong key', async ({ page })
   await field(page, 'Certificate').setInputFiles(file('dns.crt', pair.certificate));
   await field(page, 'Private key').setInputFiles(file('other.key', other.privateKey));
   await click(page, 'Install');
-  await expect(page.getByRole('alert')).toShow(
-    'The private key does not belong to the certificate',
+  await expect(invalidField(page)).toShow(/^Private key.*does not belong to the certificate/);
+  await field(page, 'Intermediate certificates (optional)').setInputFiles(
+    file('notes.txt', 'text'),
   );
+  await click(page, 'Install');
+  await expect(invalidField(page)).toShow(/^Intermediate.*"notes.txt" contains neither/);
+  await field(page, 'Intermediate certificates (optional)').setInputFiles([]);
   await expectUsable(page);
   await field(page, 'Private key').setInputFiles(file('dns.key', pair.privateKey));
   await click(page, 'Install');

@@ -17,6 +17,8 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/1.0/tickets',
     'GET /core/control/commands',
     'GET /core/features/console/database',
+    'GET /core/features/console/scopes',
+    'GET /core/features/console/page-scopes',
     'GET /core/features/console/pages',
     'GET /core/features/console/pages/{page}',
     'GET /core/features/console/pages/{page}/details',

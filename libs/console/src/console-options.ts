@@ -8,8 +8,12 @@ export interface ConsoleOptions extends ManagementOptions {
   readonly title?: string | undefined;
   /** An SVG, PNG, JPEG or WebP image of at most 512 KiB: its path, its `file:` URL or its bytes. */
   readonly logo?: string | URL | Uint8Array | undefined;
-  /** The name of the product's command line, for the commands that the console shows. Default: `microctl`. */
+  /** The name of the command line, for the commands that the console shows. Default: the bundle's, or else `microctl`. */
   readonly command?: string | undefined;
+  /** Lists the application's pages before those of the cluster. Default: `false`. */
+  readonly applicationPagesFirst?: boolean | undefined;
+  /** The page that opens after the login: the ID of a `@ConsolePage()`, or `overview`. Default: the first in the menu. */
+  readonly startPage?: string | undefined;
 }
 
 /** How the console presents the product. */
@@ -31,7 +35,10 @@ const brandingSchema = z.object({
   command: z
     .string({ error: 'must be text' })
     .regex(/^[\w./@-]+(?: [\w./@-]+)*$/, { error: 'must be a command such as notesctl' })
+    // A bundle replaces this string with the name of its own command line.
     .default('microctl'),
+  applicationPagesFirst: z.boolean({ error: 'must be true or false' }).default(false),
+  startPage: z.string({ error: 'must be the ID of a page' }).optional(),
 });
 
 const optionsSchema = z.strictObject({
@@ -42,6 +49,8 @@ const optionsSchema = z.strictObject({
   hostNames: z.custom<ManagementOptions['hostNames']>().optional(),
   trustedProxies: z.custom<ManagementOptions['trustedProxies']>().optional(),
   users: z.custom<ManagementOptions['users']>().optional(),
+  setup: z.custom<ManagementOptions['setup']>().optional(),
+  setupCodeFile: z.custom<ManagementOptions['setupCodeFile']>().optional(),
   scopes: z.custom<ManagementOptions['scopes']>().optional(),
 });
 
@@ -57,6 +66,6 @@ export function parseConsoleOptions(options: ConsoleOptions): {
       `Invalid options of ConsoleModule.forRoot(): ${problems.join('; ')}`,
     );
   }
-  const { title, logo, command, ...management } = result.data;
-  return { branding: { title, logo, command }, management };
+  const { title, logo, command, applicationPagesFirst, startPage, ...management } = result.data;
+  return { branding: { title, logo, command, applicationPagesFirst, startPage }, management };
 }

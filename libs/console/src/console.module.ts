@@ -1,6 +1,7 @@
 /** The console's Nest module. */
 import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
+import { AccessRoutes } from './access/access.routes.js';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
 import { DataRoutes } from './data/data.routes.js';
 import { DatabaseStateRoutes } from './data/database-state.routes.js';
@@ -34,6 +35,7 @@ export class ConsoleModule {
       imports: [MicroclusterModule.forManagement(management), PagesModule],
       providers: [
         { provide: BRANDING, useValue: branding },
+        AccessRoutes,
         ConsoleFiles,
         DataRoutes,
         DatabaseStateRoutes,

@@ -1,7 +1,11 @@
-/** The vendor's names and choice of login, which the server writes into the page. */
+/** The vendor's names and choices, which the server writes into the page. */
 
 export const PRODUCT_NAME = metaContent('application-name');
 export const HAS_USERS = metaContent('has-users') === 'true';
+export const HAS_SETUP = metaContent('has-setup') === 'true';
+export const APPLICATION_PAGES_FIRST = metaContent('application-pages-first') === 'true';
+/** Such as `pages/records`. Empty if the first page of the menu is the start page. */
+export const START_ROUTE = metaContent('start-route');
 const COMMAND_NAME = metaContent('command-name');
 
 /** The framework always writes `microctl`. Replaces it with the name of the product's command line. */

@@ -7,7 +7,11 @@ import { ConsoleFiles } from './console-files.js';
 const SVG = '<?xml version="1.0"?>\r\n<svg xmlns="http://www.w3.org/2000/svg"/>';
 
 function filesWith(options = {}) {
-  return new ConsoleFiles(parseConsoleOptions(options).branding, { hasUsers: false });
+  return new ConsoleFiles(
+    parseConsoleOptions(options).branding,
+    { hasUsers: false },
+    { all: [{ declaration: { id: 'records' } }] },
+  );
 }
 
 describe('the files of the console', () => {
@@ -18,6 +22,12 @@ describe('the files of the console', () => {
       '<title>&#34;&#62;&#60;/title&#62;&#60;b&#62;$&#38; {{command}}</title>',
     );
     expect(page).toContain('content="npx notesctl"');
+  });
+
+  it('fails the startup if the start page does not exist', async () => {
+    await expect(filesWith({ startPage: 'Records' }).onModuleInit()).rejects.toThrow(
+      'startPage must be one of overview, records',
+    );
   });
 
   it('compresses a file if the client accepts it, and supports revalidation', async () => {

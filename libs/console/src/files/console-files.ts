@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import {
+  ConfigurationError,
   ManagementFiles,
   ManagementServer,
   type ManagementFile,
@@ -10,6 +11,7 @@ import {
 } from '@microcluster/nest';
 import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { BRANDING, type Branding } from '../console-options.js';
+import { PageRegistry } from '../pages/page-registry.js';
 import { readLogo, type Logo } from './logo.js';
 
 /** The session's token is in the page's storage, so no other script may ever run in this origin. */
@@ -42,10 +44,12 @@ export class ConsoleFiles implements OnModuleInit {
   constructor(
     @Inject(BRANDING) private readonly branding: Branding,
     private readonly server: ManagementServer,
+    private readonly pages: PageRegistry,
   ) {}
 
-  /** A wrong logo fails the startup. The other files are loaded at the first request. */
+  /** A wrong logo or start page fails the startup. The other files are loaded at the first request. */
   async onModuleInit(): Promise<void> {
+    this.startRoute();
     await this.readLogo();
   }
 
@@ -61,6 +65,18 @@ export class ConsoleFiles implements OnModuleInit {
       : { body: file.plain, headers: file.headers };
   }
 
+  /** The route of the start page, or `''` for the first page of the menu. */
+  private startRoute(): string {
+    const { startPage } = this.branding;
+    if (startPage === undefined) return '';
+    const ids = this.pages.all.map(({ declaration }) => declaration.id);
+    if (ids.includes(startPage)) return `pages/${startPage}`;
+    if (startPage === 'overview') return startPage;
+    throw new ConfigurationError(
+      `Invalid options of ConsoleModule.forRoot(): startPage must be one of ${['overview', ...ids].join(', ')}`,
+    );
+  }
+
   private readLogo(): Promise<Logo> {
     return (this.logo ??= readLogo(this.branding.logo));
   }
@@ -68,11 +84,10 @@ export class ConsoleFiles implements OnModuleInit {
   private async prepareAll(): Promise<ReadonlyMap<string, PreparedFile>> {
     const { FILES } = await import('#built-files');
     const logo = await this.readLogo();
-    const { title, command } = this.branding;
-    const values = { title, command, users: String(this.server.hasUsers) };
-    const page = FILES['index.html'].replace(
-      /\{\{(title|command|users)\}\}/g,
-      (_, name: keyof typeof values) => escapeHtml(values[name]),
+    const { hasUsers, hasSetup } = this.server;
+    const values = { ...this.branding, hasUsers, hasSetup, startRoute: this.startRoute() };
+    const page = FILES['index.html'].replace(/\{\{(\w+)\}\}/g, (_, name: keyof typeof values) =>
+      escapeHtml(String(values[name])),
     );
     return new Map([
       ['/', await prepare(page, 'text/html; charset=utf-8')],

@@ -27,5 +27,6 @@ const TIMEOUTS: PageTimeouts = { readMs: 10_000, actionMs: 60_000 };
     { provide: PAGE_TIMEOUTS, useValue: TIMEOUTS },
     { provide: PAGES_SERVED, useValue: true },
   ],
+  exports: [PageRegistry],
 })
 export class PagesModule {}

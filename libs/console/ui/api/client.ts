@@ -155,6 +155,6 @@ export function isDatabaseUnavailable(error: unknown): boolean {
 export function messageOf(error: unknown): string {
   if (isDatabaseUnavailable(error)) return 'The database is unavailable on this member.';
   const text = error instanceof Error ? error.message : String(error);
-  const message = withCommandName(text.replace(/`(microctl [^`]*)`/g, '“$1”'));
+  const message = withCommandName(text.replace(/`([\w.+-]+ctl [^`]*)`/g, '“$1”'));
   return /[.!?]$/.test(message) ? message : `${message}.`;
 }

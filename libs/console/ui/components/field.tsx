@@ -5,6 +5,20 @@ import { messageOf, type ApiError } from '../api/client.js';
 /** The error of a form, if it concerns one field. */
 export const FieldErrorContext = createContext<ApiError | undefined>(undefined);
 
+/** The form's error if it concerns the field `name`. */
+function useFieldError(name: string | undefined): ApiError | undefined {
+  const error = useContext(FieldErrorContext);
+  return error?.field === name ? error : undefined;
+}
+
+function FieldError({ id, error }: { readonly id: string; readonly error: ApiError }): JSX.Element {
+  return (
+    <p id={id} class="field-error" role="alert">
+      {messageOf(error)}
+    </p>
+  );
+}
+
 /** Labels the `input`, `select` or `textarea` that it contains. */
 export function Field(props: {
   readonly label: string;
@@ -13,8 +27,7 @@ export function Field(props: {
   readonly hint?: ComponentChildren;
   readonly children: ComponentChildren;
 }): JSX.Element {
-  const ofForm = useContext(FieldErrorContext);
-  const error = ofForm?.field === props.name ? ofForm : undefined;
+  const error = useFieldError(props.name);
   const label = useRef<HTMLLabelElement>(null);
   const id = useId();
   useEffect(() => {
@@ -31,13 +44,29 @@ export function Field(props: {
         <span>{props.label}</span>
         {props.children}
       </label>
-      {error !== undefined && (
-        <p id={id} class="field-error" role="alert">
-          {messageOf(error)}
-        </p>
-      )}
+      {error !== undefined && <FieldError id={id} error={error} />}
       {props.hint !== undefined && <p class="muted">{props.hint}</p>}
     </div>
+  );
+}
+
+/** Checkboxes that together are one field of a form. */
+export function FieldGroup(props: {
+  readonly label: string;
+  /** Shows the form's error if it has this `field`. */
+  readonly name: string;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  const error = useFieldError(props.name);
+  const id = useId();
+  return (
+    <fieldset class="field" aria-describedby={error && id}>
+      <legend>{props.label}</legend>
+      <div class="options" tabIndex={0}>
+        {props.children}
+      </div>
+      {error !== undefined && <FieldError id={id} error={error} />}
+    </fieldset>
   );
 }
 

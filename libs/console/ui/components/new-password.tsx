@@ -4,12 +4,16 @@ import { fieldError } from '../api/client.js';
 import { Field } from './field.js';
 
 /** Pass it as `fieldNames` to the `ActionDialog`. */
-export const NEW_PASSWORD_FIELDS = ['repeated-password'];
+export const NEW_PASSWORD_FIELDS = ['password', 'repeated-password'];
 
 export function NewPasswordFields({ label }: { readonly label: string }): JSX.Element {
   return (
     <>
-      <Field label={label} hint="Use at least 15 characters, such as a few unrelated words.">
+      <Field
+        label={label}
+        name="password"
+        hint="Use at least 15 characters, such as a few unrelated words."
+      >
         <input type="password" name="new-password" required autocomplete="new-password" />
       </Field>
       <Field label="Repeat the password" name="repeated-password">

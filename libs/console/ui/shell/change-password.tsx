@@ -15,7 +15,7 @@ export function ChangePasswordDialog({ name }: { readonly name: string }): JSX.E
       title="Change your password"
       confirm="Change password"
       command={undefined}
-      fieldNames={NEW_PASSWORD_FIELDS}
+      fieldNames={['current_password', ...NEW_PASSWORD_FIELDS]}
       run={async (values) => {
         await changePassword(String(values.get('current-password')), newPasswordIn(values));
         return 'Changed your password.';
@@ -23,7 +23,7 @@ export function ChangePasswordDialog({ name }: { readonly name: string }): JSX.E
     >
       <p>Your other sessions end. The API tokens that you have created keep working.</p>
       <HiddenUserName name={name} />
-      <Field label="Current password">
+      <Field label="Current password" name="current_password">
         <input type="password" name="current-password" required autocomplete="current-password" />
       </Field>
       <NewPasswordFields label="New password" />

@@ -9,13 +9,18 @@ import { isDisconnected, sessionCheck } from '../api/session.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
 import { DatabaseBanner } from './database-banner.js';
+import { isPageAt } from './router.js';
 
 /** Well below the lifetime of a hand-over link. */
 const RENEW_MS = 30_000;
 const MAX_LINKS = 4;
 
 /** The browser cannot switch members by itself, because the user may have to accept another certificate. */
-export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element {
+export function ConnectionBanner(props: {
+  readonly session: Session;
+  readonly isOnOverview: boolean;
+}): JSX.Element {
+  const { session, isOnOverview } = props;
   const overview = useOverview().data;
   // Load the links in advance, while the member still responds.
   const sessionTransfers = useLoader(
@@ -47,10 +52,9 @@ export function ConnectionBanner({ session }: { readonly session: Session }): JS
       Continue on {member}
     </a>
   ));
-  const isOnVirtualAddress = overview?.virtual_addresses?.some(
-    ({ address }) => address === location.hostname.replaceAll(/[[\]]/g, ''),
-  );
-  if (!isDisconnected.value) return <DatabaseBanner>{buttons}</DatabaseBanner>;
+  const isOnVirtualAddress = overview?.virtual_addresses?.some(({ address }) => isPageAt(address));
+  if (!isDisconnected.value)
+    return <DatabaseBanner isOnOverview={isOnOverview}>{buttons}</DatabaseBanner>;
   return (
     <Notice tone="critical">
       <p>

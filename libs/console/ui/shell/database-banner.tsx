@@ -7,11 +7,12 @@ import { refreshResources, useLoader } from '../api/resource.js';
 import { Advice } from '../components/command.js';
 import { Notice } from '../components/notice.js';
 import { explainOutage } from '../pages/overview/summary.js';
-import { href, route } from './router.js';
+import { href } from './router.js';
 
 const INTERVAL_MS = 2_500;
 
 export function DatabaseBanner(props: {
+  readonly isOnOverview: boolean;
   /** The links to the other members' consoles. */
   readonly children: ComponentChildren;
 }): JSX.Element | null {
@@ -19,7 +20,6 @@ export function DatabaseBanner(props: {
   useLoader('database', checkDatabase, { everyMs: INTERVAL_MS });
   if (!isDatabaseDown.value) return null;
   const { tone, text } = explainOutage(overview);
-  const isOnOverview = (route.value[0] ?? 'overview') === 'overview';
   return (
     <section aria-label="Database status">
       <Notice tone={tone}>
@@ -28,7 +28,7 @@ export function DatabaseBanner(props: {
           <Advice text={text} />
         </p>
         <div class="actions">
-          {overview !== undefined && !isOnOverview && (
+          {overview !== undefined && !props.isOnOverview && (
             <a class="button small" href={href('overview')}>
               Show the problems
             </a>

@@ -1,29 +1,24 @@
 /** The frame around every page. */
 import type { Session } from '@microcluster/nest/client';
-import { FileQuestionMark } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { followEvents } from '../api/event-stream.js';
 import { OverviewContext, useOverviewLoader } from '../api/overview.js';
 import { can, isDisconnected } from '../api/session.js';
 import { DialogHost } from '../components/dialog.js';
-import { ErrorBoundary, Page } from '../components/panel.js';
-import { Empty, Loading } from '../components/states.js';
+import { ErrorBoundary } from '../components/panel.js';
+import { Loading } from '../components/states.js';
 import { ToastHost } from '../components/toast.js';
 import { ConnectionBanner } from './connection-banner.js';
 import { useNavigation } from './navigation.js';
-import { route } from './router.js';
+import { NoPage } from './no-page.js';
+import { ProblemBanner } from './problem-banner.js';
 import { Sidebar } from './sidebar.js';
 
 export function Layout({ session }: { readonly session: Session }): JSX.Element {
   const overview = useOverviewLoader();
   useEffect(() => (can('status') ? followEvents() : undefined), []);
-  const { destinations, isLoading } = useNavigation();
-  const current = destinations.find(
-    (destination) =>
-      route.value.length === 0 ||
-      destination.route.every((segment, index) => segment === route.value[index]),
-  );
+  const { destinations, current, isLoading } = useNavigation();
   const pageKey = current?.route.join('/');
   const main = useRef<HTMLElement>(null);
   const focusPage = (): void => {
@@ -40,27 +35,15 @@ export function Layout({ session }: { readonly session: Session }): JSX.Element 
           focusPage={focusPage}
         />
         <main ref={main} tabIndex={-1}>
-          <ConnectionBanner session={session} />
+          <ConnectionBanner session={session} isOnOverview={pageKey === 'overview'} />
+          {current?.group === 'Application' && <ProblemBanner />}
           <div key={pageKey} class={isDisconnected.value ? 'page stale' : 'page'}>
-            <ErrorBoundary>{current?.page ?? <NoPage isLoading={isLoading} />}</ErrorBoundary>
+            <ErrorBoundary>{current?.page ?? (isLoading ? <Loading /> : <NoPage />)}</ErrorBoundary>
           </div>
           <DialogHost />
           <ToastHost />
         </main>
       </div>
     </OverviewContext.Provider>
-  );
-}
-
-function NoPage({ isLoading }: { readonly isLoading: boolean }): JSX.Element {
-  if (isLoading) return <Loading />;
-  return (
-    <Page title="Page not found">
-      <div class="panel">
-        <Empty icon={FileQuestionMark} title="There is nothing to show">
-          This page does not exist, or your session lacks the scope to see it.
-        </Empty>
-      </div>
-    </Page>
   );
 }

@@ -1,5 +1,6 @@
 /** Routes by the URL's fragment, which works behind any path prefix: `#/members`, `#/data/tables/items`. */
 import { signal } from '@preact/signals';
+import { enterCode } from '../api/setup.js';
 
 /** The code of a login link. The user redeems it with a click, so a link preview does not use it up. */
 export const loginCode = signal<string | undefined>(undefined);
@@ -15,13 +16,22 @@ export function href(...segments: readonly string[]): string {
   return `#/${segments.map((segment) => encodeURIComponent(segment)).join('/')}`;
 }
 
-/** Also removes a login code from the address bar. */
+/** Whether the current route starts with these segments. */
+export function isAt(segments: readonly string[]): boolean {
+  return segments.every((segment, index) => segment === route.value[index]);
+}
+
+/** Whether the browser has opened the console at this IP address. */
+export function isPageAt(ip: string): boolean {
+  return ip === location.hostname.replaceAll(/[[\]]/g, '');
+}
+
+/** Also removes a login code or a setup code from the address bar. */
 function readLocation(): readonly string[] {
-  const code = new URLSearchParams(location.hash.slice(1)).get('code');
-  if (location.hash.startsWith('#code=') && code !== null) {
-    loginCode.value = code;
-    history.replaceState(null, '', href());
-  }
+  const [[kind, code = ''] = []] = new URLSearchParams(location.hash.slice(1));
+  if (kind === 'code') loginCode.value = code;
+  if (kind === 'setup') enterCode(code);
+  if (kind === 'code' || kind === 'setup') history.replaceState(null, '', href());
   return location.hash
     .slice(1)
     .split('/')

@@ -18,7 +18,7 @@ import {
   type CreatedApiToken,
   type DownloadTicket,
 } from '../protocol/credentials.js';
-import { parseValue } from '../protocol/parse-body.js';
+import { parseForm, parseValue } from '../protocol/parse-body.js';
 import { AUTHENTICATED } from '../protocol/scopes.js';
 
 @Injectable()
@@ -39,7 +39,7 @@ export class ApiTokensEndpoints {
     },
   })
   async create({ body, actor, audit }: CoreRequest): Promise<CreatedApiToken> {
-    const request = parseValue(apiTokenRequestSchema, body, 'request for an API token');
+    const request = parseForm(apiTokenRequestSchema, body, 'request for an API token');
     audit({ target: request.name });
     const created = await this.tokens.create(actor, request);
     audit({ detail: `scopes ${created.scopes.join()}; expires ${created.expires_at ?? 'never'}` });

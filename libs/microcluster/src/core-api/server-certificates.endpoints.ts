@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { ServerCertificates } from '../cluster/certificates/server-certificates.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
-import { parseValue } from '../protocol/parse-body.js';
+import { parseForm } from '../protocol/parse-body.js';
 import {
   certificateUploadSchema,
   installedCertificateSchema,
@@ -38,7 +38,7 @@ export class ServerCertificatesEndpoints {
     },
   })
   async install({ body, actor, audit }: CoreRequest): Promise<InstalledCertificate> {
-    const upload = parseValue(certificateUploadSchema, body, 'certificate upload');
+    const upload = parseForm(certificateUploadSchema, body, 'certificate upload');
     audit({ target: upload.servers.join() });
     const installed = await this.certificates.install(upload, actor);
     audit({ detail: `fingerprint ${installed.fingerprint}` });

@@ -1,6 +1,7 @@
 /** Login links, sessions and hand-overs (protocol.md, "Credentials"). Only a password needs the database. */
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { checkField } from '../errors/field-error.js';
 import { isMicroclusterError } from '../errors/microcluster-error.js';
 import type { Actor } from '../http/access/actor.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
@@ -29,7 +30,7 @@ import {
   type Session,
   type SessionRevocation,
 } from '../protocol/credentials.js';
-import { parseValue } from '../protocol/parse-body.js';
+import { parseForm, parseValue } from '../protocol/parse-body.js';
 import { AUTHENTICATED, PUBLIC, ScopeCatalog } from '../protocol/scopes.js';
 import { formatTime } from '../protocol/time.js';
 import { passwordLoginSchema } from '../protocol/users.js';
@@ -56,8 +57,9 @@ export class SessionsEndpoints {
     doc: { summary: 'Issue a login link', body: loginLinkRequestSchema, reply: loginLinkSchema },
   })
   issueLink({ body, actor, audit }: CoreRequest): LoginLink {
-    const request = parseValue(loginLinkRequestSchema, body, 'request for a login link');
-    audit({ target: request.name, detail: `scopes ${this.scopes.parse(request.scopes).join()}` });
+    const request = parseForm(loginLinkRequestSchema, body, 'request for a login link');
+    const scopes = checkField('scopes', () => this.scopes.parse(request.scopes));
+    audit({ target: request.name, detail: `scopes ${scopes.join()}` });
     return this.links.issue(actor, request);
   }
 

@@ -5,7 +5,7 @@ import { UserAccounts } from '../auth/users/user-accounts.js';
 import { requireUsers, UserLogins } from '../auth/users/user-logins.js';
 import { CoreRoute, type CoreRequest } from '../http/core-router/core-route.js';
 import { ManagementServer } from '../http/servers/management-server.js';
-import { parseValue } from '../protocol/parse-body.js';
+import { parseForm } from '../protocol/parse-body.js';
 import { AUTHENTICATED } from '../protocol/scopes.js';
 import {
   changedPasswordSchema,
@@ -45,7 +45,7 @@ export class UsersEndpoints {
   })
   async add({ body, actor, audit, signal }: CoreRequest): Promise<User> {
     requireUsers(this.server);
-    const request = parseValue(userRequestSchema, body, 'user');
+    const request = parseForm(userRequestSchema, body, 'user');
     audit({ target: request.name });
     const user = await this.accounts.add(actor, request, signal);
     audit({ detail: `scopes ${user.scopes.join()}` });
@@ -63,7 +63,7 @@ export class UsersEndpoints {
   })
   async change({ params, body, actor, audit, signal }: CoreRequest): Promise<User> {
     requireUsers(this.server);
-    const change = parseValue(userChangeSchema, body, 'change of a user');
+    const change = parseForm(userChangeSchema, body, 'change of a user');
     const user = await this.accounts.change(actor, params['name'] ?? '', change, signal);
     const changes = [
       change.scopes && `scopes ${user.scopes.join()}`,
@@ -96,7 +96,7 @@ export class UsersEndpoints {
   async changePassword(request: CoreRequest): Promise<ChangedPassword> {
     const { actor, body, audit } = request;
     audit({ target: actor.name });
-    const change = parseValue(passwordChangeSchema, body, 'change of the password');
+    const change = parseForm(passwordChangeSchema, body, 'change of the password');
     return { device_token: await this.logins.changePassword(actor, change, request) };
   }
 }

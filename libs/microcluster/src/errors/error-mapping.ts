@@ -4,6 +4,7 @@ import { HttpException } from '@nestjs/common';
 import { MICROCLUSTER_ERRORS } from './catalog.js';
 import { causesOf, errorMessage, stringProperty } from './causes.js';
 import { isClientError } from './client-error.js';
+import { attributedField } from './field-error.js';
 import { findReason } from './hints.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
@@ -17,7 +18,7 @@ export interface ErrorReport {
   readonly code?: string;
   /** One of `ERROR_REASONS`, which refines a generic code. */
   readonly reason?: string;
-  /** The field of a form that has caused the error, if an `HttpException` names one. */
+  /** The field of a form that has caused the error, if the error names one. */
   readonly field?: string;
   /** Whether the error is unexpected. Such an error is logged with its stack. */
   readonly isDefect: boolean;
@@ -99,7 +100,8 @@ function reasonOf(error: unknown): { readonly reason?: string } {
 }
 
 function fieldOf(error: unknown): { readonly field?: string } {
-  const field = error instanceof HttpException ? stringProperty(error, 'field') : undefined;
+  const field =
+    error instanceof HttpException ? stringProperty(error, 'field') : attributedField(error);
   return field === undefined ? {} : { field };
 }
 

@@ -1,5 +1,6 @@
 /** Validates external data with a schema, and reports all problems in one readable message. */
 import { z } from 'zod';
+import { checkField } from '../errors/field-error.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { stringifyJson } from './json.js';
 import { visible } from './operator-input/typed-word.js';
@@ -28,6 +29,17 @@ export function parseValue<Schema extends z.ZodType>(
   const rest = issues.length > MAX_FAULTS ? `; and ${issues.length - MAX_FAULTS} more` : '';
   // Some problems already end with a period.
   throw new InvalidValueError(`Invalid ${what}: ${listed}${rest}`.replace(/\.?$/, '.'));
+}
+
+/** Like {@link parseValue}, for the body that a form sends. The response names the first invalid field. */
+export function parseForm<Schema extends z.ZodType>(
+  schema: Schema,
+  value: unknown,
+  what: string,
+): z.output<Schema> {
+  const parse = (): z.output<Schema> => parseValue(schema, value, what);
+  const field = schema.safeParse(value).error?.issues[0]?.path[0];
+  return typeof field === 'string' ? checkField(field, parse) : parse();
 }
 
 /** The JSON value that goes over the wire, with `bigint` where a number would lose precision. */

@@ -6,16 +6,10 @@ import { ApiTokens } from './api-tokens.js';
 import { Sessions } from './sessions.js';
 import { Users } from './users.js';
 
-const canManageUsers = (): boolean => HAS_USERS && can('credentials:users');
-
-export function canOpenAccess(): boolean {
-  return can('credentials') || canManageUsers();
-}
-
 export function AccessPage(): JSX.Element {
   return (
     <Page title="Access">
-      {canManageUsers() && <Users />}
+      {HAS_USERS && can('credentials:users') && <Users />}
       {can('credentials') && <Sessions />}
       {can('credentials') && <ApiTokens />}
     </Page>

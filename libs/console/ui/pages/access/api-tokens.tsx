@@ -1,5 +1,6 @@
 /** The credentials of scripts. */
 import type { ApiToken, CreatedApiToken } from '@microcluster/nest/client';
+import { useSignal } from '@preact/signals';
 import { KeyRound } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
@@ -9,13 +10,25 @@ import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
+import { Field } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import { microctl } from '../../format.js';
-import { useGrant } from './scopes.js';
+import { formatDuration, microctl } from '../../format.js';
+import { GRANT_FIELDS, useGrant } from './scopes.js';
+
+interface Lifetime {
+  /** The value of `--expire-after`. */
+  readonly flag: string;
+  readonly seconds: number;
+}
+
+const LIFETIMES: readonly Lifetime[] = [
+  { flag: '1h', seconds: 3_600 },
+  ...[1, 7, 30, 90, 365].map((days) => ({ flag: `${days}d`, seconds: days * 86_400 })),
+];
 
 const COLUMNS: readonly Column<ApiToken>[] = [
   {
@@ -73,15 +86,25 @@ export function ApiTokens(): JSX.Element {
 
 function CreateDialog(): JSX.Element {
   const { name, scopes, fields } = useGrant('The purpose of the token, such as nightly-backup.');
+  const lifetime = useSignal<Lifetime | undefined>(undefined);
   const isUser = session.value?.is_user === true;
-  const expiry = isUser ? undefined : (session.value?.expires_at ?? undefined);
+  const limit = isUser ? undefined : (session.value?.expires_at ?? undefined);
+  const flags = lifetime.value === undefined ? [] : ['--expire-after', lifetime.value.flag];
   return (
     <ActionDialog
       title="Create an API token"
       confirm="Create token"
-      command={microctl('api-tokens', 'create', name || 'NAME', '--scopes', scopes.join(','))}
+      command={microctl(
+        'api-tokens',
+        'create',
+        name || 'NAME',
+        '--scopes',
+        scopes.join(','),
+        ...flags,
+      )}
+      fieldNames={[...GRANT_FIELDS, 'expires_in_seconds']}
       run={async () => {
-        const body = { name, scopes };
+        const body = { name, scopes, expires_in_seconds: lifetime.value?.seconds };
         const { token } = await request<CreatedApiToken>('POST', 'core/1.0/api-tokens', { body });
         return (
           <Dialog title={`API token ${name}`}>
@@ -92,13 +115,33 @@ function CreateDialog(): JSX.Element {
       }}
     >
       {fields}
-      {isUser && <Notice>The token works until it is revoked, or your user is removed.</Notice>}
-      {expiry !== undefined && (
-        <Notice>
-          The token expires with your session, <Time value={expiry} />. For a longer lifetime, run
-          the command on a member.
-        </Notice>
-      )}
+      <Field
+        label="Expires"
+        name="expires_in_seconds"
+        hint={
+          limit === undefined ? (
+            isUser && 'The token also ends if your user is removed.'
+          ) : (
+            <>
+              The token cannot outlast your session, which ends <Time value={limit} />. For a longer
+              lifetime, run the command on a member.
+            </>
+          )
+        }
+      >
+        <select
+          onChange={({ currentTarget }) => {
+            lifetime.value = LIFETIMES.find(({ flag }) => flag === currentTarget.value);
+          }}
+        >
+          <option value="">{limit === undefined ? 'Never' : 'With your session'}</option>
+          {LIFETIMES.map(({ flag, seconds }) => (
+            <option key={flag} value={flag}>
+              After {formatDuration(seconds * 1_000)}
+            </option>
+          ))}
+        </select>
+      </Field>
     </ActionDialog>
   );
 }

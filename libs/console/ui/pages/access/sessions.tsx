@@ -15,7 +15,7 @@ import { Empty, Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
-import { useGrant } from './scopes.js';
+import { GRANT_FIELDS, useGrant } from './scopes.js';
 
 const COLUMNS: readonly Column<Session>[] = [
   {
@@ -79,6 +79,7 @@ function CreateLinkDialog(): JSX.Element {
       title="Create a login link"
       confirm="Create link"
       command={microctl('console', '--name', name || 'NAME', '--scopes', scopes.join(','))}
+      fieldNames={GRANT_FIELDS}
       run={async () => {
         const body = { name, scopes };
         const link = await request<LoginLink>('POST', 'core/control/login-links', { body });

@@ -18,7 +18,7 @@ import { Empty, Loaded } from '../../components/states.js';
 import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
-import { useGrant, useScopes } from './scopes.js';
+import { GRANT_FIELDS, useGrant, useScopes } from './scopes.js';
 
 const COLUMNS: readonly Column<User>[] = [
   {
@@ -98,7 +98,7 @@ function AddDialog(): JSX.Element {
       title="Add a user"
       confirm="Add user"
       command={microctl('users', 'add', name || 'NAME', '--scopes', scopes.join(','))}
-      fieldNames={NEW_PASSWORD_FIELDS}
+      fieldNames={[...GRANT_FIELDS, ...NEW_PASSWORD_FIELDS]}
       run={async (values) => {
         const body = { name, scopes, password: newPasswordIn(values) };
         await request('POST', 'core/1.0/users', { body });
@@ -114,12 +114,13 @@ function AddDialog(): JSX.Element {
 
 function ScopesDialog({ user }: UserProps): JSX.Element {
   const { name } = user;
-  const { scopes, field } = useScopes(user.scopes.join(', '));
+  const { scopes, field } = useScopes(user.scopes);
   return (
     <ActionDialog
       title={`Change the scopes of ${name}`}
       confirm="Change scopes"
       command={microctl('users', 'change', name, '--scopes', scopes.join(','))}
+      fieldNames={['scopes']}
       run={async () => {
         await request('PUT', path`core/1.0/users/${name}`, { body: { scopes } });
         return `Changed the scopes of ${name}.`;

@@ -2,14 +2,14 @@
 import type { InstalledCertificate, ServerCertificate } from '@microcluster/nest/client';
 import { ShieldCheck, Upload } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { request } from '../../api/client.js';
+import { ApiError, fieldError, request } from '../../api/client.js';
 import { readFile } from '../../api/files.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
 import { Details } from '../../components/details.js';
 import { Dialog } from '../../components/dialog.js';
-import { Field } from '../../components/field.js';
+import { Field, FieldGroup } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Page, Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
@@ -68,22 +68,31 @@ function InstallDialog({ servers }: { readonly servers: readonly string[] }): JS
       values
         .getAll(field)
         .filter((file): file is File => file instanceof File && file.name !== '')
-        .map((file) => readFile(file, MAX_FILE_BYTES, field)),
+        .map((file) => ({ field, file })),
     );
     const body = {
       servers: values.getAll('servers'),
-      files: await Promise.all(chosen),
+      files: await Promise.all(
+        chosen.map(({ field, file }) => readFile(file, MAX_FILE_BYTES, field)),
+      ),
       password: values.get('file-password'),
     };
-    const options = { body, timeoutMs: INSTALL_TIMEOUT_MS };
-    return <Installed {...await request<InstalledCertificate>('PUT', PATH, options)} />;
+    try {
+      const options = { body, timeoutMs: INSTALL_TIMEOUT_MS };
+      return <Installed {...await request<InstalledCertificate>('PUT', PATH, options)} />;
+    } catch (error) {
+      // The member knows a file only by its position in the request.
+      const field =
+        error instanceof ApiError && chosen.find((_, at) => error.field === `files.${at}`)?.field;
+      throw field ? fieldError(field, error.message) : error;
+    }
   };
   return (
     <ActionDialog
       title="Install a certificate"
       confirm="Install"
       command={microctl('certificates', 'set', servers[0] ?? '', 'CERTIFICATE', 'KEY')}
-      fieldNames={FILE_FIELDS}
+      fieldNames={[...FILE_FIELDS, 'password', 'servers']}
       run={run}
     >
       <Field label="Certificate" name="certificate" hint="A .pem, .crt, .cer, .p7b or .pfx file.">
@@ -95,14 +104,20 @@ function InstallDialog({ servers }: { readonly servers: readonly string[] }): JS
       <Field label="Intermediate certificates (optional)" name="chain">
         <input type="file" name="chain" multiple />
       </Field>
-      <Field label="Password of the file (optional)" hint="For a .pfx file or an encrypted key.">
+      <Field
+        label="Password of the file (optional)"
+        name="password"
+        hint="For a .pfx file or an encrypted key."
+      >
         <input type="password" name="file-password" autocomplete="new-password" />
       </Field>
-      {servers.map((server) => (
-        <Field key={server} label={`Use it for: ${titleOf(server)}`}>
-          <input type="checkbox" name="servers" value={server} defaultChecked />
-        </Field>
-      ))}
+      <FieldGroup label="Use it for" name="servers">
+        {servers.map((server) => (
+          <Field key={server} label={titleOf(server)}>
+            <input type="checkbox" name="servers" value={server} defaultChecked />
+          </Field>
+        ))}
+      </FieldGroup>
     </ActionDialog>
   );
 }

@@ -14,9 +14,7 @@ const PARTS = [
   { name: 'backups', title: 'Backups', scopes: ['backup', 'restore'], Content: Backups },
 ];
 
-export function canOpenData(): boolean {
-  return PARTS.some(({ scopes }) => scopes.some(can));
-}
+export const DATA_SCOPES = PARTS.flatMap(({ scopes }) => scopes);
 
 export function DataPage(): JSX.Element {
   const parts = PARTS.filter(({ scopes }) => scopes.some(can));

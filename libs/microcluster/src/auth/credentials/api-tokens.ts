@@ -3,6 +3,7 @@ import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js';
+import { inField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { ApiToken, ApiTokenRequest, CreatedApiToken } from '../../protocol/credentials.js';
@@ -166,7 +167,7 @@ function hasExpired({ expires_at }: ApiTokenRecord, now: number): boolean {
 function requireRoom(valid: readonly ApiTokenRecord[], name: string): void {
   if (valid.some((token) => token.name === name)) {
     const reason = `An API token named "${name}" already exists; revoke it, or choose another name`;
-    throw new MicroclusterError('CONFLICT', { reason });
+    throw inField('name', new MicroclusterError('CONFLICT', { reason }));
   }
   if (valid.length >= MAX_TOKENS) {
     const reason = `The cluster already has ${MAX_TOKENS} API tokens; revoke some of them`;

@@ -1,5 +1,6 @@
 /** No credential issues one with more scopes or a later expiry than its own. Times are Unix milliseconds. */
 import type { UsersTable } from '../../database/tables/users-table.js';
+import { checkField, inField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
@@ -15,12 +16,11 @@ export function decideScopes(
   issuer: Actor,
   requested: readonly string[],
 ): string[] {
-  const grants = catalog.parse(requested);
+  const grants = checkField('scopes', () => catalog.parse(requested));
   const excess = grants.filter((grant) => !catalog.covers(issuer.scopes, [grant]));
   if (excess.length === 0) return grants;
-  throw new MicroclusterError('FORBIDDEN', {
-    reason: `You cannot grant ${excess.join(', ')}, because you have only ${issuer.scopes.join(', ')}; request fewer scopes, or run microctl on a member`,
-  });
+  const reason = `You cannot grant ${excess.join(', ')}, because you have only ${issuer.scopes.join(', ')}; request fewer scopes, or run microctl on a member`;
+  throw inField('scopes', new MicroclusterError('FORBIDDEN', { reason }));
 }
 
 /** The error for a credential that would not end with the user who issues it. */
@@ -87,7 +87,6 @@ export function decideTokenExpiry(
   if (seconds === undefined) {
     return { expiresAt: limit, warning: `${rule}, so it expires at ${timeText(limit)}. ${advice}` };
   }
-  throw new MicroclusterError('FORBIDDEN', {
-    reason: `${rule}, and yours expires at ${timeText(limit)}. Choose a shorter lifetime or none. ${advice}`,
-  });
+  const reason = `${rule}, and yours expires at ${timeText(limit)}. Choose a shorter lifetime or none. ${advice}`;
+  throw inField('expires_in_seconds', new MicroclusterError('FORBIDDEN', { reason }));
 }

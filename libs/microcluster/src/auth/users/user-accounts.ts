@@ -2,6 +2,7 @@
 import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
 import { userNamed, type UserRecord } from '../../database/tables/users-table.js';
+import { checkField, inField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
@@ -34,8 +35,16 @@ export class UserAccounts {
     return (await this.deps.coreTables.read(({ users }) => users.all(), { signal })).map(describe);
   }
 
-  /** @throws MicroclusterError `CONFLICT` if the name is taken, and `FORBIDDEN` if the user would exceed `actor` */
-  async add(actor: Actor, request: UserRequest, signal: AbortSignal): Promise<User> {
+  /**
+   * @param isFirst requires that the cluster has never had a user
+   * @throws MicroclusterError `CONFLICT` if the name is taken, and `FORBIDDEN` if the user would exceed `actor`
+   */
+  async add(
+    actor: Actor,
+    request: UserRequest,
+    signal: AbortSignal,
+    { isFirst = false } = {},
+  ): Promise<User> {
     const user: UserRecord = {
       id: newId(),
       name: request.name,
@@ -48,6 +57,10 @@ export class UserAccounts {
       const all = await users.all();
       // Stop if an earlier attempt has committed.
       if (all.some(({ id }) => id === user.id)) return;
+      if (isFirst && (await users.exists())) {
+        const reason = 'The cluster has had a user before, so the setup adds none; log in instead';
+        throw new MicroclusterError('CONFLICT', { reason });
+      }
       requireRoom(all, user.name);
       await users.put(user);
     });
@@ -106,7 +119,7 @@ export class UserAccounts {
     name: string,
     signal: AbortSignal,
   ): Promise<StoredPassword> {
-    requireStrongPassword(password, name);
+    checkField('password', () => requireStrongPassword(password, name));
     const password_hash = await this.deps.hasher.hash(password, signal);
     return { password_hash, password_id: newId(), changed_in_session: null };
   }
@@ -160,7 +173,7 @@ function requireRoom(users: readonly UserRecord[], name: string): void {
   const other = users.find((user) => user.name.toLowerCase() === name.toLowerCase());
   if (other !== undefined) {
     const reason = `The user "${other.name}" already exists; change that user, or choose another name`;
-    throw new MicroclusterError('CONFLICT', { reason });
+    throw inField('name', new MicroclusterError('CONFLICT', { reason }));
   }
   if (users.length >= MAX_USERS) {
     const reason = `The cluster already has ${MAX_USERS} users; remove some of them`;

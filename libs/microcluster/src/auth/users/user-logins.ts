@@ -1,6 +1,7 @@
 /** Starts and ends the sessions of built-in users, and lets a user change the password. */
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { userNamed, type UserRights } from '../../database/tables/users-table.js';
+import { inField } from '../../errors/field-error.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
@@ -117,7 +118,8 @@ export class UserLogins {
     const guesser = { name, source, isKnown: true };
     const { isRight, user } = await checks.check(guesser, change.current_password, signal);
     if (!isRight || user.id !== owner.id) {
-      throw new MicroclusterError('FORBIDDEN', { reason: 'The current password is wrong' });
+      const reason = 'The current password is wrong';
+      throw inField('current_password', new MicroclusterError('FORBIDDEN', { reason }));
     }
     return deviceTokenOf(await accounts.changeOwnPassword(user, change.password, id, signal));
   }

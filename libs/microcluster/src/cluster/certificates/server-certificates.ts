@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { systemCas } from '../../client/system-cas.js';
 import { failedWith } from '../../errors/failed-with.js';
+import { inField } from '../../errors/field-error.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
@@ -76,16 +77,15 @@ export class ServerCertificates {
     const pair = keyPairIn(decoded, password);
     const described = describe(pair.certificate);
     if (expiryOf(pair.certificate) < currentDate()) {
-      throw badRequest(
-        `The certificate expired at ${described.expires_at}; get a new one from your CA`,
-      );
+      const reason = `The certificate expired at ${described.expires_at}; get a new one from your CA`;
+      throw inField('certificate', badRequest(reason));
     }
     const problems = browserProblems(pair, systemCas);
     const unusable = problems.find(({ kind }) => kind === 'unusable');
     // A script's public server may have other clients than browsers.
     const isScript = actor.kind === 'api-token' || actor.kind === 'local';
     if (unusable !== undefined && (!isScript || servers.includes(MANAGEMENT_CERTIFICATE)))
-      throw badRequest(textOf(unusable));
+      throw inField('certificate', badRequest(textOf(unusable)));
     const done: string[] = [];
     const late = new Set<string>();
     for (const server of known.filter((it) => servers.includes(it))) {

@@ -1,6 +1,7 @@
 /** Finds a key pair and its chain in the files that a CA or Windows has saved: PEM, DER, PKCS#7 and PKCS#12. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import forge from 'node-forge';
+import { checkField, inField } from '../../errors/field-error.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { decodeKeyFile } from '../../protocol/operator-input/key-file-text.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
@@ -29,25 +30,33 @@ type Item = X509Certificate | KeyObject;
  * @throws MicroclusterError `BAD_REQUEST`. The message never contains a key or the password.
  */
 export function keyPairIn(files: readonly UploadedFile[], password = ''): KeyPair {
-  const items = files.flatMap((file) => itemsIn(file, password));
+  const items = files.flatMap((file, index) =>
+    checkField(`files.${index}`, () => itemsIn(file, password)),
+  );
   // The latest expiry comes first, because a renewed certificate may have the same key as its predecessor.
   const certificates = items
     .filter((item) => item instanceof X509Certificate)
     .toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const keys = items.filter((item): item is KeyObject => !(item instanceof X509Certificate));
   if (certificates.length === 0)
-    throw badRequest('The files contain no certificate; add the one that your CA has issued');
+    throw inField(
+      'certificate',
+      badRequest('The files contain no certificate; add the one that your CA has issued'),
+    );
   if (keys.length === 0)
-    throw badRequest('The files contain no private key; add the key file, or a .pfx file');
+    throw inField(
+      'key',
+      badRequest('The files contain no private key; add the key file, or a .pfx file'),
+    );
   for (const leaf of certificates) {
     const key = keys.find((candidate) => leaf.checkPrivateKey(candidate));
     if (key === undefined) continue;
     const privateKey = key.export({ format: 'pem', type: 'pkcs8' }).toString();
     return { certificate: chainOf(leaf, certificates).join(''), privateKey };
   }
-  throw badRequest(
-    'The private key does not belong to the certificate; choose the key with which you requested it',
-  );
+  const reason =
+    'The private key does not belong to the certificate; choose the key with which you requested it';
+  throw inField('key', badRequest(reason));
 }
 
 function chainOf(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
@@ -121,9 +130,6 @@ function certificateOf(der: Buffer, file: string): X509Certificate {
 }
 
 function wrongPassword(file: string, password: string): Error {
-  return badRequest(
-    password === ''
-      ? `${file} is encrypted; enter its password`
-      : `${file} is encrypted with another password`,
-  );
+  const fault = password === '' ? '; enter its password' : ' with another password';
+  return inField('password', badRequest(`${file} is encrypted${fault}`));
 }
