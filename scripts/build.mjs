@@ -21,6 +21,7 @@ const TEST_PROGRAMS = [
   'test/cli/support-application',
   'test/console/support/forms-application',
   'test/console/support/queue-application',
+  'test/console/support/setup-application',
   'test/failpoints/microd',
   'test/faults/cluster/application',
   'test/faults/cluster/next-release',

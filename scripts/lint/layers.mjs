@@ -50,6 +50,7 @@ export const LAYERS = {
     'auth/audit',
     'auth/credentials',
     'auth/users',
+    'auth/setup',
     'operations/doctor',
     'operations/events',
     'operations/metrics',

@@ -5,6 +5,12 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/1.0/readyz',
     'GET /core/1.0/rolloutz',
     'POST /core/1.0/sessions',
+    'GET /core/1.0/setup',
+    'POST /core/1.0/setup/status',
+    'POST /core/1.0/setup/bootstrap',
+    'POST /core/1.0/setup/administrator',
+    'POST /core/1.0/setup/join',
+    'POST /core/1.0/setup/cancel',
     'GET /core/features/volumes/defect',
   ],
   authenticated: [

@@ -16,11 +16,15 @@ async function microctl(argv: string[], replies: Reply[], environment = {}) {
 describe('console', () => {
   const url = 'https://10.0.0.1:8444/#code=abc';
   const link = { metadata: { url, code: 'abc', expires_at: TIME, fingerprint: 'AB:CD' } };
+  const noSetup = { metadata: { link: null } };
 
   it('prints only the link on standard output, and names the person who ran sudo', async () => {
-    expect(await microctl(['console'], [link], { SUDO_USER: 'ops' })).toEqual({
+    expect(await microctl(['console'], [noSetup, link], { SUDO_USER: 'ops' })).toEqual({
       code: 0,
-      requests: [['POST', '/core/control/login-links', { name: 'ops', scopes: ['admin'] }]],
+      requests: [
+        ['GET', '/core/control/setup-link', undefined],
+        ['POST', '/core/control/login-links', { name: 'ops', scopes: ['admin'] }],
+      ],
       out: `${url}\n`,
       err: expect.stringMatching(/ops with the scopes admin.*2030-01-02T03:04:05Z.*AB:CD/s),
     });
@@ -28,12 +32,13 @@ describe('console', () => {
 
   it('sends the given name and scopes', async () => {
     const argv = ['console', '--name', 'night shift', '--scopes', 'viewer, backup'];
-    const { requests } = await microctl(argv, [link]);
-    expect(requests[0]?.[2]).toEqual({ name: 'night shift', scopes: ['viewer', 'backup'] });
+    const { requests } = await microctl(argv, [noSetup, link]);
+    expect(requests[1]?.[2]).toEqual({ name: 'night shift', scopes: ['viewer', 'backup'] });
   });
 
   it('explains that an earlier release does not support it', async () => {
-    expect(await microctl(['console'], [{ status: 404, error: 'not found' }])).toMatchObject({
+    const unknown = { status: 404, error: 'not found' };
+    expect(await microctl(['console'], [unknown, unknown])).toMatchObject({
       code: 1,
       out: '',
       err: expect.stringContaining('Upgrade it first'),

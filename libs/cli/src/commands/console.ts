@@ -1,8 +1,15 @@
-/** `microctl console`: prints a single-use login link. */
+/** `microctl console`: prints a single-use login link, or the setup link of a machine that has one. */
 import { userInfo } from 'node:os';
-import { LOGIN_LINKS_PATH, loginLinkSchema } from '@microcluster/nest/internal/protocol';
+import { isClientError } from '@microcluster/nest/client';
+import {
+  LOGIN_LINKS_PATH,
+  loginLinkSchema,
+  SETUP_LINK_PATH,
+  setupLinkSchema,
+  type SetupLink,
+} from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { parseResponse, requestCurrent } from '../connection.js';
+import { parseResponse, request, requestCurrent } from '../connection.js';
 import type { Settings } from '../settings.js';
 import type { Environment } from '../target.js';
 import { parseScopes, timeCell } from './access.js';
@@ -11,6 +18,7 @@ import { parseScopes, timeCell } from './access.js';
 export interface ConsoleOptions {
   readonly name?: string;
   readonly scopes: string;
+  readonly setup?: boolean;
 }
 
 /** Prints only the link on standard output, so that a script can open it. */
@@ -21,22 +29,44 @@ export async function printLoginLink(
 ): Promise<void> {
   const name = options.name ?? loginName(environment);
   const scopes = parseScopes(options.scopes);
+  const setup = await setupLink(settings);
+  if (setup !== null) {
+    return print(
+      settings,
+      setup,
+      'Open the link to create or join a cluster. It works until this machine is a member.',
+    );
+  }
+  if (options.setup === true)
+    throw new Error('This machine shows no setup page. To get a login link, leave out --setup');
   const response = await requestCurrent(settings, 'POST', LOGIN_LINKS_PATH, {
     body: { name, scopes },
   });
-  const { url, expires_at, fingerprint } = parseResponse(
-    loginLinkSchema,
-    'the login link',
-    response,
-  );
-  const { out, err } = settings.terminal;
-  out(`${visible(url)}\n`);
-  err(
-    visible(
-      `The link logs in ${name} with the scopes ${scopes.join(', ')}. It works once, until ${timeCell(expires_at)}.\n` +
-        (fingerprint ? `SHA-256 fingerprint of the certificate: ${fingerprint}\n` : ''),
-    ),
-  );
+  const link = parseResponse(loginLinkSchema, 'the login link', response);
+  const effect = `The link logs in ${name} with the scopes ${scopes.join(', ')}. It works once, until ${timeCell(link.expires_at)}.`;
+  print(settings, link, effect);
+}
+
+/** Only the control socket reveals the setup code. An earlier release has none. */
+async function setupLink(settings: Settings): Promise<SetupLink['link']> {
+  if (settings.remote !== undefined) return null;
+  try {
+    const response = await request(settings, 'GET', SETUP_LINK_PATH);
+    return parseResponse(setupLinkSchema, 'the setup link', response).link;
+  } catch (error) {
+    if (isClientError(error) && error.status === 404) return null;
+    throw error;
+  }
+}
+
+function print(
+  { terminal }: Settings,
+  { url, fingerprint }: NonNullable<SetupLink['link']>,
+  effect: string,
+): void {
+  terminal.out(`${visible(url)}\n`);
+  const certificate = fingerprint ? `SHA-256 fingerprint of the certificate: ${fingerprint}\n` : '';
+  terminal.err(visible(`${effect}\n${certificate}`));
 }
 
 /** The name of the person at the terminal, who is not the owner of the process under sudo or doas. */

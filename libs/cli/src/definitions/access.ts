@@ -8,9 +8,15 @@ import { FORMATS, type Definitions } from './definitions.js';
 const SCOPES = 'viewer, operator, admin, or a list of scopes such as status,backup';
 
 export function defineConsole(program: Command, { perform, environment }: Definitions): void {
-  leaf(program, 'console', 'Print a single-use login link for the web console', '30s')
+  leaf(
+    program,
+    'console',
+    'Print a single-use login link for the web console, or its setup link',
+    '30s',
+  )
     .option('--name <name>', 'name in the audit log (default: your login name)')
     .option('--scopes <scopes>', SCOPES, 'admin')
+    .option('--setup', 'print only a setup link, and fail if this machine has none')
     .action((options: ConsoleOptions, command: Command) =>
       perform(command, async (settings) => {
         const { printLoginLink } = await loadOnDemand(() => import('../commands/console.js'));

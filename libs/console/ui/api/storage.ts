@@ -1,5 +1,7 @@
-/** Values that all tabs of one console share, and that survive a reload. */
+/** Values that survive a reload. */
 import { signal, type ReadonlySignal } from '@preact/signals';
+
+type Area = 'localStorage' | 'sessionStorage';
 
 export interface Stored {
   readonly current: ReadonlySignal<string | undefined>;
@@ -11,11 +13,15 @@ export function scopedName(name: string): string {
   return `microcluster:${new URL('.', location.href).pathname}:${name}`;
 }
 
-/** If the browser blocks storage, the value lasts until the page is reloaded. */
-export function stored(name: string): Stored {
+/**
+ * If the browser blocks storage, the value lasts until the page is reloaded.
+ *
+ * @param area all tabs of one console share `localStorage`, while `sessionStorage` ends with its tab
+ */
+export function stored(name: string, area: Area = 'localStorage'): Stored {
   const key = scopedName(name);
   const read = (): string | undefined =>
-    withStorage((storage) => storage.getItem(key)) ?? undefined;
+    withStorage(area, (storage) => storage.getItem(key)) ?? undefined;
   const current = signal(read());
   addEventListener('storage', (event) => {
     if (event.key === key || event.key === null) current.value = read();
@@ -23,7 +29,7 @@ export function stored(name: string): Stored {
   return {
     current,
     set(value) {
-      withStorage((storage) =>
+      withStorage(area, (storage) =>
         value === undefined ? storage.removeItem(key) : storage.setItem(key, value),
       );
       current.value = value;
@@ -31,9 +37,9 @@ export function stored(name: string): Stored {
   };
 }
 
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
+function withStorage<T>(area: Area, use: (storage: Storage) => T): T | undefined {
   try {
-    return use(localStorage);
+    return use(window[area]);
   } catch {
     return undefined;
   }

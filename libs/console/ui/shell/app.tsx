@@ -1,7 +1,10 @@
-/** Shows the login page or the console. */
+/** Shows the setup page, the login page or the console. */
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { session, watchSession } from '../api/session.js';
+import { isSubmitting, setup, setupCode } from '../api/setup.js';
+import { HAS_SETUP } from '../branding.js';
+import { SetupPage } from '../pages/setup/setup-page.js';
 import { Layout } from './layout.js';
 import { Login } from './login.js';
 import { loginCode } from './router.js';
@@ -10,7 +13,23 @@ import './shell.css';
 export function App(): JSX.Element {
   useEffect(watchSession, []);
   const current = session.value;
-  if (current === undefined || loginCode.value !== undefined) return <Login />;
+  if (loginCode.value !== undefined) return <Login />;
+  if (current === undefined) return HAS_SETUP ? <SetupOrLogin /> : <Login />;
   // The key discards everything that was loaded for another user.
   return <Layout key={`${current.id} ${current.name}`} session={current} />;
+}
+
+/** It keeps asking the machine, which may be removed from its cluster, or may join one in another tab. */
+function SetupOrLogin(): JSX.Element | null {
+  useEffect(() => {
+    const stop = setup.start();
+    return () => {
+      stop();
+      setupCode.set(undefined);
+      setup.set('closed');
+    };
+  }, []);
+  const { data, error } = setup;
+  if (data === undefined) return error === undefined ? null : <Login />;
+  return data === 'closed' && !isSubmitting.value ? <Login /> : <SetupPage />;
 }

@@ -24,6 +24,7 @@ import { ReportEndpoints } from './report.endpoints.js';
 import { ServerCertificatesEndpoints } from './server-certificates.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SessionsEndpoints } from './sessions.endpoints.js';
+import { SetupEndpoints } from './setup.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
 import { StatusEndpoints } from './status.endpoints.js';
 import { SupportEndpoints } from './support.endpoints.js';
@@ -31,6 +32,7 @@ import { TokensEndpoints } from './tokens.endpoints.js';
 import { TruststoreEndpoints } from './truststore.endpoints.js';
 import { UsersEndpoints } from './users.endpoints.js';
 import { VerificationEndpoints } from './verification.endpoints.js';
+import { VirtualAddressEndpoints } from './virtual-address.endpoints.js';
 
 /** The injectable classes that declare the Core API's routes. */
 export const CORE_ENDPOINTS: readonly Type<object>[] = [
@@ -38,11 +40,13 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ControlEndpoints,
   ClusterEndpoints,
   LeaderEndpoints,
+  VirtualAddressEndpoints,
   MoveEndpoints,
   TokensEndpoints,
   SessionsEndpoints,
   ApiTokensEndpoints,
   UsersEndpoints,
+  SetupEndpoints,
   CredentialPeersEndpoints,
   FormationEndpoints,
   TruststoreEndpoints,

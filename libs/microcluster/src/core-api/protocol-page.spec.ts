@@ -1,7 +1,12 @@
 /** Checks that the manual lists every endpoint with its listeners and access rules. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
+import {
+  CORE_LISTENER,
+  MANAGEMENT_LISTENER,
+  PRE_INIT_LISTENER,
+  UNIX_LISTENER,
+} from '../http/access/listener-names.js';
 import type { CoreRouteDefinition } from '../http/core-router/core-route.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { TestApplication } from '../module/application.fixture.js';
@@ -33,7 +38,7 @@ it('the manual lists every endpoint with its listeners and access rules', async 
   const adapter: unknown = started.app.getHttpAdapter();
   if (!(adapter instanceof MicroclusterAdapter))
     throw new TypeError('the application has a different adapter');
-  const served = [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER].flatMap(
+  const served = [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER, MANAGEMENT_LISTENER].flatMap(
     (listener) => adapter.servedOn(listener).core,
   );
   const endpoints = [...new Set(served)].map(

@@ -91,6 +91,8 @@ export type {
   Problem,
   ProblemFix,
 } from '../protocol/overview.js';
+export type { SetupState, SetupStatus } from '../protocol/setup.js';
+export type { ClusterVirtualAddress } from '../protocol/virtual-address.js';
 export type { LoadOptions } from '../operations/recovery/load.js';
 export type { LoadOutcome } from '../operations/recovery/load-archive.js';
 export type { MemberLogPosition } from '../operations/recovery/log-position.js';

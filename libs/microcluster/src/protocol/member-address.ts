@@ -37,6 +37,11 @@ export function isLoopback(text: string): boolean {
   return isIn(LOOPBACK, address) || /(?:^|\.)localhost\.?$/.test(address.hostname);
 }
 
+/** An interface assigns such an IP to itself, also without a network. */
+export function isLinkLocal(ip: string): boolean {
+  return /^(?:fe80:|169\.254\.)/.test(ip);
+}
+
 function isIn(list: BlockList, address: Address): boolean {
   return !address.isHostName && list.check(address.hostname, address.isIpv6 ? 'ipv6' : 'ipv4');
 }

@@ -142,6 +142,16 @@ export interface ManagementArgs {
    * `MICROCLUSTER_MANAGEMENT_USERS`, or else a library's default, such as the console's, or else `false`.
    */
   readonly users?: boolean;
+  /**
+   * Lets a customer form the cluster on [the console's setup page](../how-to/setup-page.md). It needs `users`. Default:
+   * the environment variable `MICROCLUSTER_MANAGEMENT_SETUP`, or else the console's option, or else `false`.
+   */
+  readonly setup?: boolean;
+  /**
+   * The file with this machine's setup code. If it does not exist, the daemon generates a code. Default: the environment
+   * variable `MICROCLUSTER_SETUP_CODE_FILE`.
+   */
+  readonly setupCodeFile?: string;
 }
 
 /** Scheduled backups, to a directory, to S3, or to both. */

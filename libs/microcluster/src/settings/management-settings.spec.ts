@@ -77,6 +77,16 @@ describe('precedence', () => {
     expect(bindOf({}, { MICROCLUSTER_MANAGEMENT_ADDRESS: 'off' })).toBeUndefined();
   });
 
+  it('has a setup page only with the built-in users, and none if the operator turns those off', () => {
+    const setupOf = (options, own = {}) =>
+      resolveManagement(parseManagement({}, own), [parseManagementDefaults(options)]).setup;
+    expect(() => setupOf({ setup: true })).toThrow('The setup page needs the built-in users');
+    expect(setupOf({ setup: true, users: true })).toBe(true);
+    expect(
+      setupOf({ setup: true, users: true }, { MICROCLUSTER_MANAGEMENT_USERS: 'false' }),
+    ).toBeUndefined();
+  });
+
   it('combines the host names', () => {
     const own = parseManagement({ hostNames: ['own'] });
     expect(resolveManagement(own, [library]).hostNames).toEqual(['own', 'library']);

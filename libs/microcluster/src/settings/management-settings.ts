@@ -23,6 +23,10 @@ export interface ManagementOptions {
   readonly trustedProxies?: readonly string[] | undefined;
   /** The default of `management.users`. */
   readonly users?: boolean | undefined;
+  /** The default of `management.setup`, which shows a setup page on a machine without a cluster. It needs `users`. */
+  readonly setup?: boolean | undefined;
+  /** The default of `management.setupCodeFile`. */
+  readonly setupCodeFile?: string | undefined;
   /** The scopes that the module's routes, commands and pages use, by name. Default: none. */
   readonly scopes?: Readonly<Record<string, ScopeDeclaration>> | undefined;
 }
@@ -43,6 +47,8 @@ export interface ParsedManagement {
   readonly hostNames: readonly string[];
   readonly trustedProxies?: readonly string[] | undefined;
   readonly users?: boolean | undefined;
+  readonly setup?: boolean | undefined;
+  readonly setupCodeFile?: string | undefined;
   /** Only in tests: the `ip:port` that replaces the address and the URL, whichever module supplies them. */
   readonly movedTo?: string;
 }
@@ -61,7 +67,8 @@ export interface ManagementSettings extends ParsedManagement {
 const HOST_NAME = /^(?=.{1,253}$)[a-z\d_-]{1,63}(?:\.[a-z\d_-]{1,63})*$/;
 
 export const managementOptions = z.strictObject(schemasOf('management.'), {
-  error: 'must be an object with address, url, hostNames, trustedProxies and users',
+  error:
+    'must be an object with address, url, hostNames, trustedProxies, users, setup and setupCodeFile',
 });
 
 const defaultsSchema = z.strictObject({
@@ -85,6 +92,8 @@ export function parseManagement(
     hostNames = [],
     trustedProxies,
     users,
+    setup,
+    setupCodeFile,
   } = readSettings('management.', options, environment);
   return {
     address: address.trim() ? parseManagementAddress(address.trim()) : undefined,
@@ -92,6 +101,8 @@ export function parseManagement(
     hostNames: hostNames.filter((name) => name.trim() !== '').map(parseHostName),
     trustedProxies: trustedProxies && parseProxies(trustedProxies),
     users,
+    setup,
+    setupCodeFile: setupCodeFile || undefined,
   };
 }
 
@@ -110,13 +121,13 @@ export function parseManagementDefaults(options: ManagementOptions): ManagementD
 /**
  * Applies the defaults of libraries to the daemon's own settings.
  *
- * @throws TypeError if two libraries disagree about a setting that the daemon leaves to them
+ * @throws TypeError if two libraries disagree about a setting that the daemon leaves to them, or if `setup` lacks `users`
  */
 export function resolveManagement(
   own: ParsedManagement,
   defaults: readonly ParsedManagement[],
 ): ManagementSettings {
-  const pick = <Key extends 'address' | 'url' | 'trustedProxies' | 'users'>(
+  const pick = <Key extends Exclude<keyof ParsedManagement, 'hostNames' | 'movedTo'>>(
     key: Key,
   ): ParsedManagement[Key] | undefined => {
     if (own[key] !== undefined) return own[key];
@@ -128,6 +139,14 @@ export function resolveManagement(
   };
   const address = pick('address');
   const { movedTo } = own;
+  const users = pick('users');
+  // An operator who turns the users off also turns off the application's setup page.
+  const setup = own.users === false ? own.setup : pick('setup');
+  if (setup === true && users !== true) {
+    throw new ConfigurationError(
+      'The setup page needs the built-in users; set the option users to true, beside setup',
+    );
+  }
   return {
     address:
       address === 'off' || address === undefined
@@ -136,7 +155,9 @@ export function resolveManagement(
     url: movedTo === undefined ? pick('url') : undefined,
     hostNames: [...new Set([own, ...defaults].flatMap(({ hostNames }) => hostNames))],
     trustedProxies: pick('trustedProxies'),
-    users: pick('users'),
+    users,
+    setup,
+    setupCodeFile: pick('setupCodeFile'),
   };
 }
 

@@ -135,6 +135,14 @@ export const SETTINGS = {
       type: types.optionalBoolean(),
       variable: 'MICROCLUSTER_MANAGEMENT_USERS',
     },
+    'management.setup': {
+      type: types.optionalBoolean(),
+      variable: 'MICROCLUSTER_MANAGEMENT_SETUP',
+    },
+    'management.setupCodeFile': {
+      type: types.string('must be the path of a file'),
+      variable: 'MICROCLUSTER_SETUP_CODE_FILE',
+    },
   }),
   ...section('Monitoring', {
     'metrics.address': {

@@ -68,11 +68,14 @@ export const STATE_LAYOUT = {
   formation: file('formation.json', PRIVATE, { scope: 'daemon' }),
   auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
   removalMark: file('removal.mark', PRIVATE, { scope: 'daemon' }),
+  setupCode: file('setup-code', PRIVATE, { scope: 'daemon' }),
+  setupMark: file('setup.mark', PRIVATE),
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),
   repairs: file('repairs.json', PRIVATE),
   clockSkews: file('clocks.json', PRIVATE),
+  virtualAddress: file('virtual-address', PUBLIC),
   localFiles: folder('features'),
 
   // Certificates and keys

@@ -110,6 +110,18 @@ start_service() {
   esac
 }
 
+print_setup_link() {
+  link=$(${name}ctl console --setup 2>&1) || return 0
+  # apt copies the terminal that it gives to dpkg into /var/log/apt/term.log. Write to apt's own output instead.
+  output=/proc/$(sed -n 's/^PPid:[^0-9]*//p' /proc/$PPID/status)/fd/1
+  if [ -t 1 ] && [ -n "\${DPKG_FRONTEND_LOCKED:-}" ] && { [ -c "$output" ] || [ -p "$output" ]; }; then
+    # apt has put its terminal into raw mode, in which a line needs a carriage return.
+    printf '\\n%s\\n\\n' "$link" | sed 's/$/\\r/' >>"$output"
+  else
+    printf '\\n%s\\n\\n' "$link"
+  fi
+}
+
 if has_systemd; then
   systemctl --system daemon-reload || true
   for each in $other_units; do
@@ -117,6 +129,7 @@ if has_systemd; then
   done
   # The start returns once the member has opened its database, or waits for the others to be upgraded.
   start_service || echo "${name} has not started. See: journalctl --unit $unit" >&2
+  [ -e "$state_file" ] || print_setup_link || true
 fi
 rm -f "$state_file"
 if [ -z "$other_units" ]; then
@@ -155,7 +168,7 @@ if [ "$1" = purge ]; then
   rm -f "$state_file" "$units_file"
   deb-systemd-helper purge "$unit" $other_units >/dev/null || true
   rmdir /var/lib/${name} 2>/dev/null || true
-  for kept in /var/lib/${name} /etc/${name}/secret /etc/${name}/s3-credentials; do
+  for kept in /var/lib/${name} /etc/${name}/secret /etc/${name}/s3-credentials /etc/${name}/setup-code; do
     [ ! -e "$kept" ] || echo "Keeping $kept. Delete it yourself if you no longer need it."
   done
 fi

@@ -27,9 +27,10 @@ Type=notify
 User=${serviceUser(name)}
 Group=${name}
 Environment=NODE_ENV=production STATE_DIR=/var/lib/${name}
+Environment=MICROCLUSTER_SETUP_CODE_FILE=/etc/${name}/setup-code
 Environment=MICROCLUSTER_PACKAGE_DEFAULTS=${Object.values(DEFAULTS).join()}
 EnvironmentFile=-/etc/${name}/${name}.env
-ExecStartPre=+/bin/sh -c 'for file in /etc/${name}/secret /etc/${name}/s3-credentials "$MICROCLUSTER_SECRET_FILE" "$MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE" "$AWS_SHARED_CREDENTIALS_FILE"; do case "$file" in /etc/${name}/*) [ -f "$file" ] && chown root:${name} "$file" && chmod 0640 "$file";; esac; done || true'
+ExecStartPre=+/bin/sh -c 'for file in /etc/${name}/secret /etc/${name}/s3-credentials "$MICROCLUSTER_SECRET_FILE" "$MICROCLUSTER_SETUP_CODE_FILE" "$MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE" "$AWS_SHARED_CREDENTIALS_FILE"; do case "$file" in /etc/${name}/*) [ -f "$file" ] && chown root:${name} "$file" && chmod 0640 "$file";; esac; done || true'
 ExecStart=/usr/bin/${name}
 Restart=always
 RestartSec=1s
@@ -80,7 +81,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 EnvironmentFile=-/etc/${name}/${name}.env
-ExecCondition=/bin/sh -c 'test -n "$$MICROCLUSTER_VIRTUAL_ADDRESS"'
+ExecCondition=/bin/sh -c 'test -n "$$MICROCLUSTER_VIRTUAL_ADDRESS" || test -e /var/lib/${name}/virtual-address'
 ExecCondition=/bin/sh -c '! echo $$MICROCLUSTER_WITNESS | grep -Eiqx "1|true|yes|on"'
 ExecStartPre=/bin/sh -c '/usr/bin/${name}ctl virtual-address config >%t/%N/keepalived.conf'
 # The environment may hold credentials, which keepalived and its checks must not inherit.
@@ -99,6 +100,36 @@ ProtectControlGroups=yes
 ProtectHome=yes
 ProtectKernelModules=yes
 ProtectSystem=strict
+`;
+}
+
+/** Watches the daemon's copy of the cluster's virtual address, because the daemon may not control other units. */
+export function virtualAddressPathUnit(name: string): string {
+  return `[Unit]
+Description=Changes of the virtual address of a ${name} cluster
+Documentation=man:${name}(8)
+PartOf=${name}.service
+Before=${name}.service
+
+[Path]
+PathChanged=/var/lib/${name}/virtual-address
+`;
+}
+
+/** The service that {@link virtualAddressPathUnit} starts. */
+export function virtualAddressReloadUnit(name: string): string {
+  return `[Unit]
+Description=Reload of the virtual address of a ${name} cluster
+Documentation=man:${name}(8)
+StartLimitIntervalSec=0
+
+[Service]
+Type=oneshot
+EnvironmentFile=-/etc/${name}/${name}.env
+# A machine's own address takes precedence, so its keepalived keeps running.
+ExecCondition=/bin/sh -c 'test -z "$$MICROCLUSTER_VIRTUAL_ADDRESS"'
+# Do not wait, because the path unit ignores changes while this service runs.
+ExecStart=systemctl --no-block restart ${name}-virtual-address.service
 `;
 }
 

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
+import { HAS_SETUP } from '../../branding.js';
 import { ActionDialog } from '../../components/action.js';
 import { Command, Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
@@ -64,11 +65,17 @@ export function JoinDialog(props: { readonly name: string; readonly token: strin
       {!hasJoined && (
         <div class="join">
           <div class="stack">
+            {HAS_SETUP && (
+              <p>
+                Open the setup page of the new machine, and choose “Join a cluster”. Enter the name{' '}
+                <strong>{name}</strong>, and paste this token.
+              </p>
+            )}
+            <Copyable label="Join token" text={token} />
             <Command
-              label={`Run this on ${name} with its address, then paste the token`}
+              label={`${HAS_SETUP ? 'Or run' : 'Run'} this on ${name} with its address, then paste the token`}
               text={microctl('init', name, 'IP:PORT')}
             />
-            <Copyable label="Join token" text={token} />
             <p class="muted">Keep the token secret. A machine that joins can read all data.</p>
           </div>
           <QrCode label="The join token as a QR code" text={token} />

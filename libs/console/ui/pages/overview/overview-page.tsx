@@ -6,6 +6,7 @@ import { UpgradeProgress } from '../members/upgrade-progress.js';
 import { Capacity } from './capacity.js';
 import { Charts } from './charts.js';
 import { Headline } from './headline.js';
+import { NextSteps } from './next-steps.js';
 import { Problems } from './problems.js';
 import './overview.css';
 
@@ -18,6 +19,7 @@ export function OverviewPage(): JSX.Element {
         <Loaded resource={overview}>{(data) => <Headline overview={data} />}</Loaded>
       </section>
       <Problems />
+      <NextSteps />
       {overview.data?.upgrade && releases}
       <Charts />
       <Capacity />

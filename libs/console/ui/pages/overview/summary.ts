@@ -69,6 +69,12 @@ export function failuresTolerated({ quorum, members }: Overview): number {
   return Math.max(0, Math.min(quorum.tolerated, members.filter(isServing).length - 1));
 }
 
+/** How many members must join before the cluster can survive a failure. The embedded engine has only one member. */
+export function membersToAdd({ initialized, members }: Overview): number {
+  if (!initialized || members.some(({ engine }) => engine === 'sqlite')) return 0;
+  return Math.max(0, 3 - members.filter(({ role }) => role !== 'PENDING').length);
+}
+
 /** A member's badge. */
 export function describeMember(
   overview: Overview,

@@ -7,7 +7,7 @@ import { FailedLogins } from './failed-logins.js';
 const ACTION = 'session.login';
 
 export interface LoginAttempt {
-  readonly method: 'login link' | 'hand-over' | 'password';
+  readonly method: 'login link' | 'hand-over' | 'password' | 'setup code';
   readonly source: string;
   /** The user whose password was wrong. */
   readonly target?: string | undefined;

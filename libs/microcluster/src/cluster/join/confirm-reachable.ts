@@ -5,6 +5,7 @@ import { coreListenAddress } from '../../settings/member-addresses.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Daemon } from '../member/daemon.js';
 import type { Peers } from '../peers/peers.js';
+import type { Initialization } from './initialize.js';
 
 const RETRY_MS = 500;
 
@@ -13,8 +14,6 @@ export interface ConfirmDeps {
   readonly daemon: Pick<Daemon, 'isReady'>;
   readonly peers: Pick<Peers, 'with'>;
 }
-
-type Member = { readonly name: string; readonly address: string };
 
 /**
  * A join needs only outbound connections, so it would succeed with a wrong DNS record or port forwarding, and leave a
@@ -25,13 +24,13 @@ type Member = { readonly name: string; readonly address: string };
  */
 export async function confirmReachable(
   { args, daemon, peers }: ConfirmDeps,
-  self: Member,
-  peer: Member,
-  signal: AbortSignal,
+  { signal, ...self }: Pick<Initialization, 'name' | 'address' | 'signal' | 'mustBeReachable'>,
+  peer: { readonly name: string; readonly address: string },
 ): Promise<void> {
   const listenAddress = coreListenAddress(self.address, args);
   // Skip a member that listens on its address, which has that IP, and one that is starting, which fails every probe.
-  if (listenAddress === self.address || !daemon.isReady) return;
+  const isDirect = listenAddress === self.address;
+  if ((isDirect && self.mustBeReachable !== true) || !daemon.isReady) return;
   const deadline = performance.now() + args.timeouts.request;
   while (performance.now() < deadline) {
     const members = await peers
@@ -40,8 +39,8 @@ export async function confirmReachable(
     if (members.find(({ name }) => name === self.name)?.status !== 'UNREACHABLE') return;
     await sleep(RETRY_MS, { signal });
   }
-  throw badRequest(
-    `"${peer.name}" cannot reach this member at ${self.address}, although it listens on ${listenAddress}; check ` +
-      'the address, its DNS record or port forwarding, and the firewall',
-  );
+  const advice = isDirect
+    ? "; choose an address in the members' network, and open its port in the firewall"
+    : `, although it listens on ${listenAddress}; check the address, its DNS record or port forwarding, and the firewall`;
+  throw badRequest(`"${peer.name}" cannot reach this member at ${self.address}${advice}`);
 }

@@ -15,6 +15,7 @@ import { requireUsable } from '../certificates/handshake-check.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
 import type { Daemon } from '../member/daemon.js';
+import type { Failpoint } from '../member/failpoints.js';
 import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
@@ -38,8 +39,16 @@ export interface InitializationDeps extends ForgetDeps {
   readonly logger: EventLogger;
 }
 
+/** What the setup page adds to a bootstrap or join. */
+export interface InitializationOptions {
+  /** Called before each step. Its error fails the operation. */
+  readonly beforeStep?: (step: Failpoint) => Promise<void>;
+  /** Fails a join if the members cannot connect to this machine, even if it listens on its address. */
+  readonly mustBeReachable?: boolean;
+}
+
 /** The new member's name, address and application-defined configuration. */
-export interface InitializationRequest {
+export interface InitializationRequest extends InitializationOptions {
   readonly name: string;
   /** A canonical `ip:port` or `host:port`. */
   readonly address: string;
@@ -82,7 +91,10 @@ export async function initializeMember(
   try {
     // Check before the first step, because a rollback creates files too.
     if (lacksInodes(state.path)) throw inodeShortage(state.path);
-    await run.run(steps({ ...request, operation, signal, progress }));
+    for (const step of steps({ ...request, operation, signal, progress })) {
+      await request.beforeStep?.(step.done);
+      await run.run([step]);
+    }
     daemon.transition({ type: 'opened' });
   } catch (error) {
     logger.error({ event: `${operation}-failed`, name, error });

@@ -9,7 +9,7 @@ import { sleep } from '@microcluster/dqlite/internal/timers';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
 import { toError } from '../../errors/causes.js';
-import { isClientError } from '../../errors/client-error.js';
+import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
 import { explain, identifyReason } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -157,11 +157,13 @@ async function requestAt(
 ): Promise<Outcome> {
   const { identity, upgrades, args, logger } = deps;
   let certificate: string;
+  const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
   try {
-    const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
     certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
-  } catch (error) {
+  } catch (cause) {
     signal.throwIfAborted();
+    const text = `Cannot connect to ${address}: ${explain(PROBLEMS.CONNECT_TIMEOUT)}`;
+    const error = timeout.aborted ? MicroclusterClientError.local('TIMEOUT', text) : cause;
     logger.warn({ event: 'join-address-unreachable', address, error });
     return { kind: 'failed', error: toError(error) };
   }

@@ -116,7 +116,7 @@ function joinSteps(
       done: 'join:announced',
       async run() {
         reached = await announce(peers, self());
-        await confirmReachable(deps, self(), admission.admission.trusted_member, signal);
+        await confirmReachable(deps, initialization, admission.admission.trusted_member);
       },
     },
     { done: 'join:introduced', run: () => introduce(deps, reached, self(), signal) },

@@ -12,7 +12,7 @@ import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
 import { requireResolvable } from './host-names.js';
-import type { InitializationRequest } from './initialize.js';
+import type { InitializationOptions, InitializationRequest } from './initialize.js';
 import { joinCluster, type JoinDeps } from './join.js';
 
 export type MembershipDeps = JoinDeps &
@@ -31,7 +31,11 @@ export class Membership {
    *
    * @param caller aborts when the caller disconnects, which rolls back the operation. Formation has no caller.
    */
-  async initialize(control: Control, caller?: AbortSignal): Promise<void> {
+  async initialize(
+    control: Control,
+    caller?: AbortSignal,
+    options?: InitializationOptions,
+  ): Promise<void> {
     const { daemon, hookGate } = this.deps;
     const signal = anySignal(daemon.signal, caller);
     await daemon.waitForRollback(signal);
@@ -56,6 +60,7 @@ export class Membership {
     }
     const ended = new AbortController();
     const request = {
+      ...options,
       name: parseMemberName(control.name),
       address: parseMemberAddress(control.address, ownIps(this.deps.args)).toString(),
       config: control.config,

@@ -52,7 +52,10 @@ export class RequestAudit {
   }
 }
 
-function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string | undefined } {
+export function outcomeOf(result: RequestResult): {
+  outcome: AuditOutcome;
+  code?: string | undefined;
+} {
   if (result === 'running') return { outcome: 'unknown' };
   if ('outcome' in result) return result;
   if ('status' in result) {

@@ -52,6 +52,16 @@ export class ManagementServer {
     return this.deps.settings.users === true;
   }
 
+  /** Whether a machine without a cluster or founders shows the setup page, which is the option `management.setup`. */
+  get hasSetup(): boolean {
+    return this.deps.settings.setup === true;
+  }
+
+  /** @internal */
+  get setupCodeFile(): string | undefined {
+    return this.deps.settings.setupCodeFile;
+  }
+
   /** The URL at which clients reach this member's server. It ends with `/`. `undefined` unless the server is listening. */
   get url(): string | undefined {
     const { settings } = this.deps;

@@ -1,19 +1,29 @@
-/** Providers of the built-in users. */
+/** Providers of the built-in users, and of the setup that adds the first one. */
 import type { Provider } from '@nestjs/common';
 import { CredentialStore } from '../../auth/credentials/credential-store.js';
 import { CredentialSync } from '../../auth/credentials/credential-sync.js';
 import { LoginAudit } from '../../auth/credentials/login-audit.js';
 import { SessionActors } from '../../auth/credentials/session-actors.js';
 import { Sessions } from '../../auth/credentials/sessions.js';
+import { SetupCode } from '../../auth/setup/setup-code.js';
+import { Setup } from '../../auth/setup/setup.js';
 import { LoginLimits } from '../../auth/users/login-limits.js';
 import { PasswordChecks } from '../../auth/users/password-checks.js';
 import { PasswordHasher } from '../../auth/users/password-hasher.js';
 import { UserAccounts } from '../../auth/users/user-accounts.js';
 import { UserLogins } from '../../auth/users/user-logins.js';
 import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
+import { RunningHooks } from '../../cluster/hooks/running-hooks.js';
+import { Membership } from '../../cluster/join/membership.js';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
+import { Daemon } from '../../cluster/member/daemon.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { Authorizer } from '../../http/authorization/authorizer.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { StateDirectory } from '../../state/state-directory.js';
 import { provide } from './provide.js';
 
 export const USER_PROVIDERS: Provider[] = [
@@ -38,4 +48,29 @@ export const USER_PROVIDERS: Provider[] = [
     sync: CredentialSync,
     audit: LoginAudit,
   }),
+  provide(
+    SetupCode,
+    { state: StateDirectory, server: ManagementServer, audit: LoginAudit },
+    ({ state, server, audit }) =>
+      new SetupCode({ directory: state.path, vendorFile: server.setupCodeFile, audit }),
+  ),
+  provide(
+    Setup,
+    {
+      args: DAEMON_ARGS,
+      server: ManagementServer,
+      state: StateDirectory,
+      code: SetupCode,
+      lifecycle: DaemonState,
+      daemon: Daemon,
+      membership: Membership,
+      hookGate: LifecycleHookGate,
+      runningHooks: RunningHooks,
+      coreTables: CoreTables,
+      accounts: UserAccounts,
+      authorizer: Authorizer,
+    },
+    ({ server, ...deps }) =>
+      new Setup({ ...deps, isEnabled: server.hasSetup && deps.args.formation === undefined }),
+  ),
 ];

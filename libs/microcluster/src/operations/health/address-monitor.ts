@@ -3,12 +3,10 @@ import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { Address } from '../../protocol/address.js';
-import { ownIps } from '../../protocol/member-address.js';
+import { isLinkLocal, ownIps } from '../../protocol/member-address.js';
 
 /** Shorter than the timeout of a readiness probe. */
 const LOOKUP_TIMEOUT_MS = 600;
-/** An interface assigns these to itself, also without a network. */
-const LINK_LOCAL = /^(?:fe80:|169\.254\.)/;
 
 export interface AddressFacts {
   /** The IP that the Core API is bound to. `undefined` if it listens on all interfaces. */
@@ -35,14 +33,14 @@ export function decideLostAddress(facts: AddressFacts): string | undefined {
 }
 
 function isRoutable(ip: string): boolean {
-  return !LINK_LOCAL.test(ip);
+  return !isLinkLocal(ip);
 }
 
 export interface AddressMonitorDeps {
   readonly identity: { readonly address: string };
   /** The address that the Core API is bound to, or `undefined` while it is closed. */
   readonly boundAddress: () => string | undefined;
-  readonly virtualAddress?: string | undefined;
+  readonly virtualAddress?: { readonly current: string | undefined };
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
 }
 
@@ -52,7 +50,7 @@ export class AddressMonitor {
   private isLost = false;
 
   constructor(private readonly deps: AddressMonitorDeps) {
-    this.seen = new Set(ownIps(deps));
+    this.seen = new Set(this.currentIps());
   }
 
   /** See {@link AddressMonitorDeps.boundAddress}. */
@@ -71,8 +69,12 @@ export class AddressMonitor {
     return cause;
   }
 
+  private currentIps(): readonly string[] {
+    return ownIps({ virtualAddress: this.deps.virtualAddress?.current });
+  }
+
   private async findCause(): Promise<string | undefined> {
-    const current = ownIps(this.deps);
+    const current = this.currentIps();
     for (const ip of current) this.seen.add(ip);
     const former = [...this.seen].filter((ip) => !current.includes(ip));
     const listener = Address.tryParse(this.boundAddress ?? '');

@@ -1,0 +1,169 @@
+/** The form that creates a cluster, joins one, or adds the first administrator. */
+import type { SetupStatus } from '@microcluster/nest/client';
+import { useSignal } from '@preact/signals';
+import type { JSX } from 'preact';
+import { ApiError, messageOf } from '../../api/client.js';
+import { runSetup } from '../../api/setup.js';
+import { Button } from '../../components/button.js';
+import { Advice } from '../../components/command.js';
+import { Choice, Field, FieldErrorContext } from '../../components/field.js';
+import { NewPasswordFields, newPasswordIn } from '../../components/new-password.js';
+import { Notice } from '../../components/notice.js';
+import { href } from '../../shell/router.js';
+
+const LOST = 'The connection to this machine was interrupted. Try again.';
+const CHOICES = { bootstrap: 'Create a cluster', join: 'Join a cluster' };
+const BUTTONS = {
+  bootstrap: 'Create cluster',
+  join: 'Join cluster',
+  administrator: 'Add administrator',
+};
+
+export function SetupForm(props: {
+  readonly status: SetupStatus;
+  /** A hidden form keeps its values for a retry. */
+  readonly isHidden: boolean;
+}): JSX.Element {
+  const { status } = props;
+  const choice = useSignal<keyof typeof CHOICES>('bootstrap');
+  const error = useSignal<unknown>(undefined);
+  const operation = status.stage === 'administrator' ? status.stage : choice.value;
+  const submit = async (values: FormData): Promise<void> => {
+    const value = (name: string): string => String(values.get(name)).trim();
+    error.value = undefined;
+    try {
+      const fields = {
+        ...(operation !== 'administrator' && { name: value('name'), address: value('address') }),
+        ...(operation === 'join'
+          ? { token: value('token') }
+          : { user: value('username'), password: newPasswordIn(values) }),
+      };
+      // The Overview says what to do next, whichever start page the application has.
+      location.hash = href('overview');
+      await runSetup(operation, fields);
+    } catch (failure) {
+      // After a conflict, the status shows what the other tab has started.
+      if (!(failure instanceof ApiError) || failure.status !== 409) error.value = failure;
+    }
+  };
+  const inField =
+    error.value instanceof ApiError && error.value.field !== undefined ? error.value : undefined;
+  // The operation continues without its request, so the machine knows the outcome of one that got no response.
+  const isLost = error.value instanceof ApiError && error.value.status === 0;
+  const failure = isLost ? (status.failure ?? LOST) : (error.value ?? status.failure ?? undefined);
+  return (
+    <form
+      class="stack padded"
+      method="post"
+      hidden={props.isHidden}
+      onSubmit={(event) => {
+        event.preventDefault();
+        void submit(new FormData(event.currentTarget));
+      }}
+    >
+      <FieldErrorContext.Provider value={props.isHidden ? undefined : inField}>
+        {operation === 'administrator' ? (
+          <p>
+            The cluster exists, but the setup was interrupted before it added the administrator.
+          </p>
+        ) : (
+          <>
+            <Choice
+              label="Operation"
+              options={CHOICES}
+              value={operation}
+              onChange={(value) => (choice.value = value)}
+            />
+            <MemberFields status={status} isJoining={operation === 'join'} />
+          </>
+        )}
+        {operation === 'join' ? <TokenField /> : <AdministratorFields />}
+      </FieldErrorContext.Provider>
+      {failure !== undefined && inField === undefined && (
+        <Notice tone="critical">
+          <Advice text={messageOf(failure)} />
+        </Notice>
+      )}
+      <Button type="submit" variant="primary">
+        {BUTTONS[operation]}
+      </Button>
+    </form>
+  );
+}
+
+function MemberFields(props: {
+  readonly status: SetupStatus;
+  readonly isJoining: boolean;
+}): JSX.Element {
+  const { name, addresses } = props.status;
+  const address = useSignal(
+    addresses.find((it) => it.startsWith(`${location.hostname}:`)) ?? addresses[0],
+  );
+  return (
+    <>
+      <Field
+        label="Name of this machine"
+        name="name"
+        hint={props.isJoining ? 'It must be the name that you entered in “Add member”.' : undefined}
+      >
+        <input
+          name="name"
+          required
+          defaultValue={name}
+          autocomplete="off"
+          autocapitalize="off"
+          spellcheck={false}
+        />
+      </Field>
+      <Field
+        label="Address"
+        name="address"
+        hint="The other machines connect to it. Choose an address that does not change."
+      >
+        <select
+          name="address"
+          required
+          value={address.value}
+          onChange={(event) => (address.value = event.currentTarget.value)}
+        >
+          {addresses.map((offered) => (
+            <option key={offered}>{offered}</option>
+          ))}
+        </select>
+      </Field>
+    </>
+  );
+}
+
+function TokenField(): JSX.Element {
+  return (
+    <Field
+      label="Join token"
+      name="token"
+      hint="In the console of a member, open Members, and choose “Add member”."
+    >
+      <textarea name="token" required rows={5} autocapitalize="off" spellcheck={false} />
+    </Field>
+  );
+}
+
+function AdministratorFields(): JSX.Element {
+  return (
+    <>
+      <Field
+        label="Administrator"
+        name="user"
+        hint="The name for the login, such as alice or an email address."
+      >
+        <input
+          name="username"
+          required
+          autocomplete="username"
+          autocapitalize="off"
+          spellcheck={false}
+        />
+      </Field>
+      <NewPasswordFields label="Password" />
+    </>
+  );
+}
