@@ -364,6 +364,11 @@ export const catalog: readonly Row[] = [
   row('PUT',    '/core/1.0/server-certificates',          internal, false, false, { body: '{}', reached: { open: invalid } }),
   // Our additions: the setup link and the virtual address. Only the management server has the setup's other routes.
   row('GET',    '/core/control/setup-link',               local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),
+  row('PUT',    '/core/1.0/virtual-address',              internal, false, false, { body: '{}', reached: { open: invalid } }),
+  row('DELETE', '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),
+  row('POST',   '/core/internal/virtual-address/check',   internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
+  row('POST',   '/core/internal/virtual-address/refresh', internal, false, false, { reached: { open: ok } }),
   // Our additions: key proofs, the bus, and the commands of libraries.
   row('GET',    '/core/internal/key-proof',               ['N'],    true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),

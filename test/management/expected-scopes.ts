@@ -44,6 +44,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/1.0/events/recent',
     'GET /core/1.0/metrics',
     'GET /core/1.0/overview',
+    'GET /core/1.0/virtual-address',
     'GET /core/internal/running-hooks',
     'GET /core/features/console/history',
   ],
@@ -74,6 +75,8 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/control/tokens',
     'GET /core/control/tokens',
     'DELETE /core/control/tokens/{name}',
+    'PUT /core/1.0/virtual-address',
+    'DELETE /core/1.0/virtual-address',
   ],
   certificates: [
     'PUT /core/1.0/cluster/certificates/{name}',

@@ -32,7 +32,7 @@ const section = (heading: string) => blocksBelow('docs/how-to/deploy.md', headin
 const [install] = await section('## Install the package');
 const [enableAddress] = await blocksBelow(
   'docs/how-to/virtual-address.md',
-  '## Enable the address',
+  '### Set it on one machine',
 );
 const [dryRun, upgrade] = await section('### Upgrade');
 const [rollBack] = await section('### Roll back');
@@ -120,6 +120,15 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
         /^Result=exec-condition$|^ActiveState=inactive$/m,
       );
       expect(await machines[0].run('systemctl --failed --quiet')).toBe('');
+    });
+
+    it("names the package's command line in the console, and has no setup link", async () => {
+      const page = await machines[0].run(`
+        echo MICROCLUSTER_MANAGEMENT_ADDRESS=http://127.0.0.1:8444 >> /etc/notes/notes.env
+        systemctl restart notes
+        curl --fail --silent http://127.0.0.1:8444/`);
+      expect(page).toContain('name="command-name" content="notesctl"');
+      await expect(machines[0].run('notesctl console --setup')).rejects.toThrow('no setup page');
     });
 
     it('says that keepalived is missing, and serves without it', async () => {

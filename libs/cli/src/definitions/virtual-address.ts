@@ -1,18 +1,24 @@
-/** The command that configures keepalived. It needs no daemon. */
+/** The commands that change the virtual address, and the one that configures keepalived, which needs no daemon. */
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
-import { groupOf, strict } from '../command-line.js';
+import { groupOf, leaf, strict } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
 import type { Definitions } from './definitions.js';
 
 export function defineVirtualAddress(
   program: Command,
-  { environment }: Definitions,
+  { environment, lazy }: Definitions,
   terminal: Terminal,
 ): void {
   const group = groupOf(
     program.command('virtual-address').description('Manage the virtual address'),
   );
+  leaf(group, 'set <address>', 'Set the virtual address of the whole cluster', '60s')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .action(lazy(async () => (await import('../commands/virtual-address.js')).setVirtualAddress));
+  leaf(group, 'clear', 'Clear the virtual address of the whole cluster', '60s')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .action(lazy(async () => (await import('../commands/virtual-address.js')).clearVirtualAddress));
   strict(group.command('config'))
     .description("Print keepalived's configuration for this machine")
     .addHelpText('after', "\nRun it with the daemon's environment variables.")

@@ -240,6 +240,8 @@ export const WARNING_EVENTS = {
     'Another member was not told to recheck the schema versions. If it keeps waiting, run `microctl doctor`.',
   'verification-failed':
     'The daily verification of the database could not run. The leader tries again in ten minutes.',
+  'virtual-address-not-saved':
+    "This member cannot store its copy of the cluster's virtual address, and keeps the previous one. It retries in each round. Check the disk.",
   'virtual-address-not-released':
     'The machine kept the virtual address during a shutdown. Check keepalived, or remove the address with `ip`.',
   'withdrawal-failed': 'A failed join left an incomplete member, which the cluster will remove.',

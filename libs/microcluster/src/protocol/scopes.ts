@@ -36,7 +36,10 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
   sql: { description: 'Run any SQL statement, import data, and compact the database' },
   backup: { description: 'Download backups' },
   restore: { description: "Replace the cluster's data with a backup" },
-  members: { description: 'Issue and read join tokens, remove members, and repair trust' },
+  members: {
+    description:
+      'Issue and read join tokens, remove members, repair trust, and set the virtual address',
+  },
   certificates: { description: 'Rotate and replace certificates' },
   credentials: {
     description: 'Issue login links and API tokens, and list and revoke sessions and API tokens',

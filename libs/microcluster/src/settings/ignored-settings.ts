@@ -21,6 +21,8 @@ export interface GivenOptions extends Pick<DynamicSettings, 'formation' | 'backu
   readonly runOptions?: { readonly logs?: object; readonly logger?: unknown };
 }
 
+const NO_VIRTUAL_ADDRESS = 'The virtual address is off';
+
 /** What the options and the environment have enabled. */
 interface Enabled {
   readonly formation: ParsedFormation | undefined;
@@ -69,7 +71,7 @@ export function findIgnoredSettings(
   }
   if (virtualAddress === undefined) {
     const given = variables(/^MICROCLUSTER_VIRTUAL_/);
-    found.push(...incomplete(given, 'The virtual address is off', 'MICROCLUSTER_VIRTUAL_ADDRESS'));
+    found.push(...incomplete(given, NO_VIRTUAL_ADDRESS, 'MICROCLUSTER_VIRTUAL_ADDRESS'));
   }
   if (backups?.hasMixedRecipients === true) {
     found.push({
@@ -83,13 +85,14 @@ export function findIgnoredSettings(
   return found;
 }
 
-/** Adds the settings of the management server, which a library can enable after the options were parsed. */
+/** Considers what is enabled after the options were parsed: the management server, and the cluster's virtual address. */
 export function allIgnoredSettings(
   args: {
     readonly ignoredSettings?: readonly IgnoredSetting[];
     readonly management: ParsedManagement;
   },
   server: { readonly isEnabled: boolean },
+  virtualAddress?: string,
 ): IgnoredSetting[] {
   const { address, url, hostNames, trustedProxies = [] } = args.management;
   const given =
@@ -105,7 +108,9 @@ export function allIgnoredSettings(
             : ['MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES or management.trustedProxies']),
         ];
   return [
-    ...(args.ignoredSettings ?? []),
+    ...(args.ignoredSettings ?? []).filter(
+      ({ problem }) => virtualAddress === undefined || !problem.startsWith(NO_VIRTUAL_ADDRESS),
+    ),
     ...incomplete(given, 'The management server is off', 'MICROCLUSTER_MANAGEMENT_ADDRESS'),
   ];
 }

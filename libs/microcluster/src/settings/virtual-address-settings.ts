@@ -1,4 +1,4 @@
-/** Validates `MICROCLUSTER_VIRTUAL_ADDRESS`. It has no option in code, which keepalived's configuration could not see. */
+/** Validates a virtual address. A machine's own has no option in code, which keepalived's configuration could not see. */
 import { BlockList } from 'node:net';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address } from '../protocol/address.js';
@@ -21,9 +21,17 @@ UNUSABLE.addSubnet('ff00::', 8, 'ipv6');
  */
 export function parseVirtualAddress(environment: Environment): string | undefined {
   const text = variableIn(environment, 'MICROCLUSTER_VIRTUAL_ADDRESS');
-  if (text === undefined) return undefined;
+  return text === undefined ? undefined : parseVirtualIp(text, 'MICROCLUSTER_VIRTUAL_ADDRESS');
+}
+
+/**
+ * @param source names the text in the error message
+ * @returns the canonical IP
+ * @throws InvalidValueError
+ */
+export function parseVirtualIp(text: string, source = 'The virtual address'): string {
   const invalid = (reason: string): Error =>
-    new InvalidValueError(`MICROCLUSTER_VIRTUAL_ADDRESS is ${quoted(text)}, which ${reason}`);
+    new InvalidValueError(`${source} is ${quoted(text)}, which ${reason}`);
   // Append a dummy port, which also rejects input that has one.
   const address = [`${text}:1`, `[${text}]:1`]
     .map((candidate) => Address.tryParse(candidate, { literal: true }))
@@ -52,6 +60,6 @@ export function rejectSharedAddress(
   const ips = addresses.map((text = '') => Address.tryParse(text, { defaultPort: 1 })?.hostname);
   if (!ips.includes(virtualAddress)) return;
   throw new InvalidValueError(
-    `The virtual address ${virtualAddress} is also a member's own address; give every member its own IP, and set MICROCLUSTER_VIRTUAL_ADDRESS to an unused one`,
+    `The virtual address ${virtualAddress} is also a member's own address; give every member its own IP, and choose an unused one as the virtual address`,
   );
 }

@@ -95,7 +95,7 @@ under the user
 .B ${name} \-\-help
 lists its options and environment variables.
 .PP
-If the environment file sets
+If the cluster has a virtual address, or the environment file sets
 .BR MICROCLUSTER_VIRTUAL_ADDRESS ,
 .B ${name}\-virtual\-address.service
 runs keepalived, and one ready member holds that address.

@@ -23,6 +23,8 @@ import {
   commandLineWrapper,
   environmentFile,
   serviceUnit,
+  virtualAddressPathUnit,
+  virtualAddressReloadUnit,
   virtualAddressUnit,
 } from './service-files.js';
 import { addSystemFiles, UNIT_FOLDER } from './system-files.js';
@@ -84,11 +86,14 @@ export async function writePackage(
 }
 
 async function writeUnits(units: FileTree, name: string): Promise<void> {
-  const optional = `${name}-virtual-address.service`;
+  const keepalived = `${name}-virtual-address.service`;
+  const watch = `${name}-virtual-address-reload.path`;
   await units.write(`${name}.service`, serviceUnit(name));
-  await units.write(optional, virtualAddressUnit(name));
+  await units.write(keepalived, virtualAddressUnit(name));
+  await units.write(watch, virtualAddressPathUnit(name));
+  await units.write(`${name}-virtual-address-reload.service`, virtualAddressReloadUnit(name));
   const wants = await units.folder(`${name}.service.wants`);
-  await symlink(`../${optional}`, join(wants.root, optional));
+  for (const unit of [keepalived, watch]) await symlink(`../${unit}`, join(wants.root, unit));
 }
 
 async function writeDocuments(

@@ -11,6 +11,7 @@ import { JoinTokens } from './join-tokens.js';
 import { MemberTable } from './member-table.js';
 import { RemovedMembers } from './removed-members.js';
 import { UpgradeProgress } from './upgrade-progress.js';
+import { VirtualAddress } from './virtual-address.js';
 import './members.css';
 
 export function MembersPage(): JSX.Element {
@@ -29,6 +30,7 @@ export function MembersPage(): JSX.Element {
       </Panel>
       {!overview.data?.upgrade && releases}
       {can('members') && <RemovedMembers />}
+      {overview.data?.initialized === true && <VirtualAddress />}
       <Availability />
       {can('members') && <JoinTokens />}
     </Page>

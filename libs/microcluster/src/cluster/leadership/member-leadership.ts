@@ -5,6 +5,7 @@ import { isUnknownPath } from '../../client/moved-paths.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import type { LeadershipAction, LeadershipStatus } from '../../protocol/leadership.js';
 import { ownIps } from '../../protocol/member-address.js';
+import type { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { ClockWatch } from '../clock/clock-watch.js';
 import type { Daemon } from '../member/daemon.js';
@@ -16,7 +17,8 @@ import { HolderPreference, sendAction } from './holder-preference.js';
 const MAX_PAUSE_MS = 6_000;
 
 export interface MemberLeadershipDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'logger'>;
+  readonly args: Pick<ParsedDaemonArgs, 'logger'>;
+  readonly virtualAddress: Pick<EffectiveVirtualAddress, 'current'>;
   readonly daemon: Pick<Daemon, 'signal'>;
   readonly runtime: Pick<MemberRuntime, 'onOpen' | 'opened'>;
   readonly clocks: Pick<ClockWatch, 'isWrong' | 'wrongAmong'>;
@@ -28,14 +30,16 @@ export class MemberLeadership {
   private pause = new AbortController();
 
   constructor(private readonly deps: MemberLeadershipDeps) {
-    const { args, runtime, clocks, peers } = deps;
+    const { virtualAddress, runtime, clocks, peers } = deps;
     const preference = new HolderPreference(peers, () => this.holdsAddress());
     runtime.onOpen((database) =>
       database.node?.leadership.use({
         isUnfit: () => this.isUnfit(database),
         unfitAmong: (voters) => clocks.wrongAmong(voters.map(({ address }) => address)),
         onFailure: (error) => this.logFailure(database, error),
-        preference: args.virtualAddress === undefined ? undefined : preference,
+        get preference() {
+          return virtualAddress.current === undefined ? undefined : preference;
+        },
       }),
     );
   }
@@ -75,8 +79,8 @@ export class MemberLeadership {
   }
 
   private holdsAddress(): boolean {
-    const { virtualAddress } = this.deps.args;
-    return virtualAddress !== undefined && ownIps().includes(virtualAddress);
+    const { current } = this.deps.virtualAddress;
+    return current !== undefined && ownIps().includes(current);
   }
 
   private logFailure({ space }: DatabaseRuntime, error: unknown): void {

@@ -12,6 +12,7 @@ import { MembersTable } from '../../database/tables/members-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
+import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import type { DatabaseStatus } from '../member/lifecycle.js';
@@ -128,6 +129,7 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
     backupId: new BackupIdTable(executor),
     credentials: new CredentialsTables(executor),
     users: new UsersTable(executor),
+    virtualAddress: new VirtualAddressTable(executor),
     schemaState: () => readSchemaState(executor),
   };
 }

@@ -38,6 +38,7 @@ export interface RestartDeps extends MoveDeps {
   readonly coreTables: CoreTables;
   readonly repair: Pick<SelfRepair, 'run'>;
   readonly management: { readonly isEnabled: boolean };
+  readonly virtualAddress: { readonly current: string | undefined };
 }
 
 /**
@@ -124,8 +125,8 @@ function databaseSteps(
 }
 
 /** An exit would close the management server and drop the virtual address, which matter most without a quorum. */
-function waitsForQuorum({ management, args }: RestartDeps): boolean {
-  return management.isEnabled || args.virtualAddress !== undefined;
+function waitsForQuorum({ management, virtualAddress }: RestartDeps): boolean {
+  return management.isEnabled || virtualAddress.current !== undefined;
 }
 
 /** A member that must not exit runs the steps again if it loses the quorum after it has found one. */

@@ -17,6 +17,7 @@ import {
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { Health } from '../../operations/health/health.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { markDaemonProcess } from '../../settings/test-process.js';
@@ -152,6 +153,7 @@ async function run(
       superviseDaemon(manager, {
         daemon,
         identity: app.get(MemberIdentity),
+        virtualAddress: app.get(EffectiveVirtualAddress).current,
         formation: app.get(FormationStatus),
         health: app.get(Health),
         args: app.get<ParsedDaemonArgs>(DAEMON_ARGS),

@@ -21,8 +21,10 @@ export interface Supervised {
   readonly health: Pick<Health, 'live'>;
   readonly args: Pick<
     ParsedDaemonArgs,
-    'timeouts' | 'drainConnectionsTimeout' | 'updateTrialTimeout' | 'virtualAddress'
+    'timeouts' | 'drainConnectionsTimeout' | 'updateTrialTimeout'
   >;
+  /** The virtual address at the start, if the member has one. */
+  readonly virtualAddress?: string | undefined;
   readonly servers: { readonly additional: readonly Pick<DeclaredServer, 'drainTimeoutMs'>[] };
 }
 
@@ -48,7 +50,7 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
     notify();
   });
   formation?.onChange(notify);
-  if (args.virtualAddress === undefined) return;
+  if (supervised.virtualAddress === undefined) return;
   // Keep notifying during the start. Any step can wait for a quorum, and the service manager's timeout would drop the
   // address.
   setInterval(() => state.name === 'starting' && notify(), args.timeouts.ready).unref();

@@ -20,6 +20,7 @@ import { executorOf } from '../../database/sql/typeorm-session.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { fetchLagging } from '../../operations/doctor/member-summary.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -107,6 +108,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
   }),
   provide(MemberLeadership, {
     args: DAEMON_ARGS,
+    virtualAddress: EffectiveVirtualAddress,
     daemon: Daemon,
     runtime: MemberRuntime,
     clocks: ClockWatch,

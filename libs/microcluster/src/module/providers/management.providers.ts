@@ -12,6 +12,7 @@ import { ManagementServer } from '../../http/servers/management-server.js';
 import { ExtensionMethods } from '../../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { TrustedProxies } from '../../protocol/trusted-proxies.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { allIgnoredSettings } from '../../settings/ignored-settings.js';
 import { resolveManagement } from '../../settings/management-settings.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -84,9 +85,9 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
   ),
   provide(
     Symbol('the warnings about ignored settings'),
-    { args: DAEMON_ARGS, server: ManagementServer },
-    ({ args, server }) => {
-      const ignored = allIgnoredSettings(args, server);
+    { args: DAEMON_ARGS, server: ManagementServer, virtualAddress: EffectiveVirtualAddress },
+    ({ args, server, virtualAddress }) => {
+      const ignored = allIgnoredSettings(args, server, virtualAddress.current);
       for (const { problem, repair } of ignored)
         args.logger.warn({ event: 'setting-ignored', problem, advice: repair });
       return ignored;

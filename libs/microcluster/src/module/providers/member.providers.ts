@@ -31,6 +31,7 @@ import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { Features } from '../../settings/features.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -100,6 +101,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       clockWatch: ClockWatch,
       repair: SelfRepair,
       repairs: RepairHistory,
+      virtualAddress: EffectiveVirtualAddress,
     },
     (deps) =>
       new Daemon({

@@ -5,9 +5,11 @@ import { presentedExpiries } from '../../cluster/certificates/presented-certific
 import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { WriteLabels } from '../../database/application/write-labels.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -30,9 +32,11 @@ import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
 import { LoadShedder } from '../../operations/overload/load-shedder.js';
 import { WriteMonitor } from '../../operations/overload/write-monitor.js';
+import { ClusterAddress } from '../../operations/virtual-address/cluster-address.js';
 import { HOLDER_CHECK } from '../../operations/virtual-address/holder-check.js';
 import { RANK_CHECKS } from '../../operations/virtual-address/rank.js';
 import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -44,8 +48,14 @@ export const MONITORING_PROVIDERS: Provider[] = [
   provide(EventLoopMonitor, {}, () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS)),
   provide(
     AddressMonitor,
-    { args: DAEMON_ARGS, identity: MemberIdentity, listeners: ListenerSet, runtime: MemberRuntime },
-    ({ args: { logger, virtualAddress }, identity, listeners, runtime }) => {
+    {
+      args: DAEMON_ARGS,
+      identity: MemberIdentity,
+      listeners: ListenerSet,
+      runtime: MemberRuntime,
+      virtualAddress: EffectiveVirtualAddress,
+    },
+    ({ args: { logger }, identity, listeners, runtime, virtualAddress }) => {
       const boundAddress = () => listeners.addressOf(CORE_LISTENER);
       const monitor = new AddressMonitor({ identity, boundAddress, virtualAddress, logger });
       // Check in every round, so that the monitor sees an IP before it is lost, even if no client probes the readiness.
@@ -131,8 +141,18 @@ export const MONITORING_PROVIDERS: Provider[] = [
     listeners: ListenerSet,
     shedder: LoadShedder,
   }),
+  provide(ClusterAddress, {
+    args: DAEMON_ARGS,
+    effective: EffectiveVirtualAddress,
+    identity: MemberIdentity,
+    lifecycle: DaemonState,
+    runtime: MemberRuntime,
+    coreTables: CoreTables,
+    peers: Peers,
+  }),
   provide(VirtualAddress, {
     args: DAEMON_ARGS,
+    effective: EffectiveVirtualAddress,
     daemon: Daemon,
     checks: ExtensionChecks,
     health: Health,

@@ -1,6 +1,7 @@
 /** Providers for the state that this member keeps on disk. */
 import type { Provider } from '@nestjs/common';
 import { FAILPOINT_ACTION, Failpoints } from '../../cluster/member/failpoints.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -21,6 +22,11 @@ export const STATE_PROVIDERS: Provider[] = [
   provide(StateDirectory, { args: DAEMON_ARGS, tool: ToolEntry }, ({ args }) => openState(args)),
   provide(MemberIdentity, { args: DAEMON_ARGS, state: StateDirectory }, ({ args, state }) =>
     loadIdentity(state, args.logger),
+  ),
+  provide(
+    EffectiveVirtualAddress,
+    { args: DAEMON_ARGS, state: StateDirectory },
+    ({ args, state }) => EffectiveVirtualAddress.open(state.path, args.virtualAddress),
   ),
   provide(TrustStore, { args: DAEMON_ARGS, state: StateDirectory }, ({ args, state }) =>
     TrustStore.open(state.truststorePath, { logger: args.logger }),

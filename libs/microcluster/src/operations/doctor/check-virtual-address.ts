@@ -22,11 +22,12 @@ export function virtualAddressesOf(facts: Facts): OverviewVirtualAddress[] {
 export function checkVirtualAddress(facts: Facts): Finding[] {
   const addresses = virtualAddressesOf(facts);
   const isComplete = reportersOf(facts).length === facts.members.length;
+  const overrides = overriddenSettings(facts);
   const findings = [
     ...stoppedKeepaliveds(facts),
     ...unservedAddresses(facts),
     ...missingSettings(facts),
-    ...differentSettings(addresses),
+    ...(overrides.length > 0 ? overrides : differentSettings(addresses)),
     ...addresses.flatMap((address) => wrongHolders(address, isComplete)),
   ];
   return findings.map((finding) => ({ check: 'virtual-address', member: '', ...finding }));
@@ -93,9 +94,25 @@ function missingSettings(facts: Facts): Problem[] {
     {
       severity: lacking.length === candidates - 1 ? 'warning' : 'info',
       problem: `Some members have no virtual address, and cannot take it over: ${abbreviatedList(lacking.map(({ name }) => name))}`,
-      repair: 'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time',
+      repair:
+        'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time. To set one address for all members instead, run: microctl virtual-address set ADDRESS',
     },
   ];
+}
+
+function overriddenSettings(facts: Facts): Problem[] {
+  return reportersOf(facts).flatMap(({ name, report }): Problem[] => {
+    const { address, cluster_address: ofCluster = address } = report.virtual_address ?? {};
+    if (address === ofCluster) return [];
+    return [
+      {
+        severity: 'warning',
+        member: name,
+        problem: `${name} uses its own virtual address ${address}, and not the cluster's, ${ofCluster}`,
+        repair: `Remove MICROCLUSTER_VIRTUAL_ADDRESS on ${name}, and restart its daemon`,
+      },
+    ];
+  });
 }
 
 function differentSettings(addresses: readonly OverviewVirtualAddress[]): Problem[] {

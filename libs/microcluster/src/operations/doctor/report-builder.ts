@@ -153,8 +153,9 @@ export class ReportBuilder {
       ...exposures.flatMap(({ member: name, address }) => (address ? [{ name, address }] : [])),
     ];
     const formation = [...this.deps.formation.findings];
+    const virtualAddress = this.deps.virtualAddress.status;
     const settings = [
-      ...allIgnoredSettings(this.deps.args, this.deps.management),
+      ...allIgnoredSettings(this.deps.args, this.deps.management, virtualAddress?.address),
       ...this.deps.servers.closedPublicServers.map((name) =>
         closedServer(name, this.deps.identity.name),
       ),
@@ -165,7 +166,6 @@ export class ReportBuilder {
     const { blockedBy = [] } = status;
     const { listenAddress } = this;
     const { url } = this.deps.management;
-    const virtualAddress = this.deps.virtualAddress.status;
     const writeLoad = this.deps.writes.report;
     return {
       name: this.deps.identity.name,

@@ -101,6 +101,8 @@ export const memberReportSchema = goObject({
   virtual_address: z
     .object({
       address: z.string(),
+      /** The address that is set for the cluster. It differs if the machine has its own. */
+      cluster_address: z.string().optional(),
       /** Whether one of the machine's interfaces has it now. */
       held: z.boolean(),
       keepalived_running: z.boolean(),

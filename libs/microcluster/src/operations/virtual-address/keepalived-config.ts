@@ -1,11 +1,8 @@
 /** Derives keepalived's configuration from the daemon's environment and this machine. It needs no running daemon. */
-import { access, constants } from 'node:fs/promises';
-import path from 'node:path';
-import { resolver } from '@microcluster/dqlite/internal/dialing';
-import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { Address } from '../../protocol/address.js';
 import { parseEnvFlag, quoted } from '../../protocol/operator-input/typed-word.js';
+import { readClusterAddress } from '../../settings/effective-virtual-address.js';
 import { parseFounders } from '../../settings/formation-settings.js';
 import { parseMemberAddresses } from '../../settings/member-addresses.js';
 import { variableIn, type Environment } from '../../settings/read-settings.js';
@@ -15,14 +12,12 @@ import {
 } from '../../settings/virtual-address-settings.js';
 import { readOfflineMembers } from '../recovery/offline-members.js';
 import { findInterface } from './find-interface.js';
+import { findProgram, ipsOf } from './machine.js';
 import { renderConfig } from './render-config.js';
 
-const LOOKUP_TIMEOUT_MS = 2_000;
-/** Searched after the `PATH`, which has no `sbin` for users other than root. */
-const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
-
 /**
- * @param stateDir if it is readable, the address is also compared with those of the members that it lists
+ * @param stateDir has the cluster's address, which applies unless the environment has one. If it is readable, the address
+ * is also compared with those of the members that it lists.
  * @throws InvalidValueError that says what to change or install
  */
 export async function keepalivedConfig(
@@ -34,10 +29,11 @@ export async function keepalivedConfig(
       'MICROCLUSTER_WITNESS is set, and a witness never holds the virtual address; do not run keepalived on this machine',
     );
   }
-  const address = parseVirtualAddress(environment);
+  const address =
+    parseVirtualAddress(environment) ?? (stateDir ? await readClusterAddress(stateDir) : undefined);
   if (address === undefined) {
     throw new InvalidValueError(
-      "MICROCLUSTER_VIRTUAL_ADDRESS is not set; run this command with the daemon's environment variables",
+      "The cluster has no virtual address, and MICROCLUSTER_VIRTUAL_ADDRESS is not set; run `microctl virtual-address set ADDRESS`, or run this command with the daemon's environment variables",
     );
   }
   const probes = probesIn(environment);
@@ -82,39 +78,12 @@ function routerIdOf(address: string): number {
   return Number.parseInt(last, address.includes(':') ? 16 : 10) % 256 || 255;
 }
 
-/** The IPs of the members that this machine knows. A name that does not resolve is left out. */
+/** The IPs of the members that this machine knows. */
 async function memberIps(environment: Environment, stateDir?: string): Promise<string[]> {
   const { address, listenAddress } = parseMemberAddresses({}, environment);
   const members = [
     ...parseFounders(environment['MICROCLUSTER_FOUNDERS'] ?? ''),
     ...(stateDir ? await readOfflineMembers(stateDir).catch(() => []) : []),
   ];
-  const signal = timeLimit(LOOKUP_TIMEOUT_MS);
-  const ips = await Promise.all(
-    [address, listenAddress, ...members.map((member) => member.address)].map(async (text = '') => {
-      const parsed = Address.tryParse(text, { defaultPort: 1 });
-      return parsed === undefined ? [] : resolver.resolve(parsed.hostname, signal).catch(() => []);
-    }),
-  );
-  return ips.flat();
-}
-
-async function findProgram(
-  name: string,
-  inPackage: string,
-  environment: Environment,
-): Promise<string> {
-  const folders = [...(environment['PATH']?.split(path.delimiter) ?? []), ...SYSTEM_FOLDERS];
-  for (const file of folders.filter(path.isAbsolute).map((folder) => path.join(folder, name))) {
-    if (
-      await access(file, constants.X_OK).then(
-        () => true,
-        () => false,
-      )
-    )
-      return file;
-  }
-  throw new InvalidValueError(
-    `The virtual address needs the program ${name}; install it, for example with: apt-get install ${inPackage}`,
-  );
+  return ipsOf([address, listenAddress, ...members.map((member) => member.address)]);
 }

@@ -6,6 +6,7 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import { Address } from '../../protocol/address.js';
 import { isLoopback, ownIps } from '../../protocol/member-address.js';
+import type { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberReport } from '../doctor/report.js';
 import { cacheReport } from '../health/cache-report.js';
@@ -24,7 +25,8 @@ const SILENCE_MS = 10 * CHECK_INTERVAL_MS;
 const POLL_MS = 20;
 
 export interface VirtualAddressDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'virtualAddress' | 'witness' | 'logger'>;
+  readonly args: Pick<ParsedDaemonArgs, 'witness' | 'logger'>;
+  readonly effective: Pick<EffectiveVirtualAddress, 'current' | 'ofCluster' | 'changedAt'>;
   readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus'>;
   readonly checks: { readinessErrors(): Promise<unknown[]> };
   readonly health: Pick<Health, 'live'>;
@@ -32,8 +34,8 @@ export interface VirtualAddressDeps {
 }
 
 export class VirtualAddress {
-  /** The time of keepalived's last check, or of the start. Monotonic, in milliseconds. */
-  private checkedAt = performance.now();
+  /** The time of keepalived's last check. Monotonic, in milliseconds. */
+  private checkedAt = -Infinity;
   private releasing: Promise<void> | undefined;
   private checksSinceRelease = 0;
   private readonly errors = new SingleFlight(cacheReport(() => this.deps.checks.readinessErrors()));
@@ -42,26 +44,27 @@ export class VirtualAddress {
 
   /** `undefined` if the daemon has no virtual address, or is a witness. */
   get status(): MemberReport['virtual_address'] {
-    const { virtualAddress: address, witness } = this.deps.args;
-    if (address === undefined || witness) return undefined;
+    const { current: address, ofCluster, changedAt } = this.deps.effective;
+    if (address === undefined || this.deps.args.witness) return undefined;
     return {
       address,
+      ...(ofCluster !== undefined && { cluster_address: ofCluster }),
       held: ownIps().includes(address),
-      keepalived_running: performance.now() - this.checkedAt < SILENCE_MS,
+      keepalived_running: performance.now() - Math.max(this.checkedAt, changedAt) < SILENCE_MS,
       served: isServed(address, this.deps.listeners.publicAddresses),
     };
   }
 
   /** Tells keepalived whether this machine may hold the address. Never rejects. */
   async check(): Promise<Pick<HealthReport, 'status'>> {
-    const { args, daemon, health, listeners } = this.deps;
+    const { args, effective, daemon, health, listeners } = this.deps;
     if (args.witness) return { status: 'failed' };
     this.checkedAt = performance.now();
     if (this.releasing === undefined) return daemon.isMember ? health.live() : { status: 'failed' };
     this.checksSinceRelease += 1;
     // Close connections first: keepalived removes the address after this failure, and their clients would then hang.
-    if (this.checksSinceRelease === FAILURES_TO_ACT && args.virtualAddress !== undefined) {
-      await listeners.stopServingAt(args.virtualAddress, DRAIN_MS);
+    if (this.checksSinceRelease === FAILURES_TO_ACT && effective.current !== undefined) {
+      await listeners.stopServingAt(effective.current, DRAIN_MS);
     }
     return { status: 'failed' };
   }
