@@ -9,6 +9,7 @@ import { Hosts, ipIn, type Host } from '../support/hosts.js';
 import { PollingClient } from '../support/polling-client.js';
 import {
   ADDRESS,
+  addUser,
   boot,
   buildPackage,
   canRun,
@@ -28,7 +29,7 @@ const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
 const POLL = { timeout: WAIT_MS, interval: 500 };
 
-const [addUser, addRecord] = await section('## Use');
+const [addRecord] = await section('## Use');
 
 /** The first block of a step in the manual's rebuild procedure, for this package. */
 const rebuildStep = async (heading: string) =>

@@ -2,6 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { findChromium } from '../../scripts/browser.mjs';
 import { blocksBelow } from '../docs/document.js';
 import type { Sandbox } from '../docs/sandbox.js';
 import { ciTool } from '../support/ci-tool.js';
@@ -14,6 +16,7 @@ const tools = await Promise.all(
   ['systemctl', 'keepalived', 'dnsmasq', 'dig', 'lintian'].map(ciTool),
 );
 export const [systemctl, keepalived, dnsmasq, dig, lintian] = tools;
+export const browser = await findChromium();
 export const canRun = hasDpkg && canCreateHosts && canBootRoot && tools.every(Boolean);
 const unpacked = (program: string) => join(program, '../../root');
 
@@ -29,7 +32,11 @@ export const section = async (heading: string) =>
       .replace('_amd64', '_*'),
   );
 const [build] = await section('## Build');
-const [environment, installation] = await section('## Install');
+const [withSetupPage] = await section('## Install');
+const [secret, environment, installation, addFirstUser] = await section(
+  '## Form the cluster without a browser',
+);
+export const addUser = addFirstUser;
 
 /** Makes dpkg see the unpacked dnsmasq as installed. */
 const DNSMASQ_PACKAGE = `
@@ -53,6 +60,7 @@ export async function buildPackage(project: Sandbox, clone = REPOSITORY): Promis
     npm run --prefix '${clone}' pack -- "$PWD/packages"
     npm install --prefer-offline --no-package-lock ./packages/*.tgz
     ${build.replace('npm test', '').replace('npm run deb', DEB)}
+    ${secret}
     tar -cf keepalived.tar -C '${unpacked(keepalived)}' .
     tar -cf dnsmasq.tar -C '${unpacked(dnsmasq)}' .`,
   );
@@ -64,13 +72,53 @@ export function boot(project: Sandbox, host: Host): Promise<ThrowawayRoot> {
   return ThrowawayRoot.boot(project.directory, host, unpacked(systemctl));
 }
 
-/** @param variables lines to add to `dns.env` */
+/** Gives a machine what its package mirror would provide, and enters a folder with the packages. */
+const PREPARE = `${OFFLINE_APT}; ${DNSMASQ_PACKAGE}
+  for tool in keepalived dnsmasq; do tar -xf /mnt/$tool.tar -C / --keep-directory-symlink; done
+  mkdir /tmp/files; cd /tmp/files; ln -s /mnt/*.deb .`;
+
+/** Installs the package with a list of founders. @param variables lines to add to `dns.env` */
 export function install(machine: ThrowawayRoot, version: string, variables = ''): Promise<string> {
-  return machine.run(`${OFFLINE_APT}; ${DNSMASQ_PACKAGE}
-    for tool in keepalived dnsmasq; do tar -xf /mnt/$tool.tar -C / --keep-directory-symlink; done
-    mkdir /tmp/files; cd /tmp/files; cp /mnt/secret /mnt/dns.env .; ln -s /mnt/*.deb .
+  return machine.run(`${PREPARE}
+    cp /mnt/secret /mnt/dns.env .
     echo '${variables}' >> dns.env
     ${installation.replace(/dns_[\d.]+_/, `dns_${version}_`)}`);
+}
+
+/** Installs only the package, in a terminal, with the logging that apt has by default. */
+export function installForSetup(machine: ThrowawayRoot): Promise<string> {
+  return machine.run(`${PREPARE}
+    sed -i 's/Use-Pty "0"/Use-Pty "1"/' /etc/apt/apt.conf
+    script --quiet --return --command '${withSetupPage.trim()}' /dev/null`);
+}
+
+/** Runs Chromium on a host. @param rules for its resolver, which knows no other name */
+export async function launchOn(host: Host, ...rules: string[]): Promise<Browser> {
+  const executablePath = join(host.directory, 'chromium');
+  const command = [...host.prefix, browser].map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
+  await writeFile(executablePath, `#!/bin/sh\nexec ${command.join(' ')} "$@"\n`, { mode: 0o755 });
+  const all = [...rules, 'MAP * ~NOTFOUND', `EXCLUDE ${ipIn(0, 0).replace(/0$/, '*')}`];
+  const args = [`--host-resolver-rules=${all.join(', ')}`, '--no-proxy-server', '--disable-gpu'];
+  return chromium.launch({ executablePath, args });
+}
+
+export const visit = (page: Page, name: string) =>
+  page.getByRole('navigation').getByRole('link', { name }).click();
+
+/** Opens a dialog, fills in its fields, and submits it. */
+export async function submit(
+  page: Page,
+  button: string,
+  fields: Record<string, string>,
+): Promise<void> {
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: button, exact: true }).click();
+  for (const [label, value] of Object.entries(fields)) {
+    const field = dialog.getByLabel(new RegExp(`^${label}`));
+    await (label === 'Type' ? field.selectOption(value) : field.fill(value));
+  }
+  await dialog.locator('[type=submit]').click();
+  await dialog.waitFor({ state: 'detached' });
 }
 
 export function upgrade(machine: ThrowawayRoot, version: string): Promise<string> {

@@ -1,24 +1,26 @@
 /** The logins of the installed DNS example: in a browser on a new cluster, and through an upgrade from version 1.0. */
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { chromium, type Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { findChromium } from '../../scripts/browser.mjs';
 import { Sandbox } from '../docs/sandbox.js';
 import { eventually } from '../support/eventually.js';
 import { Hosts, type Host } from '../support/hosts.js';
 import { builtRelease, hasCommit } from '../support/previous-release.js';
 import {
   ADDRESS,
+  addUser,
   boot,
+  browser,
   buildPackage,
   canRun,
   dig,
   install,
+  launchOn,
   powerOff,
   runIn,
-  section,
+  submit,
   upgrade,
+  visit,
 } from './dns-machines.js';
 import type { ThrowawayRoot } from './throwaway-root.js';
 
@@ -28,8 +30,6 @@ const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
 const NAME = 'dns.home.arpa';
 const VIEWER_PASSWORD = 'only looking at records';
-const browser = await findChromium();
-const [addUser] = await section('## Use');
 
 /** A CA, and its certificate for the appliance in a .pfx file, as Windows exports it. */
 const CERTIFICATES = `
@@ -101,19 +101,6 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
       expect(answer.trim().split('\n').toSorted()).toEqual(expected);
     });
 
-  /** Chromium runs on the client's host, and resolves only the appliance's name. */
-  async function launchOnClient() {
-    const executablePath = join(client.directory, 'chromium');
-    const command = [...client.prefix, browser].map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
-    await writeFile(executablePath, `#!/bin/sh\nexec ${command.join(' ')} "$@"\n`, { mode: 0o755 });
-    const rules = `MAP ${NAME} ${ADDRESS}, MAP * ~NOTFOUND, EXCLUDE ${ADDRESS}`;
-    const args = [`--host-resolver-rules=${rules}`, '--no-proxy-server', '--disable-gpu'];
-    return chromium.launch({ executablePath, args });
-  }
-
-  const visit = (page: Page, name: string) =>
-    page.getByRole('navigation').getByRole('link', { name }).click();
-
   async function logIn(page: Page, host: string, name: string, password: string): Promise<void> {
     await page.goto(`https://${host}/`);
     await page.getByLabel('Name').fill(name);
@@ -122,24 +109,12 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
     await page.getByRole('navigation').first().waitFor();
   }
 
-  /** Opens a dialog, fills in its fields, and submits it. */
-  async function submit(page: Page, button: string, fields: Record<string, string>): Promise<void> {
-    const dialog = page.getByRole('dialog');
-    await page.getByRole('button', { name: button, exact: true }).click();
-    for (const [label, value] of Object.entries(fields)) {
-      const field = dialog.getByLabel(new RegExp(`^${label}`));
-      await (label === 'Type' ? field.selectOption(value) : field.fill(value));
-    }
-    await dialog.locator('[type=submit]').click();
-    await dialog.waitFor({ state: 'detached' });
-  }
-
   it.runIf(browser)(
     'is configured in a browser, whose session survives the loss of the holder',
     async () => {
       await installMachines('1.1.0');
       const password = (await machines[0].run(`${addUser}echo $password`)).trim();
-      await using launched = await launchOnClient();
+      await using launched = await launchOn(client, `MAP ${NAME} ${ADDRESS}`);
       const open = async () => {
         const page = await launched.newPage({ ignoreHTTPSErrors: true });
         page.setDefaultTimeout(WAIT_MS);

@@ -30,7 +30,7 @@ const daemonArgs: DaemonArgs = {
     // Replaces TypeOrmModule.forRoot(), and makes the application a cluster member.
     MicroclusterModule.forRoot(daemonArgs),
     // The web console. Outside `npm run dev`, it is off until you set MICROCLUSTER_MANAGEMENT_ADDRESS.
-    ConsoleModule.forRoot({ title: '__name__', command: '__name__ctl' }),
+    ConsoleModule.forRoot({ title: '__name__' }),
     ClusterScheduleModule.forRoot(),
     NotesModule,
   ],
