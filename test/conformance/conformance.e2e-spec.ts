@@ -41,9 +41,9 @@ const applications = [
 it('the catalog lists every endpoint of the protocol', async () => {
   const paths = ['docs/reference/core-api.md', 'docs/internals/protocol.md'];
   const pages = await Promise.all(paths.map((path) => readFile(join(REPOSITORY, path), 'utf8')));
-  const endpoints = [...pages.join('').matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map(
-    (match) => match[1],
-  );
+  // `test/management` tests the endpoints that only the management server has.
+  const row = /^\| `([A-Z]+ \/core\S*)` *\| `(?!core:management`)/gm;
+  const endpoints = [...pages.join('').matchAll(row)].map((match) => match[1]);
   const rows = catalog.map(({ method, path }) => `${method} ${path}`);
   expect(rows.toSorted()).toEqual(endpoints.toSorted());
 });

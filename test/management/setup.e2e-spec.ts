@@ -104,7 +104,7 @@ describe('the setup code', () => {
     const [machine] = machines;
     await machine.link();
     await machine.set('failpoint', 'bootstrap:hook-run');
-    await expect(machine.bootstrap()).rejects.toThrow();
+    await expect(machine.bootstrap()).rejects.toThrow(/hang up|ECONNRESET/);
     await machine.daemon.start();
     expect(await statusOf(machine)).toMatchObject({ stage: 'new' });
 
@@ -142,7 +142,7 @@ describe('a daemon that was killed between the bootstrap and the administrator',
   async function interrupt(machine: Appliance): Promise<void> {
     await machine.link();
     await machine.set('failpoint', 'bootstrap:completed');
-    await expect(machine.bootstrap()).rejects.toThrow();
+    await expect(machine.bootstrap()).rejects.toThrow(/hang up|ECONNRESET/);
     await machine.daemon.start();
   }
 

@@ -299,6 +299,7 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
     await powerOn(machines[2]);
 
     await expectAnswer();
+    expect(await holdersOf(ADDRESS)).toEqual([machines[2]]);
     await Promise.all(machines.slice(0, 2).map(powerOn));
   });
 
