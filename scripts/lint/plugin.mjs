@@ -44,6 +44,18 @@ const realTimers = {
   },
 };
 
+/** Rejects listeners on abort signals. Code rarely knows how many other waits share the signal that it was given. */
+const abortHandlers = {
+  create: (context) => ({
+    'CallExpression[callee.property.name="addEventListener"][arguments.0.value="abort"]': (node) =>
+      context.report({
+        node,
+        message:
+          'Each listener makes the next one slower. Use addAbortHandler() from libs/dqlite/src/abort-handlers.ts (@microcluster/dqlite/internal/abort-handlers, or @microcluster/nest/timers).',
+      }),
+  }),
+};
+
 /**
  * Rejects imports of values from TypeORM's internal modules. Type imports are allowed. `no-restricted-imports` cannot do
  * this, because each package's own rule would replace the pattern.
@@ -105,6 +117,7 @@ export default {
   meta: { name: 'microcluster' },
   rules: {
     layers,
+    'abort-handlers': abortHandlers,
     'container-memory': containerMemory,
     'load-on-demand': loadOnDemand,
     'real-timers': realTimers,

@@ -18,6 +18,7 @@ const CASES = [
   ['client/b.ts', "await import('undici');", ['load-on-demand']],
   ['client/c.ts', "import { freemem as free } from 'node:os';", ['container-memory']],
   ['client/d.ts', 'export const bytes = os.totalmem();', ['container-memory']],
+  ['client/e.ts', "signal?.addEventListener('abort', end);", ['abort-handlers']],
   ['module/b.ts', "export { a } from '../state/c.js';", []],
   ['state/a.spec.ts', "import '../module/a.js';", []],
 ] as const;

@@ -2,23 +2,18 @@
  * Combines abort signals without `AbortSignal.any()`. On Node 20, that function leaves an entry in each of its sources
  * until the source is collected, and many of our sources live as long as the process.
  */
-import { addAbortListener, getEventListeners } from 'node:events';
+import { getEventListeners } from 'node:events';
+import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
 
 /** Connects a combined signal to its sources, without keeping it alive unless it has listeners. */
 interface Link {
   readonly sources: readonly AbortSignal[];
-  readonly controller: WeakRef<AbortController>;
+  /** The handler on each source. It refers to the combined signal weakly. */
+  readonly abort: (reason: unknown) => void;
   /** A strong reference while the combined signal has listeners, because nothing else may refer to them. */
   listened: AbortController | undefined;
 }
 
-/** One listener serves all links of a source, so a source never exceeds its limit of listeners. */
-interface Dependents {
-  readonly links: Set<Link>;
-  readonly listener: Disposable;
-}
-
-const dependentsOf = new WeakMap<AbortSignal, Dependents>();
 /** Refers to links weakly, so that a link with listeners is collected together with its sources. */
 const collected = new FinalizationRegistry((weak: WeakRef<Link>) => {
   const link = weak.deref();
@@ -37,34 +32,24 @@ export function anySignal(...signals: readonly (AbortSignal | undefined)[]): Abo
   const aborted = sources.find((source) => source.aborted);
   if (aborted !== undefined) return AbortSignal.abort(aborted.reason);
   const controller = new AbortController();
-  const link: Link = { sources, controller: new WeakRef(controller), listened: undefined };
-  for (const source of sources) (dependentsOf.get(source) ?? listenTo(source)).links.add(link);
+  const link = linkTo(sources, new WeakRef(controller));
   collected.register(controller, new WeakRef(link));
   trackListeners(controller, link);
   return controller.signal;
 }
 
-function listenTo(source: AbortSignal): Dependents {
-  const links = new Set<Link>();
-  const listener = addAbortListener(source, () => {
-    for (const link of links) {
-      unlink(link);
-      link.controller.deref()?.abort(source.reason);
-    }
-  });
-  const dependents = { links, listener };
-  dependentsOf.set(source, dependents);
-  return dependents;
+function linkTo(sources: readonly AbortSignal[], controller: WeakRef<AbortController>): Link {
+  const abort = (reason: unknown): void => {
+    unlink(link);
+    controller.deref()?.abort(reason);
+  };
+  const link: Link = { sources, abort, listened: undefined };
+  for (const source of sources) addAbortHandler(source, abort);
+  return link;
 }
 
-function unlink(link: Link): void {
-  for (const source of link.sources) {
-    const dependents = dependentsOf.get(source);
-    if (dependents?.links.delete(link) !== true || dependents.links.size > 0) continue;
-    // Remove the listener, because it keeps a source alive that is itself a combined signal.
-    dependents.listener[Symbol.dispose]();
-    dependentsOf.delete(source);
-  }
+function unlink({ sources, abort }: Link): void {
+  for (const source of sources) removeAbortHandler(source, abort);
 }
 
 /** A signal does not report its listeners, so this wraps its methods. They also keep its controller alive. */

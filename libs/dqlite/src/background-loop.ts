@@ -1,4 +1,5 @@
 /** The loop that background work runs in. */
+import { addAbortHandler } from './abort-handlers.js';
 import { inRootContext } from './root-context.js';
 import { timerMs } from './time-limit.js';
 import { clearTimeout, nextTurn, setTimeout } from './timers.js';
@@ -46,7 +47,7 @@ export class BackgroundLoop {
   async run(signal: AbortSignal, firstDelayMs?: number): Promise<void> {
     if (signal.aborted) return this.stop(signal.reason);
     await new Promise<void>((resolve) => {
-      signal.addEventListener('abort', () => resolve(this.stop(signal.reason)), { once: true });
+      addAbortHandler(signal, () => resolve(this.stop(signal.reason)));
       if (firstDelayMs === undefined) this.#start(false);
       else this.#wait(firstDelayMs);
     });

@@ -5,6 +5,7 @@
  *   an application's test has stopped the clock.
  * - Timeouts and intervals run in the root context, because they often outlive the request that starts them.
  */
+import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
 import { inRootContext } from './root-context.js';
 import { systemClock, wait } from './system-clock.js';
 import { withoutFake } from './without-fake.js';
@@ -54,8 +55,23 @@ export interface SleepOptions {
 export function sleep(ms: number, options?: SleepOptions): Promise<void>;
 /** Like `setTimeout` from `node:timers/promises`. */
 export function sleep(ms: number, _value?: undefined, options?: SleepOptions): Promise<void>;
-export function sleep(ms: number, second?: SleepOptions, third?: SleepOptions): Promise<void> {
-  return wait(ms, third ?? second ?? {});
+export async function sleep(
+  ms: number,
+  second?: SleepOptions,
+  third?: SleepOptions,
+): Promise<void> {
+  const options = third ?? second ?? {};
+  const { signal } = options;
+  if (signal === undefined || signal.aborted) return wait(ms, options);
+  // Give Node a separate signal, because many waits may share the caller's.
+  const own = new AbortController();
+  const abort = (reason: unknown): void => own.abort(reason);
+  addAbortHandler(signal, abort);
+  try {
+    await wait(ms, { ...options, signal: own.signal });
+  } finally {
+    removeAbortHandler(signal, abort);
+  }
 }
 
 /** The monotonic clock, in milliseconds. */

@@ -1,4 +1,5 @@
 /** Waits for a promise, or until a signal aborts. */
+import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
 
 /**
  * Waits until `work` settles or `signal` aborts, and returns immediately if the signal is already aborted. An abort
@@ -12,12 +13,12 @@ export async function untilAbort(work: Promise<unknown>, signal: AbortSignal): P
   const aborted = new Promise<boolean>((resolve) => {
     onAbort = () => resolve(false);
   });
-  signal.addEventListener('abort', onAbort, { once: true });
+  addAbortHandler(signal, onAbort);
   // Call the listener here, because a signal that is already aborted fires no event.
   if (signal.aborted) onAbort();
   try {
     return await Promise.race([work.then(() => true), aborted]);
   } finally {
-    signal.removeEventListener('abort', onAbort);
+    removeAbortHandler(signal, onAbort);
   }
 }

@@ -1,5 +1,6 @@
 /** A point in time with an optional abort signal. Cheap enough to create for every request. */
 import { performance } from 'node:perf_hooks';
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
@@ -99,10 +100,10 @@ export class Deadline {
     const timer = setTimeout(expire, Math.max(0, this.remainingMs));
     const disarm = (): void => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', expire);
+      removeAbortHandler(signal, expire);
     };
     if (signal?.aborted === true) expire();
-    else signal?.addEventListener('abort', expire, { once: true });
+    else addAbortHandler(signal, expire);
     return disarm;
   }
 
@@ -113,11 +114,11 @@ export class Deadline {
     await new Promise<void>((resolve) => {
       const finish = (): void => {
         clearTimeout(timer);
-        signal?.removeEventListener('abort', finish);
+        removeAbortHandler(signal, finish);
         resolve();
       };
       const timer = setTimeout(finish, Math.max(0, Math.min(ms, this.remainingMs)));
-      signal?.addEventListener('abort', finish, { once: true });
+      addAbortHandler(signal, finish);
     });
     this.check(what);
   }

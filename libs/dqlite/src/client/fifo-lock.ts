@@ -1,4 +1,5 @@
 /** A lock or counting semaphore that serves waiters in FIFO order. */
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { DqliteError } from '../errors/index.js';
 import type { Deadline } from './deadline.js';
 import { Watchdog } from './watchdog.js';
@@ -88,7 +89,7 @@ export class FifoLock {
       rejected,
       onAbort: signal === undefined ? undefined : () => this.#expireWaiter(waiter),
     };
-    if (waiter.onAbort !== undefined) signal?.addEventListener('abort', waiter.onAbort);
+    if (waiter.onAbort !== undefined) addAbortHandler(signal, waiter.onAbort);
     this.#waiters.add(waiter);
     this.added?.(waiter);
     this.#watchdog.watch(deadline.at);
@@ -140,7 +141,7 @@ export class FifoLock {
     this.#waiters.delete(waiter);
     this.removed?.(waiter);
     if (waiter.onAbort !== undefined) {
-      waiter.deadline.signal?.removeEventListener('abort', waiter.onAbort);
+      removeAbortHandler(waiter.deadline.signal, waiter.onAbort);
     }
   }
 

@@ -2,6 +2,7 @@
  * Accesses a SQLite file through the libsqlite3 that libdqlite uses, so that it accepts every schema that dqlite
  * accepts.
  */
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { DqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
 import {
@@ -131,7 +132,7 @@ export class SqliteFile {
     const interrupt = () => {
       sqlite.interrupt(this.#database);
     };
-    signal?.addEventListener('abort', interrupt, { once: true });
+    addAbortHandler(signal, interrupt);
     let statement = 0n;
     try {
       statement = await this.#prepare(sql, signal);
@@ -159,7 +160,7 @@ export class SqliteFile {
       }
       if (code !== SQLITE.DONE) this.#check(code, signal);
     } finally {
-      signal?.removeEventListener('abort', interrupt);
+      removeAbortHandler(signal, interrupt);
       if (statement !== 0n) this.#cacheOrFinalize(sql, statement, parameters.length > 0);
     }
   }

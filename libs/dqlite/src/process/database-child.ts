@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
 import { dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { anySignal } from '../any-signal.js';
 import { detachSocket, type SocketHandle } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
@@ -223,12 +224,12 @@ export class DatabaseChild {
       };
       const settle: Settle = (outcome) => {
         this.#pending.delete(request);
-        signal.removeEventListener('abort', onAbort);
+        removeAbortHandler(signal, onAbort);
         if (outcome instanceof Error) reject(outcome);
         else resolve(outcome);
       };
       this.#pending.set(request, settle);
-      signal.addEventListener('abort', onAbort, { once: true });
+      addAbortHandler(signal, onAbort);
       if (signal.aborted) {
         onAbort();
       } else if (!this.#send({ ...message, request })) {

@@ -1,6 +1,7 @@
 /** Runs a node in a supervised child process, so that an abort in libdqlite causes a short pause instead of a crash. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { anySignal } from '../any-signal.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import { INODE_SHORTAGE } from '../native/damage.js';
@@ -169,7 +170,7 @@ export class DqliteProcess implements NodeHost {
     this.#run = run;
     this.#report.set('starting');
     const cancel = () => run.stopping.abort(signal?.reason);
-    signal?.addEventListener('abort', cancel, { once: true });
+    addAbortHandler(signal, cancel);
     if (signal?.aborted === true) cancel();
     try {
       await this.#launch(run);
@@ -178,7 +179,7 @@ export class DqliteProcess implements NodeHost {
       if (this.status === 'starting') this.#report.set('failed', toError(error));
       throw error;
     } finally {
-      signal?.removeEventListener('abort', cancel);
+      removeAbortHandler(signal, cancel);
     }
   }
 

@@ -1,5 +1,6 @@
 /** A minimal client for the few requests that supervision sends to a node (dqlite-protocol.md, "Requests"). */
 import { finished, type Duplex } from 'node:stream';
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import {
   HEADER_BYTES,
   PROTOCOL_VERSION,
@@ -91,7 +92,7 @@ export class NodeRequests {
     return new Promise((resolve, reject) => {
       let received = Buffer.alloc(0);
       const settle = () => {
-        signal.removeEventListener('abort', onAbort);
+        removeAbortHandler(signal, onAbort);
         stopWatching();
         stream.off('data', onData).pause();
       };
@@ -111,7 +112,7 @@ export class NodeRequests {
       };
       const onClose = () => fail(new Error('the node closed the connection'));
       const onAbort = () => fail(new Error('the node did not respond in time'));
-      signal.addEventListener('abort', onAbort, { once: true });
+      addAbortHandler(signal, onAbort);
       // The node may have closed or half-closed the connection since the last response.
       const stopWatching = finished(stream, { writable: false }, onClose);
       stream.on('data', onData);

@@ -8,6 +8,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
+import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { connectToHost, recipientProtocols } from '../dialing/index.js';
 import { DqliteError, errorMessage, isDqliteError, toError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
@@ -228,7 +229,7 @@ function established(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = () => {
-      signal.removeEventListener('abort', onAbort);
+      removeAbortHandler(signal, onAbort);
       socket.off(event, onReady).off('error', onError).off('close', onClose);
     };
     const fail = (error: Error) => {
@@ -244,7 +245,7 @@ function established(
     const onError = (error: Error) => fail(lost(address, error));
     const onClose = () => fail(lost(address, new Error('the peer closed it')));
     const onAbort = () => fail(aborted(address, signal));
-    signal.addEventListener('abort', onAbort, { once: true });
+    addAbortHandler(signal, onAbort);
     socket.once(event, onReady).once('error', onError).once('close', onClose);
   });
 }
@@ -265,7 +266,7 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
   let received = Buffer.alloc(0);
   await new Promise<void>((resolve, reject) => {
     const settle = () => {
-      signal.removeEventListener('abort', onAbort);
+      removeAbortHandler(signal, onAbort);
       socket.off('readable', onReadable).off('error', fail);
       stopWatching();
     };
@@ -292,7 +293,7 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
     const onClose = () =>
       fail(new Error('the peer closed it before responding to the upgrade request'));
     const onAbort = () => fail(aborted(address, signal));
-    signal.addEventListener('abort', onAbort, { once: true });
+    addAbortHandler(signal, onAbort);
     socket.on('readable', onReadable).on('error', fail);
     const stopWatching = finished(socket, { writable: false }, onClose);
     if (signal.aborted) onAbort();

@@ -1,5 +1,6 @@
 /** Waits for a socket to connect. */
 import type net from 'node:net';
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { toError } from '../errors/causes.js';
 import type { MicroclusterClientError } from '../errors/client-error.js';
 
@@ -13,7 +14,7 @@ export async function established(
   await new Promise<void>((resolve, reject) => {
     const settle = (outcome: () => void) => {
       socket.off(event, onReady).off('error', onError).off('close', onClose);
-      signal.removeEventListener('abort', onAbort);
+      removeAbortHandler(signal, onAbort);
       outcome();
     };
     const fail = (reason: unknown) =>
@@ -29,6 +30,6 @@ export async function established(
     const onAbort = () => fail(signal.reason);
     socket.once(event, onReady).once('error', onError).once('close', onClose);
     if (signal.aborted) onAbort();
-    else signal.addEventListener('abort', onAbort, { once: true });
+    else addAbortHandler(signal, onAbort);
   });
 }

@@ -583,6 +583,7 @@ describe('the entry point of the client', () => {
     // These entries are small files that import only Node itself.
     for (const entry of [
       'internal/dialing',
+      'internal/abort-handlers',
       'internal/any-signal',
       'internal/root-context',
       'internal/stat-buffer',

@@ -1,5 +1,6 @@
 /** Opens a WebSocket over the same transport as requests. undici implements the protocol. */
 import type { Socket } from 'node:net';
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { Dispatcher, WebSocket } from 'undici';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
@@ -52,7 +53,7 @@ export async function openWebSocket(
   });
   const end = () => {
     deadline.clear();
-    signal.removeEventListener('abort', end);
+    removeAbortHandler(signal, end);
     connection?.destroy();
     client.destroy().catch(() => undefined);
   };
@@ -64,7 +65,7 @@ export async function openWebSocket(
       headers: { ...endpoint.headers, ...exchange.headers, 'user-agent': userAgentOf(exchange) },
     });
     opened.addEventListener('close', end, { once: true });
-    signal.addEventListener('abort', end, { once: true });
+    addAbortHandler(signal, end);
     if (signal.aborted) end();
     await new Promise<void>((resolve, reject) => {
       opened.addEventListener('open', () => resolve(), { once: true });

@@ -3,6 +3,7 @@
  * do not inherit the transaction or the trace of the request that starts them. The rules for the cluster's size keep
  * that work from overloading a large cluster.
  */
+export { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 export { anySignal } from '@microcluster/dqlite/internal/any-signal';
 export {
   BackgroundLoop,

@@ -8,14 +8,7 @@ import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { ServiceDatabase, shuttingDown } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
-import {
-  aborted,
-  forwardAbort,
-  pause,
-  sharedController,
-  waitAtMost,
-  withTimeout,
-} from '../common/signals.js';
+import { aborted, forwardAbort, pause, waitAtMost, withTimeout } from '../common/signals.js';
 import { integer, MAX_TIMER_MS, parse, signalSchema } from '../common/validation.js';
 import { ChangeLog, isAfter, type LogPage, type Position } from './change-log.js';
 import { ChangeNotices } from './change-notices.js';
@@ -80,7 +73,7 @@ interface Round {
 export class ChangeFeed {
   private readonly rounds = new Map<string, Round>();
   /** Aborts when the current or the next session stops. */
-  private stopping = sharedController();
+  private stopping = new AbortController();
 
   /** @internal */
   constructor(
@@ -105,7 +98,7 @@ export class ChangeFeed {
     runtime.register(async ({ stopping }) => {
       await aborted(stopping);
       this.stopping.abort(shuttingDown());
-      this.stopping = sharedController();
+      this.stopping = new AbortController();
     });
   }
 
@@ -264,7 +257,7 @@ export class ChangeFeed {
   }
 
   private roundOf(source: string): Round {
-    const round = this.rounds.get(source) ?? { ended: sharedController(), reads: new Map() };
+    const round = this.rounds.get(source) ?? { ended: new AbortController(), reads: new Map() };
     this.rounds.set(source, round);
     return round;
   }

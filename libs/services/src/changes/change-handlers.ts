@@ -10,7 +10,7 @@ import { RunningTasks } from '../common/running-tasks.js';
 import { describeFailure, stackOf } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
-import { pause, sharedController } from '../common/signals.js';
+import { pause } from '../common/signals.js';
 import { SHUTDOWN_GRACE_MS } from '../common/validation.js';
 import { ChangeHandler } from './change-handler.js';
 import { ChangeLog, type Position } from './change-log.js';
@@ -42,7 +42,7 @@ export class ChangeHandlers implements OnModuleInit {
   private readonly tasks = new RunningTasks();
   private readonly runs: Counter<'handler' | 'outcome'>;
   /** Aborts at the next progress of any handler. */
-  private progress = sharedController();
+  private progress = new AbortController();
 
   constructor(
     private readonly discovery: DiscoveryService,
@@ -140,7 +140,7 @@ export class ChangeHandlers implements OnModuleInit {
       },
       onProgress: () => {
         this.progress.abort(null);
-        this.progress = sharedController();
+        this.progress = new AbortController();
       },
     });
     const loop = this.loops.create(() => handler.step());

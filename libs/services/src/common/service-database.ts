@@ -4,7 +4,6 @@ import { ClusterState } from '@microcluster/nest';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { ServiceError } from './service-error.js';
-import { sharedController } from './signals.js';
 
 /** The leader's clock, in milliseconds since 1970. SQLite 3.40 has no `unixepoch('subsec')`. */
 export const NOW = `CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)`;
@@ -38,7 +37,7 @@ const DEADLINE_MS = 20_000;
 
 @Injectable()
 export class ServiceDatabase implements OnApplicationShutdown {
-  private readonly shutdown = sharedController();
+  private readonly shutdown = new AbortController();
 
   constructor(
     private readonly dataSource: DqliteDataSource,

@@ -1,9 +1,9 @@
 /** Starts the workers of the services when the database opens, and stops them before it closes. */
 import { OnDatabaseClose, OnDatabaseOpen, type HookContext } from '@microcluster/nest';
-import { inRootContext } from '@microcluster/nest/timers';
+import { addAbortHandler, inRootContext } from '@microcluster/nest/timers';
 import { Injectable, type OnModuleDestroy } from '@nestjs/common';
 import { ServiceDatabase, shuttingDown } from './service-database.js';
-import { forwardAbort, sharedController } from './signals.js';
+import { forwardAbort } from './signals.js';
 
 /** The time during which the database is open. Its signals abort in this order. */
 export interface Session {
@@ -56,16 +56,16 @@ export class ServiceRuntime implements OnModuleDestroy {
   @OnDatabaseOpen()
   start({ signal }: HookContext): void {
     const [stopping, closing, closed] = [
-      sharedController(),
-      sharedController(),
-      sharedController(),
+      new AbortController(),
+      new AbortController(),
+      new AbortController(),
     ];
-    signal.addEventListener('abort', () => {
+    addAbortHandler(signal, () => {
       stopping.abort(shuttingDown());
       closing.abort(shuttingDown());
     });
     // Some work outlasts the workers, and `stop()` is skipped if a test kills the member.
-    closed.signal.addEventListener('abort', forwardAbort(closed, this.database.closed));
+    addAbortHandler(closed.signal, forwardAbort(closed, this.database.closed));
     const session = { stopping: stopping.signal, closing: closing.signal, closed: closed.signal };
     this.current = { session, stopping, closed };
     this.done = Promise.all(this.workers.map((worker) => inRootContext(() => worker(session))));

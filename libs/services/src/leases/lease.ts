@@ -1,10 +1,9 @@
 /** A lease that this process holds. */
 import { clearTimeout, performance, setTimeout } from '@microcluster/nest/timers';
 import { ServiceError } from '../common/service-error.js';
-import { sharedController } from '../common/signals.js';
 
 export class Lease {
-  private readonly ended = sharedController();
+  private readonly ended = new AbortController();
   private confirmedAt = 0;
   private timer: NodeJS.Timeout | undefined;
 

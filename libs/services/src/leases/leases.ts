@@ -1,7 +1,12 @@
 /** Acquires, renews and releases the leases of this process. */
 import { randomUUID } from 'node:crypto';
 import { ClusterState } from '@microcluster/nest';
-import { excessContenders, inRootContext, performance } from '@microcluster/nest/timers';
+import {
+  addAbortHandler,
+  excessContenders,
+  inRootContext,
+  performance,
+} from '@microcluster/nest/timers';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { BackgroundLoops, type ServiceLoop } from '../common/background-loops.js';
@@ -166,7 +171,7 @@ export class Leases implements OnApplicationShutdown {
 
   private keep(lease: Lease): void {
     this.held.add(lease);
-    lease.signal.addEventListener('abort', () => this.held.delete(lease));
+    addAbortHandler(lease.signal, () => this.held.delete(lease));
     this.renewals.wake();
     void this.renewDuringStartup(lease);
   }

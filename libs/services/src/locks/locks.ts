@@ -1,6 +1,6 @@
 /** Mutual exclusion across the cluster. */
 import { ClusterEvents } from '@microcluster/nest';
-import { performance } from '@microcluster/nest/timers';
+import { addAbortHandler, performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { Counter } from 'prom-client';
 import type { EntityManager } from 'typeorm';
@@ -223,7 +223,7 @@ export class Locks {
     } finally {
       // Release the key here if the lease has already ended, as after a blocked event loop. It would call no listener.
       if (lease === undefined || lease.signal.aborted) this.turns.release(key);
-      else lease.signal.addEventListener('abort', () => this.turns.release(key));
+      else addAbortHandler(lease.signal, () => this.turns.release(key));
     }
   }
 

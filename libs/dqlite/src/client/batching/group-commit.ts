@@ -2,6 +2,7 @@
  * Group commit: the holder of the write lock batches the queued writes with its own, into one transaction and one Raft
  * round trip.
  */
+import { addAbortHandler } from '../../abort-handlers.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
@@ -230,7 +231,7 @@ export class GroupCommit {
     const timeout = owner.write.deadline.toSignal();
     // The write lock's queue enforces the deadlines of the other writes.
     const cancel = (): void => void (owner.batch && this.#cancel(owner, owner.batch));
-    timeout.signal.addEventListener('abort', cancel, { once: true });
+    addAbortHandler(timeout.signal, cancel);
     const fillBatch = (): void => {
       batch.add(owner, ownWrite);
       for (const [pending, write] of this.#batchable(session)) {

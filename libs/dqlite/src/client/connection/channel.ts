@@ -5,6 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { addAbortHandler, removeAbortHandler } from '../../abort-handlers.js';
 import { DqliteError, errorMessage, isDqliteError } from '../../errors/index.js';
 import {
   encodeHandshake,
@@ -121,7 +122,7 @@ export class Channel {
       expiresAt: deadline.at,
       onAbort: deadline.signal === undefined ? undefined : () => this.#cancel(entry),
     };
-    if (entry.onAbort !== undefined) deadline.signal?.addEventListener('abort', entry.onAbort);
+    if (entry.onAbort !== undefined) addAbortHandler(deadline.signal, entry.onAbort);
     this.#watchdog.watch(entry.expiresAt);
     if (this.#current === undefined) this.#send(entry);
     else {
@@ -233,7 +234,7 @@ export class Channel {
   }
 
   #detach({ exchange, onAbort }: Entry): void {
-    if (onAbort !== undefined) exchange.deadline.signal?.removeEventListener('abort', onAbort);
+    if (onAbort !== undefined) removeAbortHandler(exchange.deadline.signal, onAbort);
   }
 
   #failOutstanding(entry: Entry, cause: Error): void {

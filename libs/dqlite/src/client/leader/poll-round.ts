@@ -1,4 +1,5 @@
 /** One round of the leader search. It polls servers until one reports itself as the leader, or all have answered. */
+import { addAbortHandler, removeAbortHandler } from '../../abort-handlers.js';
 import { anySignal } from '../../any-signal.js';
 import { toError } from '../../errors/index.js';
 import { timerMs } from '../../time-limit.js';
@@ -55,7 +56,7 @@ export class PollRound {
       let stagger: NodeJS.Timeout | undefined;
 
       const finish = (confirmation?: Confirmation): void => {
-        signal.removeEventListener('abort', cancel);
+        removeAbortHandler(signal, cancel);
         clearTimeout(stagger);
         over.abort();
         resolve(confirmation);
@@ -91,7 +92,7 @@ export class PollRound {
         waiting.unshift(...this.#responders.splice(0));
         startNext();
       };
-      signal.addEventListener('abort', cancel);
+      addAbortHandler(signal, cancel);
       startNext();
     });
   }

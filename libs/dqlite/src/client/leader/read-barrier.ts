@@ -1,4 +1,5 @@
 /** Confirms with a quorum that a node is still the leader, so that a following read on it is not stale. */
+import { addAbortHandler } from '../../abort-handlers.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Dial } from '../../values.js';
 import { DqliteConnection } from '../connection/connection.js';
@@ -60,7 +61,7 @@ export class ReadBarrier {
     const expired = new Promise<never>((_, reject) => {
       const end = (): void => reject(deadline.error('Confirming the leader for a read'));
       if (timeout.signal.aborted) end();
-      else timeout.signal.addEventListener('abort', end, { once: true });
+      else addAbortHandler(timeout.signal, end);
     });
     try {
       await Promise.race([barrier.pass(), expired]);

@@ -1,4 +1,5 @@
 /** Authenticates requests by session, API token or ticket, and ends the open requests of a credential that has ended. */
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -84,7 +85,7 @@ export class MemberCredentials implements Credentials {
       if (held === undefined || !this.deps.scopes.covers(held, others)) throw ownerChanged();
     });
     this.timer ??= setInterval(() => this.checkOpen(), CHECK_INTERVAL_MS).unref();
-    closed.addEventListener('abort', () => this.open.delete(ended));
+    addAbortHandler(closed, () => this.open.delete(ended));
     return ended.signal;
   }
 

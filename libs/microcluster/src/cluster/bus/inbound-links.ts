@@ -1,5 +1,5 @@
 /** The connections on which other members send their messages. Detects lost messages by their numbers. */
-import { setMaxListeners } from 'node:events';
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { RequestPeer } from '../../http/access/request-context.js';
@@ -67,9 +67,7 @@ export class InboundLinks {
       silentIntervals += 1;
       if (silentIntervals > MAX_SILENT_INTERVALS) terminate();
     }, PING_INTERVAL_MS).unref();
-    // Lift the limit, because every member adds one listener.
-    setMaxListeners(0, draining);
-    draining.addEventListener('abort', terminate);
+    addAbortHandler(draining, terminate);
     socket.on('error', terminate);
     socket.on('message', (bytes: Buffer) => {
       silentIntervals = 0;
@@ -82,7 +80,7 @@ export class InboundLinks {
     });
     socket.on('close', (code) => {
       clearInterval(timer);
-      draining.removeEventListener('abort', terminate);
+      removeAbortHandler(draining, terminate);
       if (!isCurrent()) return;
       sender.connection = undefined;
       // Report a gap now, because the sender may never return to report what it has sent.

@@ -1,4 +1,5 @@
 /** Finds an application's hooks, both decorated methods and functions, and runs them in order. */
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
 import { providerInstances } from '../../compat/nest/container.js';
@@ -38,7 +39,7 @@ export class HookRunner {
   ): Promise<void> {
     const state = this.modules.get(ClusterState);
     // Keep the signal alive until it aborts. A hook may pass it to `AbortSignal.any()`, which refers to it weakly.
-    context.signal.addEventListener('abort', keepAlive, { once: true });
+    addAbortHandler(context.signal, keepAlive);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
       const call = (): Promise<void> => hook({ signal: context.signal, state }, ...details);

@@ -1,5 +1,5 @@
 /** Bounds the wait for an application's hook, which may hang and ignore its signal. */
-import { addAbortListener } from 'node:events';
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
@@ -26,9 +26,10 @@ export function hookSignal({ timeoutMs, caller }: HookLimit): AbortSignal {
   const timeout = timeLimit(timeoutMs);
   if (caller === undefined) return timeout;
   const both = new AbortController();
-  addAbortListener(timeout, () => {
-    // Listen on a separate signal, because the calls to all members share the caller's.
-    addAbortListener(anySignal(caller), () => both.abort(timeout.reason));
+  addAbortHandler(timeout, () => {
+    const abort = (): void => both.abort(timeout.reason);
+    if (caller.aborted) abort();
+    addAbortHandler(caller, abort);
   });
   return both.signal;
 }

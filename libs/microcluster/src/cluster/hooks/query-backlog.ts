@@ -1,4 +1,5 @@
 /** Holds the queries of background work until the application may use the database. */
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 
@@ -53,7 +54,7 @@ export class QueryBacklog {
     const uncount = this.count(stackTrace());
     return new Promise((resolve, reject) => {
       const remove = (): void => {
-        signal?.removeEventListener('abort', abort);
+        removeAbortHandler(signal, abort);
         this.waiting.delete(query);
         uncount?.();
       };
@@ -66,7 +67,7 @@ export class QueryBacklog {
         resolve(done);
       };
       const query = { mayRun, resume };
-      signal?.addEventListener('abort', abort, { once: true });
+      addAbortHandler(signal, abort);
       if (uncount !== undefined) this.waiting.add(query);
     });
   }

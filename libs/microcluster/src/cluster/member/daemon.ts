@@ -1,4 +1,5 @@
 /** The daemon owns this member's lifecycle, from process start to exit. */
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
@@ -88,7 +89,7 @@ export class Daemon implements DaemonView {
 
   constructor(private readonly deps: DaemonDeps) {
     const { failed } = deps.hookGate;
-    failed.addEventListener('abort', () => {
+    addAbortHandler(failed, () => {
       this.failStart(failed.reason);
     });
   }

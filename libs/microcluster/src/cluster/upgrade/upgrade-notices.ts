@@ -1,4 +1,5 @@
 /** Wakes a member that waits for others to be upgraded (protocol.md, "Schema versions"). */
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { Peers } from '../peers/peers.js';
 
@@ -46,13 +47,13 @@ export class UpgradeNotices {
       const done = () => {
         clearTimeout(timer);
         this.waiting.delete(done);
-        signal.removeEventListener('abort', done);
+        removeAbortHandler(signal, done);
         if (signal.aborted) reject(signal.reason);
         else resolve();
       };
       const timer = setTimeout(done, timeoutMs);
       this.waiting.add(done);
-      signal.addEventListener('abort', done, { once: true });
+      addAbortHandler(signal, done);
     });
   }
 }

@@ -1,5 +1,6 @@
 /** Authenticates the application's own users through its `@ManagementAuthenticator()` methods. */
 import type { IncomingHttpHeaders } from 'node:http';
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { clearTimeout, performance, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
@@ -92,7 +93,7 @@ export class ApplicationUsers {
       else ended.abort();
     };
     schedule();
-    closed.addEventListener('abort', () => clearTimeout(timer));
+    addAbortHandler(closed, () => clearTimeout(timer));
     return ended.signal;
   }
 }

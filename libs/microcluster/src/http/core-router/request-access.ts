@@ -1,5 +1,6 @@
 /** The authorization state of one request to the Core API or to a route with `@RequireScope()`: its caller, its lifetime and its audit entry. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { clearInterval, setImmediate, setInterval } from '@microcluster/dqlite/internal/timers';
 import { statusOf } from '../../errors/error-mapping.js';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
@@ -77,7 +78,7 @@ export class RequestAccess {
     if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, closed);
     const { ended } = this.caller;
     if (ended?.aborted) throw credentialEnded();
-    ended?.addEventListener('abort', () => this.endCredential(closed));
+    addAbortHandler(ended, () => this.endCredential(closed));
   }
 
   /**
@@ -208,7 +209,7 @@ export class RequestAccess {
     const timer = setInterval(() => {
       if (response.headersSent || !response.req.complete) response.destroy();
     }, ENDED_GRACE_MS).unref();
-    closed.addEventListener('abort', () => clearInterval(timer));
+    addAbortHandler(closed, () => clearInterval(timer));
   }
 }
 

@@ -1,5 +1,6 @@
 /** Limits the memory and file descriptors that clients other than members can use on a listener. */
 import type { Socket } from 'node:net';
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 
 /**
  * The connections of a network listener whose clients have not presented a member's certificate, including those that
@@ -32,7 +33,7 @@ export class UntrustedConnections {
   exempt(raw: Socket, until: AbortSignal): void {
     if (this.exemptCount >= this.limit || !this.leastRecentFirst.delete(raw)) return;
     this.exemptCount += 1;
-    until.addEventListener('abort', () => {
+    addAbortHandler(until, () => {
       this.exemptCount -= 1;
       if (!raw.destroyed) this.track(raw);
     });

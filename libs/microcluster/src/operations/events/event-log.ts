@@ -1,5 +1,6 @@
 /** A numbered buffer of this process's recent events. Each subscriber reads it at its own pace. */
 import { randomBytes } from 'node:crypto';
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ClusterEvent, StreamedEvent } from '../../protocol/cluster-events.js';
@@ -116,14 +117,14 @@ export class EventLog {
       const settle = (happened: boolean) => {
         clearTimeout(timer);
         this.followers.delete(wake);
-        signal.removeEventListener('abort', end);
+        removeAbortHandler(signal, end);
         resolve(happened);
       };
       const wake = () => settle(true);
       const end = () => settle(false);
       const timer = setTimeout(end, timeoutMs).unref();
       this.followers.add(wake);
-      signal.addEventListener('abort', end, { once: true });
+      addAbortHandler(signal, end);
     });
   }
 }

@@ -1,4 +1,5 @@
 /** Serves event streams to clients, with a connection limit, keep-alives and backpressure. */
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -94,7 +95,7 @@ export class EventStreams {
     return new Promise((resolve, reject) => {
       const settle = (failure?: unknown) => {
         clearTimeout(timer);
-        signal.removeEventListener('abort', end);
+        removeAbortHandler(signal, end);
         if (failure === undefined) resolve();
         else reject(failure);
       };
@@ -103,7 +104,7 @@ export class EventStreams {
         () => settle(new MicroclusterError('EVENTS_TOO_SLOW', {})),
         this.limits.stallTimeoutMs,
       );
-      signal.addEventListener('abort', end, { once: true });
+      addAbortHandler(signal, end);
       sent.then(end, settle);
     });
   }

@@ -1,6 +1,7 @@
 /** A private copy of a database, in a directory that the caller deletes. */
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { openStandaloneNode, type StandaloneNode } from '../../engine/standalone-node.js';
 import type { ContentsRecord } from '../../copy/contents.js';
 import { removeSchemaGuard } from '../apply/schema-guard.js';
@@ -25,12 +26,12 @@ export async function withCopy<T>(
 ): Promise<T> {
   const copy = await openEmpty(directory, name, signal);
   // Kill the node on abort. Otherwise it would not stop until its current statement had finished.
-  signal.addEventListener('abort', copy.abandon, { once: true });
+  addAbortHandler(signal, copy.abandon);
   try {
     await fill(copy.sql, records, signal);
     return await work(copy.sql);
   } finally {
-    signal.removeEventListener('abort', copy.abandon);
+    removeAbortHandler(signal, copy.abandon);
     copy.abandon();
     await copy.close();
   }
