@@ -1,5 +1,6 @@
 /** Finds the differences between the entities and the database that make statements fail. */
 import type { EntityMetadata } from 'typeorm';
+import { groupBy } from '../sql/group-by.js';
 import { foldName } from '../sql/sql-literals.js';
 
 export interface EntityMismatch {
@@ -43,15 +44,17 @@ async function mismatchesOf(
   entities: readonly EntityMetadata[],
   query: Query,
 ): Promise<EntityMismatch[]> {
-  const tables = [...new Set(entities.map(({ tableName }) => foldName(tableName)))];
-  if (tables.length === 0) return [];
-  const rows = await query(COLUMNS, [JSON.stringify(tables)]);
-  return tables.flatMap((table) =>
+  const tables = groupBy(entities, ({ tableName }) => foldName(tableName));
+  if (tables.size === 0) return [];
+  const rows = await query(COLUMNS, [JSON.stringify([...tables.keys()])]);
+  const columns = groupBy(rows, ([table]) => String(table));
+  return [...tables].flatMap(([table, own]) =>
     compare(
-      entities.filter(({ tableName }) => foldName(tableName) === table),
-      rows
-        .filter(([owner]) => owner === table)
-        .map(([, name, isRequired]) => ({ name: String(name), isRequired: Boolean(isRequired) })),
+      own,
+      (columns.get(table) ?? []).map(([, name, isRequired]) => ({
+        name: String(name),
+        isRequired: Boolean(isRequired),
+      })),
     ),
   );
 }

@@ -46,3 +46,27 @@ describe.each(ENGINES)('a migration of a database with one orphan, on $name', ({
     await expect(migrate(...statements)).rejects.toThrow(reason);
   });
 });
+
+it.each(ENGINES)('checks once between two migrations, on $name', async ({ open }) => {
+  const database = await open();
+  onTestFinished(() => database.close());
+  let scans = 0;
+  const migrated = sessionsOf(database.dataSource)((session) => {
+    const query = (sql) => {
+      if (sql === 'PRAGMA foreign_key_check') scans += 1;
+      return session.query(sql);
+    };
+    return withoutForeignKeys({ ...session, query }, async ({ guarded }) => {
+      for (const statement of [
+        PARENTS,
+        'CREATE TABLE children (parent INTEGER REFERENCES parents (id))',
+        'INSERT INTO children VALUES (7)',
+      ]) {
+        await guarded(async () => void (await session.execute(statement)));
+      }
+    });
+  });
+
+  await expect(migrated).rejects.toThrow('children row 1');
+  expect(scans).toBe(4);
+});

@@ -4,7 +4,10 @@ import type { SqlSession } from './sql-session.js';
 
 /** Passed to the callback of {@link withoutForeignKeys}. */
 export interface UnenforcedScope {
-  /** Runs `work`, and rejects if it introduces foreign key violations. Existing violations are ignored. */
+  /**
+   * Runs `work`, and rejects if it introduces foreign key violations. Existing violations are ignored. The statements
+   * between two calls must not introduce any.
+   */
   guarded(work: () => Promise<void>): Promise<void>;
 }
 
@@ -26,7 +29,13 @@ export async function withoutForeignKeys<T>(
         'Cannot disable foreign keys on this connection. End its open transaction first',
       );
     }
-    return await work({ guarded: (update) => guarded(session, update) });
+    // A check visits every table, so the one after a migration also serves as the one before the next.
+    let isClean = false;
+    return await work({
+      async guarded(update) {
+        isClean = await guarded(session, update, isClean);
+      },
+    });
   } finally {
     if (before) await session.execute('PRAGMA foreign_keys = ON');
   }
@@ -37,13 +46,23 @@ async function readSetting(session: SqlSession): Promise<boolean> {
   return row !== undefined && Number(row['foreign_keys']) === 1;
 }
 
-async function guarded(session: SqlSession, work: () => Promise<void>): Promise<void> {
-  const before = new Set(await violations(session));
+/**
+ * @param isClean whether the database is known to have no violations
+ * @returns the same afterward
+ */
+async function guarded(
+  session: SqlSession,
+  work: () => Promise<void>,
+  isClean = false,
+): Promise<boolean> {
+  const before = new Set(isClean ? [] : await violations(session));
   await work();
-  const orphans = (await violations(session)).filter((violation) => !before.has(violation));
+  const after = await violations(session);
+  const orphans = after.filter((violation) => !before.has(violation));
   if (orphans.length > 0) {
     throw new Error(`it leaves rows that break a foreign key: ${orphans.slice(0, 5).join(', ')}`);
   }
+  return after.length === 0;
 }
 
 /**

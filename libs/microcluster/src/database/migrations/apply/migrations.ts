@@ -13,7 +13,7 @@ import { kindOf } from '../../../settings/migration-marks.js';
 import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
 import { breakingChanges } from '../expand-check/breaking-changes.js';
 import { describeFalseClaim } from '../expand-check/constraint-changes.js';
-import { readSchemaSnapshot } from '../expand-check/schema-snapshot.js';
+import { readSchemaSnapshot, type SchemaSnapshot } from '../expand-check/schema-snapshot.js';
 import {
   guardedIfRowsChange,
   withoutForeignKeys,
@@ -82,6 +82,8 @@ interface Run extends UnenforcedScope {
   readonly observe: NonNullable<MigrationOptions['observe']>;
   readonly falseClaims: string[];
   readonly hooks: MigrationHooks;
+  /** The schema after the last `expand` migration. */
+  schema?: SchemaSnapshot;
 }
 
 /**
@@ -287,11 +289,12 @@ async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
   try {
     if (kindOf(migration) !== 'expand') return await run.guarded(apply);
     const accepted = declarationOf(migration, 'acceptedConstraints');
-    const before = await readSchemaSnapshot(session);
+    const before = await readSchemaSnapshot(session, run.schema);
     let falseClaim: string | undefined;
     const work = async (): Promise<void> => {
       await apply();
-      const changes = breakingChanges(before, await readSchemaSnapshot(session), accepted);
+      run.schema = await readSchemaSnapshot(session, before);
+      const changes = breakingChanges(before, run.schema, accepted);
       if (changes.length === 0) return;
       falseClaim = `it is marked with expand(), but can break the previous release: ${describeFalseClaim(changes)}`;
       if (run.enforceClaims) throw new Error(falseClaim);

@@ -5,18 +5,19 @@ import { breakingChanges } from './breaking-changes.js';
 import { describeChange } from './constraint-changes.js';
 import { readSchemaSnapshot } from './schema-snapshot.js';
 
-async function open(schema: string) {
+async function open(schema: string, previous?) {
   const session = await openFixtureSession();
   onTestFinished(() => session.close());
   const run = async (script: string) => {
     for (const { sql } of splitStatements(script)) await session.query(sql);
   };
   await run(schema);
-  return { run, snapshot: await readSchemaSnapshot(session) };
+  return { run, snapshot: await readSchemaSnapshot(session, previous) };
 }
 
 async function compare(before: string, after: string, accepted?: string[]) {
-  const [old, current] = [await open(before), await open(after)];
+  const old = await open(before);
+  const current = await open(after, old.snapshot);
   return {
     old,
     current,
@@ -39,6 +40,12 @@ const COPY = trigger('AFTER INSERT ON t', 'UPDATE t SET b = NEW.a WHERE id = NEW
 /** The statements of the previous release. */
 const WRITES = `INSERT INTO t (a) VALUES ('x'), ('x'), (NULL), ('now'); INSERT INTO t DEFAULT VALUES;
   UPDATE t SET a = 'y'; SELECT rowid, a FROM t; DELETE FROM t`;
+
+it('parses only the tables whose definition, indexes or triggers have changed', async () => {
+  const { old, current } = await compare(A + LOG, A + LOG + APPEND);
+  expect(current.snapshot.tables.get('log')).toBe(old.snapshot.tables.get('log'));
+  expect(current.snapshot.tables.get('t').triggers).toHaveLength(1);
+});
 
 describe('a compatible change', () => {
   it.each([

@@ -23,7 +23,7 @@ export function breakingChanges(
   for (const [key, old] of before.tables) {
     const table = after.tables.get(key);
     if (table === undefined) changes.push(`drops the table ${quoteAlways(old.name)}`);
-    else changes.push(...tableChanges(old, table));
+    else if (table !== old) changes.push(...tableChanges(old, table));
   }
   changes.push(...foreignKeyChanges(before, after));
   for (const [id, old] of before.definitions) {
@@ -97,7 +97,7 @@ function* conflictingColumns(
 
   for (const [key, table] of after.tables) {
     const old = before.tables.get(key);
-    if (old === undefined || !mentions(definition.nodes, key)) continue;
+    if (old === undefined || old === table || !mentions(definition.nodes, key)) continue;
     const usesAfter = (...keywords: string[]): number[] =>
       [...nodes.keys()].filter((at) => keyOf(nodes[at]) === key && is(nodes[at - 1], ...keywords));
     const isRead = usesAfter('FROM', 'JOIN', ',', '.').length > 0;

@@ -3,6 +3,7 @@ import { type Nodes, following, is, itemsOf, parseSql } from '@microcluster/dqli
 import { z } from 'zod';
 import type { SchemaObject } from '../../copy/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../copy/virtual-tables.js';
+import { groupBy } from '../../sql/group-by.js';
 import { normalize } from '../../sql/sql-comparison.js';
 import { foldName } from '../../sql/sql-literals.js';
 import {
@@ -21,6 +22,7 @@ export interface Definition {
   readonly isUnique: boolean;
   /** The CREATE statement after the object's name. */
   readonly nodes: Nodes;
+  readonly sql: string;
 }
 
 export interface Table extends TableDefinition {
@@ -29,6 +31,8 @@ export interface Table extends TableDefinition {
   readonly key: string;
   readonly indexes: readonly Definition[];
   readonly triggers: readonly Definition[];
+  /** The CREATE statements of the table, its indexes and its triggers. */
+  readonly source: string;
 }
 
 export interface SchemaSnapshot {
@@ -51,12 +55,19 @@ const objectRows = z.array(
   }),
 );
 
-/** Reads the schema with one statement. It leaves out SQLite's own tables and the shadow tables of virtual tables. */
-export async function readSchemaSnapshot(db: Queryable): Promise<SchemaSnapshot> {
+/**
+ * Reads the schema with one statement. It leaves out SQLite's own tables and the shadow tables of virtual tables.
+ *
+ * @param previous an earlier snapshot. The result shares its unchanged tables and definitions, which are not parsed again.
+ */
+export async function readSchemaSnapshot(
+  db: Queryable,
+  previous?: SchemaSnapshot,
+): Promise<SchemaSnapshot> {
   const rows = await db.query(
     `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
   );
-  return snapshotOf(parseObjects(rows));
+  return snapshotOf(parseObjects(rows), previous);
 }
 
 /** @param rows those of `sqlite_master`, with `tbl_name` as `table` */
@@ -64,15 +75,21 @@ export function parseObjects(rows: unknown): SchemaObject[] {
   return objectRows.parse(rows).map((row) => ({ kind: 'object', ...row }));
 }
 
-export function snapshotOf(objects: readonly SchemaObject[]): SchemaSnapshot {
+export function snapshotOf(
+  objects: readonly SchemaObject[],
+  previous?: SchemaSnapshot,
+): SchemaSnapshot {
   const shadows = new Set(objects.flatMap((object) => shadowTablesOf(object, objects)));
-  const definitions = objects.filter((object) => !isOrdinaryTable(object)).map(toDefinition);
+  const definitions = objects
+    .filter((object) => !isOrdinaryTable(object))
+    .map((object) => toDefinition(object, previous));
+  const byTable = groupBy(definitions, ({ table }) => table);
   const tables = objects
     .filter((object) => isOrdinaryTable(object) && !shadows.has(object))
-    .map((object) => toTable(object, definitions));
+    .map((object) => toTable(object, byTable.get(foldName(object.name)) ?? [], previous));
   return {
     tables: new Map(tables.map((table) => [table.key, table])),
-    definitions: new Map(definitions.map((it) => [`${it.type} ${foldName(it.name)}`, it])),
+    definitions: new Map(definitions.map((it) => [idOf(it.type, it.name), it])),
   };
 }
 
@@ -82,7 +99,7 @@ export function indexKey({ nodes }: Definition): Pick<UniqueKey, 'parts' | 'wher
 }
 
 export function isSameDefinition(one: Definition, other: Definition): boolean {
-  return identify(one) === identify(other);
+  return one === other || identify(one) === identify(other);
 }
 
 function identify(definition: Definition): string {
@@ -95,7 +112,16 @@ function isOrdinaryTable(object: SchemaObject): boolean {
   return object.type === 'table' && !isVirtualTable(object);
 }
 
-function toDefinition({ type, name, table, sql }: SchemaObject): Definition {
+function idOf(type: string, name: string): string {
+  return `${type} ${foldName(name)}`;
+}
+
+function toDefinition(
+  { type, name, table, sql }: SchemaObject,
+  previous: SchemaSnapshot | undefined,
+): Definition {
+  const known = previous?.definitions.get(idOf(type, name));
+  if (known?.sql === sql) return known;
   // SQLite stores the statement without IF NOT EXISTS and without the name of the database.
   const nodes = parseSql(sql);
   return {
@@ -104,13 +130,20 @@ function toDefinition({ type, name, table, sql }: SchemaObject): Definition {
     table: foldName(table),
     isUnique: is(nodes[1], 'UNIQUE'),
     nodes: following(nodes, type.toUpperCase()).slice(1),
+    sql,
   };
 }
 
-function toTable({ name, sql }: SchemaObject, definitions: readonly Definition[]): Table {
+function toTable(
+  { name, sql }: SchemaObject,
+  own: readonly Definition[],
+  previous: SchemaSnapshot | undefined,
+): Table {
   const key = foldName(name);
+  const source = [sql, ...own.map((definition) => definition.sql)].join(';');
+  const known = previous?.tables.get(key);
+  if (known?.source === source) return known;
   const parsed = tableDefinition(sql);
-  const own = definitions.filter(({ table }) => table === key);
   const indexes = own.filter(({ type }) => type === 'index');
   const uniqueIndexes = indexes
     .filter(({ isUnique }) => isUnique)
@@ -119,6 +152,7 @@ function toTable({ name, sql }: SchemaObject, definitions: readonly Definition[]
     ...parsed,
     name,
     key,
+    source,
     indexes,
     triggers: own.filter(({ type }) => type === 'trigger'),
     uniqueKeys: [...parsed.uniqueKeys, ...uniqueIndexes],

@@ -53,7 +53,7 @@ export async function replayMigrations(
       acceptedDrops,
       columnFormats,
     });
-    snapshot = before && (await readSchemaSnapshot(session));
+    snapshot = before && (await readSchemaSnapshot(session, before));
     if (before === undefined || snapshot === undefined) return;
     const accepted = declarationOf(marked, 'acceptedConstraints');
     const changes = [
