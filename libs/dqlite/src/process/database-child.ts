@@ -45,8 +45,16 @@ const EXIT_MS = 5_000;
 const STDERR_DRAIN_MS = 500;
 /** The pinned engine exits with this code, `EX_IOERR`, when it cannot write to its disk. */
 const DISK_ERROR = 74;
-/** The tracing variables take effect whatever their value, and two processes cannot share debugger options. */
-const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS'];
+/**
+ * The tracing variables take effect whatever their value, and two processes cannot share debugger options. Extra CAs
+ * make Node load all of its own at startup, although this process trusts only the cluster's certificates.
+ */
+const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'];
+/**
+ * The process mostly forwards buffers, and has a small heap. By default, V8 would let the space for new objects grow to
+ * 32 MiB or more, and use four threads, for each of which glibc keeps a separate pool of memory.
+ */
+const V8_OPTIONS = ['--max-semi-space-size=2', '--v8-pool-size=1'];
 
 /**
  * The node allocates and frees a lot of memory for each write. Without these settings, glibc returns it to the kernel
@@ -129,7 +137,7 @@ export class DatabaseChild {
     return new DatabaseChild(
       fork(databaseProgram(), [], {
         env: environment,
-        execArgv: [],
+        execArgv: V8_OPTIONS,
         serialization: 'advanced',
         stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
       }),

@@ -22,7 +22,7 @@ import {
 } from './management-settings.js';
 import { parseMemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
-import { readSettings, schemasOf, type Settings } from './read-settings.js';
+import { readSettings, schemaOf, schemasOf, type Settings } from './read-settings.js';
 import { literalAddress, wholeNumber } from './setting-types.js';
 import { typeormOptions } from './typeorm-options.js';
 import { parseVirtualAddress, rejectSharedAddress } from './virtual-address-settings.js';
@@ -84,12 +84,12 @@ const schema = z.object({
       z.looseObject({
         serverConfig: z
           .object(
-            { address: z.literal('').or(socketPath).or(literalAddress.schema(z)) },
+            { address: z.literal('').or(socketPath).or(schemaOf(literalAddress)) },
             { error: 'must be an object with an address' },
           )
           .optional(),
         drainConnectionsTimeout: schemasOf('').drainConnectionsTimeout,
-        maxWriteWaitMs: wholeNumber(100, 3_600_000).schema(z).optional(),
+        maxWriteWaitMs: schemaOf(wholeNumber(100, 3_600_000)).optional(),
         coreApi: flag.optional(),
         preInit: flag.optional(),
         serveUnix: flag.optional(),

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { errorMessage } from '../errors/causes.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
-import type { SettingType } from './setting-types.js';
+import type { SchemaBuilders, SettingType } from './setting-types.js';
 import { SETTING_ENTRIES, SETTINGS, type Setting } from './settings-table.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -24,10 +24,26 @@ export type Settings<Prefix extends string> = {
   readonly [Option in keyof Table as NameIn<Prefix, Option>]: Value<Table[Option]>;
 };
 
+const BUILDERS: SchemaBuilders = {
+  array: z.array,
+  boolean: z.boolean,
+  enum: z.enum,
+  int: z.int,
+  literal: z.literal,
+  number: z.number,
+  record: z.record,
+  string: z.string,
+  union: z.union,
+};
+
+export function schemaOf<T>(type: SettingType<T>): z.ZodType<T> {
+  return type.schema(BUILDERS);
+}
+
 /** The schemas of a group's options, for `z.object`. They apply no defaults, because a variable comes first. */
 export function schemasOf<Prefix extends string>(prefix: Prefix) {
   return mapGroup(prefix, (_name, { type, required }) =>
-    required ? type.schema(z) : type.schema(z).optional(),
+    required ? schemaOf(type) : schemaOf(type).optional(),
   ) as { [Name in keyof Settings<Prefix>]: z.ZodOptional<z.ZodType<Settings<Prefix>[Name]>> };
 }
 
@@ -58,7 +74,7 @@ export function readVariable<T>(
   if (text === '') return undefined;
   if (type.read !== undefined) return type.read(raw, variable) as T;
   try {
-    return type.parse === undefined ? text : (type.schema(z).parse(type.parse(text)) as T);
+    return type.parse === undefined ? text : (schemaOf(type).parse(type.parse(text)) as T);
   } catch (error) {
     throw new InvalidValueError(
       error instanceof z.ZodError

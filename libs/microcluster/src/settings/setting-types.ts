@@ -5,9 +5,15 @@ import { Address, DEFAULT_PORT } from '../protocol/address.js';
 import { parseDuration, parseTimeLimit } from '../protocol/operator-input/typed-duration.js';
 import { parseEnvFlag, quoted, wordFault } from '../protocol/operator-input/typed-word.js';
 
+/** The part of Zod that a schema may use. If all of it were passed, a bundle would have to contain all of its locales. */
+export type SchemaBuilders = Pick<
+  typeof Zod,
+  'array' | 'boolean' | 'enum' | 'int' | 'literal' | 'number' | 'record' | 'string' | 'union'
+>;
+
 export interface SettingType<T = unknown> {
   /** Validates the option. */
-  readonly schema: (z: typeof Zod) => Zod.ZodType<T>;
+  readonly schema: (z: SchemaBuilders) => Zod.ZodType<T>;
   /** Converts the text of a flag or a variable, or throws an error that says what is wrong. */
   readonly parse?: (text: string) => T;
   /** Replaces `parse` when the module reads the variable. Its `InvalidValueError` names the variable. */

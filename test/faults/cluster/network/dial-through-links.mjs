@@ -20,5 +20,5 @@ Socket.prototype.connect = function (...args) {
 
 const { fork } = childProcess;
 childProcess.fork = (file, args, options) =>
-  fork(file, args, { ...options, execArgv: ['--import', import.meta.url] });
+  fork(file, args, { ...options, execArgv: [...options.execArgv, '--import', import.meta.url] });
 syncBuiltinESMExports();

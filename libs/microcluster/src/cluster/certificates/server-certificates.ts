@@ -1,5 +1,6 @@
 /** Lists and replaces the certificates that browsers see: those of the management server and the public servers. */
 import { X509Certificate } from 'node:crypto';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { systemCas } from '../../client/system-cas.js';
 import { failedWith } from '../../errors/failed-with.js';
@@ -25,7 +26,6 @@ import {
   ipAddressesOf,
 } from '../../state/certificates/inspect.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
-import { keyPairIn } from '../../state/certificates/uploaded-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { CertificateRotation } from './certificate-rotation.js';
@@ -74,6 +74,10 @@ export class ServerCertificates {
       name,
       bytes: Buffer.from(content, 'base64'),
     }));
+    // It imports all of node-forge, which an idle member does not need.
+    const { keyPairIn } = await loadOnDemand(
+      () => import('../../state/certificates/uploaded-files.js'),
+    );
     const pair = keyPairIn(decoded, password);
     const described = describe(pair.certificate);
     if (expiryOf(pair.certificate) < currentDate()) {

@@ -4,7 +4,7 @@ import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import * as tar from 'tar';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { fileNameOf, STATE_LAYOUT } from '../../state/layout.js';
@@ -12,6 +12,9 @@ import { isDatabaseFile } from '../../state/database-directory.js';
 import { decideEntry, isArchived, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
+
+/** Every daemon imports this file, but few ever see a recovery. */
+const loadTar = () => loadOnDemand(() => import('tar'));
 
 /** The file name of a backup taken at `time`, in local time, such as `db_backup.2026-01-31T235959Z.tar.gz`. */
 export function backupName(time: Date): string {
@@ -38,6 +41,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
   const file = path.join(stateDir, backupName(now));
   const present = await readdir(stateDir);
   const names = BACKED_UP_ENTRIES.filter((name) => present.includes(name));
+  const tar = await loadTar();
   const archive = tar.create(
     {
       gzip: true,
@@ -59,6 +63,7 @@ export async function packDatabase(databasePath: string, file: string): Promise<
     .filter(isArchived)
     .filter((name) => !name.startsWith('tmp-'))
     .toSorted();
+  const tar = await loadTar();
   const archive = tar.create({ gzip: true, cwd: databasePath, strict: true }, names);
   await writeStreamAtomic(file, Readable.from(archive), PRIVATE_FILE);
 }
@@ -70,6 +75,7 @@ export async function packDatabase(databasePath: string, file: string): Promise<
  * removed in that case
  */
 export async function unpackDatabase(file: string, directory: string): Promise<void> {
+  const tar = await loadTar();
   await rm(directory, { recursive: true, force: true });
   try {
     await validateEntries(file);
@@ -97,6 +103,7 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
 
 /** Checks the whole archive before anything is extracted. */
 async function validateEntries(file: string): Promise<void> {
+  const tar = await loadTar();
   const problems: string[] = [];
   const names = new Set<string>();
   await tar.list({
@@ -123,6 +130,7 @@ async function validateEntries(file: string): Promise<void> {
  * @returns the lower-case hex SHA-256, or `''` if the archive is unreadable; loading it then reports the error
  */
 export async function digestOfContents(file: string): Promise<string> {
+  const tar = await loadTar();
   const files: string[] = [];
   try {
     await tar.list({

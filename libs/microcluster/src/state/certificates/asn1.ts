@@ -1,19 +1,20 @@
 /** Helpers for the ASN.1 trees of node-forge. */
-import forge from 'node-forge';
+import type forge from 'node-forge';
+import { asn1 } from '../../compat/node-forge/asn1.js';
 
 export type Asn1 = forge.asn1.Asn1;
 
 /** Also reads BER, which Windows writes. Returns `undefined` if the bytes are neither. */
 export function parseDer(bytes: Buffer): Asn1 | undefined {
   try {
-    return forge.asn1.fromDer(bytes.toString('binary'));
+    return asn1.fromDer(bytes.toString('binary'));
   } catch {
     return undefined;
   }
 }
 
 export function derOf(node: Asn1): Buffer {
-  return Buffer.from(forge.asn1.toDer(node).getBytes(), 'binary');
+  return Buffer.from(asn1.toDer(node).getBytes(), 'binary');
 }
 
 export function childrenOf(node: Asn1 | undefined): Asn1[] {
@@ -32,13 +33,13 @@ export function bytesOf(node: Asn1 | undefined): Buffer {
 }
 
 export function oidOf(node: Asn1 | undefined): string | undefined {
-  const isOid = node?.type === forge.asn1.Type.OID && typeof node.value === 'string';
-  return isOid ? forge.asn1.derToOid(String(node.value)) : undefined;
+  const isOid = node?.type === asn1.Type.OID && typeof node.value === 'string';
+  return isOid ? asn1.derToOid(String(node.value)) : undefined;
 }
 
 /** The child with the tag `[number]`. */
 export function taggedChildOf(node: Asn1 | undefined, number: number): Asn1 | undefined {
   return childrenOf(node).find(
-    ({ tagClass, type }) => tagClass === forge.asn1.Class.CONTEXT_SPECIFIC && type === number,
+    ({ tagClass, type }) => tagClass === asn1.Class.CONTEXT_SPECIFIC && type === number,
   );
 }

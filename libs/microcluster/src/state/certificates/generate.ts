@@ -7,10 +7,9 @@ import { isIP, isIPv4 } from 'node:net';
 import { hostname, userInfo } from 'node:os';
 import { promisify } from 'node:util';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import forge from 'node-forge';
+import type forge from 'node-forge';
+import { asn1, oids } from '../../compat/node-forge/asn1.js';
 import { subjectOf } from './inspect.js';
-
-const { asn1, pki, util } = forge;
 
 /** A certificate and its private key, in PEM. `ca` is the certificate's optional CA chain. */
 export interface KeyPair {
@@ -78,16 +77,16 @@ function describeCertificate(publicKey: KeyObject, request: CertificateRequest):
   const name = request.commonName ?? hostname();
   const subject = sequence([
     request.subject === undefined
-      ? attribute(pki.oids['organizationName'], asn1.Type.PRINTABLESTRING, DEFAULT_ORGANIZATION)
+      ? attribute(oids['organizationName'], asn1.Type.PRINTABLESTRING, DEFAULT_ORGANIZATION)
       : attribute(
-          pki.oids['organizationName'],
+          oids['organizationName'],
           asn1.Type.UTF8,
-          util.encodeUtf8(request.subject.organization),
+          utf8Bytes(request.subject.organization),
         ),
     attribute(
-      pki.oids['commonName'],
+      oids['commonName'],
       asn1.Type.UTF8,
-      util.encodeUtf8(request.subject?.commonName ?? `${userName()}@${name}`),
+      utf8Bytes(request.subject?.commonName ?? `${userName()}@${name}`),
     ),
   ]);
   const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
@@ -114,15 +113,15 @@ function validityOf({ validDays, now = currentDate() }: CertificateRequest): rea
 function extensions(name: string, alternatives: readonly string[]): forge.asn1.Asn1[] {
   return [
     // Bits 0 (digital signature) and 2 (key encipherment); the first octet counts unused bits.
-    extension(pki.oids['keyUsage'], true, primitive(asn1.Type.BITSTRING, '\x05\xa0')),
-    extension(pki.oids['extKeyUsage'], false, sequence([objectId(pki.oids['serverAuth'])])),
+    extension(oids['keyUsage'], true, primitive(asn1.Type.BITSTRING, '\x05\xa0')),
+    extension(oids['extKeyUsage'], false, sequence([objectId(oids['serverAuth'])])),
     // CA:FALSE is the default value, which DER omits.
-    extension(pki.oids['basicConstraints'], true, sequence([])),
+    extension(oids['basicConstraints'], true, sequence([])),
     extension(
-      pki.oids['subjectAltName'],
+      oids['subjectAltName'],
       false,
       sequence([
-        alternativeName(2, util.encodeUtf8(name)),
+        alternativeName(2, utf8Bytes(name)),
         alternativeName(7, LOOPBACK_IPV4),
         alternativeName(7, LOOPBACK_IPV6),
         ...alternatives.map(alternative),
@@ -145,7 +144,7 @@ function attribute(id: string | undefined, type: forge.asn1.Type, value: string)
 /** Encodes an IP address as its bytes in network order, and anything else as a DNS name. */
 function alternative(text: string): forge.asn1.Asn1 {
   return isIP(text) === 0
-    ? alternativeName(2, util.encodeUtf8(text))
+    ? alternativeName(2, utf8Bytes(text))
     : alternativeName(7, String.fromCharCode(...octetsOf(text)));
 }
 
@@ -225,4 +224,9 @@ function userName(): string {
   } catch {
     return 'UNKNOWN';
   }
+}
+
+/** node-forge represents bytes as a string with one character for each. */
+function utf8Bytes(text: string): string {
+  return Buffer.from(text).toString('binary');
 }
