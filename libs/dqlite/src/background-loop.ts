@@ -2,7 +2,7 @@
 import { addAbortHandler } from './abort-handlers.js';
 import { inRootContext } from './root-context.js';
 import { timerMs } from './time-limit.js';
-import { clearTimeout, nextTurn, setTimeout } from './timers.js';
+import { alignedMs, clearTimeout, nextTurn, setTimeout } from './timers.js';
 
 export interface BackgroundLoopOptions {
   /** Runs one round. It may return the milliseconds until the next. Otherwise, the loop waits until it is woken. */
@@ -76,10 +76,13 @@ export class BackgroundLoop {
     const { intervalMs, firstDelayMs, isDue = () => !this.isRunning } = schedule;
     clearTimeout(this.#scheduleTimer);
     if (this.#isStopped) return;
-    this.#scheduleTimer = setTimeout(() => {
-      this.schedule({ intervalMs, isDue });
-      if (isDue()) this.wake();
-    }, firstDelayMs ?? intervalMs).unref();
+    this.#scheduleTimer = setTimeout(
+      () => {
+        this.schedule({ intervalMs, isDue });
+        if (isDue()) this.wake();
+      },
+      firstDelayMs ?? alignedMs(intervalMs),
+    ).unref();
   }
 
   /** Resolves when no round is running. */

@@ -2,4 +2,5 @@
 import { scheduler } from 'node:timers/promises';
 
 export const systemClock = globalThis;
+export const startedAt = 0;
 export const wait = scheduler.wait.bind(scheduler);

@@ -14,5 +14,9 @@ export const systemClock = {
   performance,
 };
 
+/** When `performance.now()` was 0, in milliseconds on the monotonic clock that all processes of the machine share. */
+export const startedAt =
+  Number(withoutFake(process.hrtime, 'hrtime').bigint()) / 1e6 - performance.now();
+
 /** Fake timers replace the functions of `node:timers/promises`, but not its scheduler. */
 export const wait = scheduler.wait.bind(scheduler);

@@ -7,7 +7,7 @@
  */
 import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
 import { inRootContext } from './root-context.js';
-import { systemClock, wait } from './system-clock.js';
+import { startedAt, systemClock, wait } from './system-clock.js';
 import { withoutFake } from './without-fake.js';
 
 export { withoutFake };
@@ -28,6 +28,34 @@ export function setInterval(callback: () => void, ms: number): NodeJS.Timeout {
 
 export function clearInterval(timer: NodeJS.Timeout | undefined): void {
   systemClock.clearInterval(timer);
+}
+
+/** The period of the most frequent check of an idle member. */
+const TICK_MS = 250;
+
+/**
+ * Moves the end of a poll's interval to the nearest tick of the machine's clock. All polls of a member then share one
+ * wake-up, which costs more CPU time than a poll does. An interval that is no multiple of a tick is not changed.
+ */
+export function alignedMs(intervalMs: number): number {
+  if (intervalMs < TICK_MS || intervalMs % TICK_MS !== 0) return intervalMs;
+  const now = startedAt + performance.now();
+  return Math.ceil(Math.round((now + intervalMs) / TICK_MS) * TICK_MS - now);
+}
+
+/**
+ * Like `setInterval()`, but with {@link alignedMs}, and without keeping the process alive.
+ *
+ * @returns a function that stops the calls
+ */
+export function repeat(callback: () => void, intervalMs: number): () => void {
+  const schedule = (): NodeJS.Timeout =>
+    setTimeout(() => {
+      timer = schedule();
+      callback();
+    }, alignedMs(intervalMs)).unref();
+  let timer = schedule();
+  return () => clearTimeout(timer);
 }
 
 export function setImmediate(callback: () => void): void {

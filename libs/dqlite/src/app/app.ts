@@ -7,6 +7,7 @@ import { LeaderSearch } from '../client/leader/leader-search.js';
 import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
+import { alignedMs } from '../timers.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { NodeDirectory, type StartPlan } from './files/index.js';
 import { handOver } from './handover.js';
@@ -81,7 +82,7 @@ export class DqliteApp {
     const retryDelayMs = 1000;
     this.#replica = new Replica({ address: context.address, dial, servers });
     this.#replicaLoop = new BackgroundLoop({
-      round: () => this.#replica.refresh().then(() => REFRESH_INTERVAL_MS),
+      round: () => this.#replica.refresh().then(() => alignedMs(REFRESH_INTERVAL_MS)),
       retryDelayMs,
       onError,
     });

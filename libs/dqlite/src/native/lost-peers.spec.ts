@@ -9,7 +9,7 @@ afterEach(() => {
 });
 
 it('survives a check while the process is out of file descriptors', () => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const end = endLostPeers();
   const taken: number[] = [];
   const before = limitOfDescriptors();

@@ -8,7 +8,7 @@
  * then retries on the timer for window probes. A slow reader answers those probes, so it is not affected.
  */
 import { readdirSync } from 'node:fs';
-import { clearInterval, setInterval } from '../timers.js';
+import { repeat } from '../timers.js';
 import { LINUX, libc } from './libc.js';
 import { readTcpInfo } from './tcp-info.js';
 
@@ -25,10 +25,9 @@ const MIN_RETRANSMITS = 3;
  * @returns a function that stops the checks
  */
 export function endLostPeers(descriptors: () => Iterable<number> = openDescriptors): () => void {
-  const timer = setInterval(() => {
+  return repeat(() => {
     for (const fd of descriptors()) if (isLost(fd)) libc().shutdown(fd, LINUX.SHUT_RDWR);
-  }, CHECK_INTERVAL_MS).unref();
-  return () => clearInterval(timer);
+  }, CHECK_INTERVAL_MS);
 }
 
 /** Returns nothing if the process has no descriptor left to read the list. A later check may succeed. */

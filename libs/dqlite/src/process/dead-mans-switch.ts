@@ -1,6 +1,6 @@
 /** Watches whether the daemon still responds. A frozen one accepts no connections and may hold the write lock. */
 import { timerMs } from '../time-limit.js';
-import { clearInterval, setInterval } from '../timers.js';
+import { repeat } from '../timers.js';
 import type { ParentWatch } from './messages.js';
 
 interface Actions {
@@ -19,7 +19,7 @@ export class DeadMansSwitch {
   isInTransaction = false;
   readonly #watch: ParentWatch;
   readonly #actions: Actions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #stop: () => void;
   #silentTicks = 0;
   #isWaiting = false;
   /** Set while `onSilent` runs. */
@@ -28,7 +28,7 @@ export class DeadMansSwitch {
   constructor(watch: ParentWatch, actions: Actions) {
     this.#watch = watch;
     this.#actions = actions;
-    this.#timer = setInterval(this.#tick, timerMs(watch.intervalMs));
+    this.#stop = repeat(this.#tick, timerMs(watch.intervalMs));
   }
 
   /** Records the daemon's response to a ping. */
@@ -39,7 +39,7 @@ export class DeadMansSwitch {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#stop();
   }
 
   readonly #tick = (): void => {

@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage, isSystemError } from '../errors/thrown.js';
 import { DISK_PROBE } from '../native/raft-files.js';
-import { clearInterval, setInterval } from '../timers.js';
+import { repeat } from '../timers.js';
 import type { StorageEvent } from './messages.js';
 
 /** Longer than the default heartbeat interval, so that a voter's own entries make the test write unnecessary. */
@@ -31,7 +31,7 @@ export interface DiskWatchOptions {
 /** Counts timer ticks instead of reading a clock, so that a pause of the machine is not a hang. */
 export class DiskWatch {
   readonly #options: DiskWatchOptions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #stop: () => void;
   #idleSeconds = 0;
   /** Defined while a test write runs. */
   #probeSeconds: number | undefined;
@@ -42,11 +42,11 @@ export class DiskWatch {
   constructor(options: DiskWatchOptions) {
     this.#options = options;
     this.#progress = options.writeProgress();
-    this.#timer = setInterval(() => this.#tick(), 1_000);
+    this.#stop = repeat(() => this.#tick(), 1_000);
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#stop();
   }
 
   #tick(): void {

@@ -8,7 +8,7 @@ import { findLibrary } from '../native/library.js';
 import { findDamagedFiles } from '../native/log-check/log-check.js';
 import { endLostPeers } from '../native/lost-peers.js';
 import { exitOnStorageError } from '../native/native-storage.js';
-import { clearInterval, setInterval, setTimeout } from '../timers.js';
+import { repeat, setTimeout } from '../timers.js';
 import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
 import { DiskWatch } from './disk-watch.js';
@@ -155,7 +155,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
 async function exitWithParent(): Promise<void> {
   if (isExiting) return;
   isExiting = true;
-  clearInterval(watch);
+  stopWatching();
   guard?.close();
   diskWatch?.close();
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), ORPHAN_STOP_MS).unref();
@@ -177,10 +177,9 @@ process.on('message', (value: unknown, socket: unknown) => {
 });
 process.on('disconnect', () => void exitWithParent());
 // Poll too, because Node defers 'disconnect' while it is receiving a message, and may then never emit it.
-const watch = setInterval(() => {
+const stopWatching = repeat(() => {
   if (!process.connected || process.ppid !== parent) void exitWithParent();
 }, PARENT_CHECK_MS);
-watch.unref();
 if (process.connected) {
   process.stdin.on('error', () => undefined);
   process.stdin.on('data', (states: Buffer) => {

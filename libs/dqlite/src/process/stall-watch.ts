@@ -3,7 +3,7 @@
  * stuck in a statement), or it is a leader that has stopped applying committed entries.
  */
 import type { Duplex } from 'node:stream';
-import { sleep } from '../timers.js';
+import { alignedMs, sleep } from '../timers.js';
 import { NodeRequests } from './node-requests.js';
 
 /** The longest interval between two probes, in milliseconds. */
@@ -58,7 +58,7 @@ export class StallWatch {
     const { timeoutMs, onStalled } = this.#options;
     const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
     while (this.#unresponsiveMs < timeoutMs && this.#notApplyingMs < timeoutMs) {
-      await sleep(intervalMs, { signal: this.#closing.signal, ref: false });
+      await sleep(alignedMs(intervalMs), { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) {
         this.#unresponsiveMs += intervalMs;
         // Abort a slow dial, because Node drops its response if this process has no free file descriptor.

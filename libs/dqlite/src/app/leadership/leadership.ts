@@ -7,7 +7,7 @@ import { storesInTime } from '../../client/leader/replication.js';
 import type { Replica } from '../../client/local/replica.js';
 import { InternalPart } from '../../internal-part.js';
 import { timeLimit } from '../../time-limit.js';
-import { performance } from '../../timers.js';
+import { alignedMs, performance } from '../../timers.js';
 import type { NodeInfo } from '../../values.js';
 import { drainClients, hasLongCall, pauseReads } from '../hold-clients.js';
 import { callLeader, type LeaderSession } from '../leader-session.js';
@@ -40,7 +40,7 @@ export interface LeadershipDeps {
 
 export class Leadership {
   readonly loop = new BackgroundLoop({
-    round: (signal) => this.#round(signal).then(() => INTERVAL_MS),
+    round: (signal) => this.#round(signal).then(() => alignedMs(INTERVAL_MS)),
     retryDelayMs: 2 * INTERVAL_MS,
     onError: (error) => this.#deps.context.policy.onFailure(error),
   });

@@ -12,7 +12,7 @@
 import { anySignal } from '../../any-signal.js';
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
-import { sleep } from '../../timers.js';
+import { alignedMs, sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
 import { injectMessage, readView, type NodeView, type LocalNode } from './local-node.js';
 import { ELECTION_TIMEOUT } from './peer-failure-detector.js';
@@ -50,7 +50,7 @@ export class PromotionDeadlockResolver {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       // If the node does not respond, the next check retries.
-      await sleep(POLL_MS, { signal, ref: false })
+      await sleep(alignedMs(POLL_MS), { signal, ref: false })
         .then(() => this.#check())
         .catch(() => undefined);
     }

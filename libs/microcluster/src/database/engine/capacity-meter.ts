@@ -3,6 +3,7 @@ import { lstat, readdir, stat, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { listRaftFiles } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { readSpace } from './space-guard.js';
@@ -45,7 +46,7 @@ export class CapacityMeter {
   private async sample(signal: AbortSignal): Promise<number> {
     // A system call cannot be aborted, so `close()` must not wait for one on a hung disk.
     if (await untilAbort(this.measure(), signal)) await this.onMeasured(this.bytes, signal);
-    return INTERVAL_MS;
+    return alignedMs(INTERVAL_MS);
   }
 
   private async measure(): Promise<void> {

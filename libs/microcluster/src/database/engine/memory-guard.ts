@@ -6,6 +6,7 @@ import type { SqlExecutor } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -80,8 +81,9 @@ export class MemoryGuard {
     } catch {
       // The process has just exited, or there is no leader. Keep the current state until the next poll.
     }
-    const intervals = Math.max(1, this.spareBytes / SPARE_BYTES_PER_INTERVAL);
-    return this.deps.intervalMs ?? Math.min(intervals * POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
+    const intervals = Math.max(1, Math.floor(this.spareBytes / SPARE_BYTES_PER_INTERVAL));
+    const intervalMs = Math.min(intervals * POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
+    return alignedMs(this.deps.intervalMs ?? intervalMs);
   }
 
   /** Returns `undefined` if no process is running, or if there is clearly enough memory. */

@@ -1,6 +1,7 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { readSpace } from '@microcluster/dqlite/internal/file-system';
+import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { explain } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -119,7 +120,7 @@ export class SpaceGuard {
       // An unreadable directory causes its own errors elsewhere, so this is no reason to reject writes.
       logger.error({ event: 'free-space-unknown', directory, error });
     }
-    return this.deps.intervalMs ?? POLL_INTERVAL_MS;
+    return alignedMs(this.deps.intervalMs ?? POLL_INTERVAL_MS);
   }
 
   private enter(next: SpaceState): void {

@@ -1,5 +1,10 @@
 /** Detects a blocked event loop. While it is blocked, the process cannot respond to any request. */
-import { clearInterval, performance, setInterval } from '@microcluster/dqlite/internal/timers';
+import {
+  alignedMs,
+  clearTimeout,
+  performance,
+  setTimeout,
+} from '@microcluster/dqlite/internal/timers';
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 
 /** A longer delay fails the liveness check. Probes, heartbeats and clients time out well before it. */
@@ -18,12 +23,11 @@ export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
   }
 
   onModuleInit(): void {
-    this.dueAt = performance.now() + this.intervalMs;
-    this.timer = setInterval(() => this.sample(), this.intervalMs).unref();
+    this.scheduleSample();
   }
 
   onApplicationShutdown(): void {
-    clearInterval(this.timer);
+    clearTimeout(this.timer);
     this.dueAt = Infinity;
     this.lastDelayMs = 0;
   }
@@ -36,9 +40,12 @@ export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
     return Math.max(this.lastDelayMs, performance.now() - this.dueAt, 0);
   }
 
-  private sample(): void {
-    const now = performance.now();
-    this.lastDelayMs = now - this.dueAt;
-    this.dueAt = now + this.intervalMs;
+  private scheduleSample(): void {
+    const delayMs = alignedMs(this.intervalMs);
+    this.dueAt = performance.now() + delayMs;
+    this.timer = setTimeout(() => {
+      this.lastDelayMs = performance.now() - this.dueAt;
+      this.scheduleSample();
+    }, delayMs).unref();
   }
 }

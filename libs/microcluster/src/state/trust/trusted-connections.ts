@@ -1,7 +1,6 @@
 /** Closes a connection, inbound or outbound, when the certificate that authenticated it is no longer trusted. */
 import type { Duplex } from 'node:stream';
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
+import { repeat } from '@microcluster/dqlite/internal/timers';
 
 /** No event announces that a certificate has expired, so connections are also checked at this interval. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -10,20 +9,18 @@ const CHECK_INTERVAL_MS = 1_000;
 export class TrustedConnections {
   readonly #open = new Map<Duplex, () => boolean>();
   readonly #held = new WeakSet<Duplex>();
-  #timer: NodeJS.Timeout | undefined;
+  #stopChecks: (() => void) | undefined;
 
   /** Keeps `stream` open only while `isTrusted` returns true. Does nothing if it is already tracked. */
   track(stream: Duplex, isTrusted: () => boolean): void {
     if (stream.destroyed || this.#open.has(stream)) return;
     this.#open.set(stream, isTrusted);
-    this.#timer ??= inRootContext(() =>
-      setInterval(() => this.closeUntrusted(), CHECK_INTERVAL_MS).unref(),
-    );
+    this.#stopChecks ??= repeat(() => this.closeUntrusted(), CHECK_INTERVAL_MS);
     stream.once('close', () => {
       this.#open.delete(stream);
       if (this.#open.size > 0) return;
-      clearInterval(this.#timer);
-      this.#timer = undefined;
+      this.#stopChecks?.();
+      this.#stopChecks = undefined;
     });
   }
 
