@@ -119,6 +119,7 @@ export const GROUPS = {
       'test/servers/',
       'test/wrong-input/',
     ],
+    tools: ['haproxy'],
   },
   operations: {
     files: [

@@ -286,6 +286,14 @@ export const catalog: readonly Row[] = [
       stopping: notReady(/daemon: the daemon is shutting down/),
     },
   }),
+  row('GET',    '/core/1.0/leaderz',                      all,      true,  true,  {
+    duringShutdown: true,
+    reached: {
+      closed: { status: 503, error: /^The member is not a ready leader: / },
+      open: ok,
+      stopping: { status: 503, error: /^The member is not a ready leader: / },
+    },
+  }),
   row('GET',    '/core/1.0/rolloutz',                     all,      true,  true,  {
     duringShutdown: true,
     reached: {

@@ -71,7 +71,7 @@ const NOT_AUTHORIZED = ['403 Forbidden', 'NOT_AUTHORIZED', 'not authorized'] as 
 
 export const recordings: readonly Recording[] = [
   // Our addition: an untrusted client gets only the status code.
-  ...['livez', 'readyz', 'rolloutz'].map((probe): Recording => ({
+  ...['livez', 'readyz', 'rolloutz', 'leaderz'].map((probe): Recording => ({
     title: `${probe} has no body for untrusted clients`,
     state: 'ready',
     listener: 'N',

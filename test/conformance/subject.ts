@@ -231,7 +231,7 @@ export class Subject {
     await this.bootstrapped;
     // Health reports are cached for half a second, which is longer than a bootstrap can take.
     await eventually('the probes to succeed', TIMEOUT_MS, async () => {
-      for (const probe of ['readyz', 'rolloutz']) {
+      for (const probe of ['readyz', 'rolloutz', 'leaderz']) {
         const response = await overSocket(this.socketPath, 'GET', `/core/1.0/${probe}`);
         if (!isOk(response)) throw new Error(response.error);
       }

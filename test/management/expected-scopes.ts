@@ -4,6 +4,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/1.0/livez',
     'GET /core/1.0/readyz',
     'GET /core/1.0/rolloutz',
+    'GET /core/1.0/leaderz',
     'POST /core/1.0/sessions',
     'GET /core/1.0/setup',
     'POST /core/1.0/setup/status',

@@ -138,6 +138,7 @@ describe('the routes', () => {
       'GET /core/1.0/cluster',
       'GET /core/1.0/daemon/config',
       'GET /core/1.0/daemon/servers',
+      'GET /core/1.0/leaderz',
       'GET /core/1.0/livez',
       'GET /core/1.0/ready',
       'GET /core/1.0/readyz',

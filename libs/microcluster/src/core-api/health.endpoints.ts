@@ -1,6 +1,6 @@
 /**
- * `GET /core/1.0/livez`, `readyz` and `rolloutz`, for orchestrators and load balancers. Go Microcluster has no such
- * endpoints.
+ * `GET /core/1.0/livez`, `readyz`, `rolloutz` and `leaderz`, for orchestrators and load balancers. Go Microcluster has
+ * no such endpoints.
  */
 import { Injectable } from '@nestjs/common';
 import {
@@ -17,6 +17,7 @@ import {
   type HealthReport,
 } from '../operations/health/health-report.js';
 import { Health } from '../operations/health/health.js';
+import { LeaderProbe } from '../operations/health/leader-probe.js';
 import { ReleaseCheck } from '../operations/status/release-check.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../protocol/envelope.js';
 
@@ -34,6 +35,7 @@ export class HealthEndpoints {
   constructor(
     private readonly health: Health,
     private readonly releases: ReleaseCheck,
+    private readonly leader: LeaderProbe,
   ) {}
 
   @CoreRoute('GET', '/core/1.0/livez', {
@@ -70,6 +72,21 @@ export class HealthEndpoints {
     return probeReply(
       'A rollout must wait',
       healthReport([...checks, ...releases]),
+      context.trusted,
+    );
+  }
+
+  @CoreRoute('GET', '/core/1.0/leaderz', {
+    ...PROBE,
+    doc: {
+      summary: 'Report whether the member is the leader, and is ready',
+      reply: healthReportSchema,
+    },
+  })
+  async leading({ context }: CoreRequest) {
+    return probeReply(
+      'The member is not a ready leader',
+      await this.leader.check(),
       context.trusted,
     );
   }

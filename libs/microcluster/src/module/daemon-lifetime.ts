@@ -13,6 +13,7 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
 import { ManagementServer } from '../http/servers/management-server.js';
 import { ObserverTriggers } from '../operations/events/observer-triggers.js';
+import { LoadBalancerDrain } from '../operations/health/load-balancer-drain.js';
 import { VirtualAddress } from '../operations/virtual-address/virtual-address.js';
 
 /**
@@ -50,7 +51,7 @@ export class DaemonLifetime
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    await this.modules.get(VirtualAddress).release();
+    await redirectClients(this.modules);
     await this.schemaUpdates.close();
     await this.heartbeats.close();
     await this.daemon.drain();
@@ -65,4 +66,12 @@ export class DaemonLifetime
       await this.daemon.release();
     }
   }
+}
+
+/** Keeps serving until keepalived or a load balancer sends the clients to other members. Idempotent. */
+export async function redirectClients(modules: Pick<ModuleRef, 'get'>): Promise<void> {
+  await Promise.all([
+    modules.get(VirtualAddress).release(),
+    modules.get(LoadBalancerDrain).drain(),
+  ]);
 }

@@ -16,7 +16,6 @@ import {
 } from '../../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { Health } from '../../operations/health/health.js';
-import { VirtualAddress } from '../../operations/virtual-address/virtual-address.js';
 import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -24,6 +23,7 @@ import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { withAdjustment } from '../adjust-daemon-args.js';
 import type { DaemonArgs } from '../daemon-args.js';
+import { redirectClients } from '../daemon-lifetime.js';
 import type { DaemonFlags, DaemonProgram } from '../flags/daemon-flags.js';
 import { applyFlags, versionOf, type AppliedFlags } from './apply-flags.js';
 import { DaemonLogger, type DaemonLoggerOptions } from './daemon-logger.js';
@@ -265,8 +265,8 @@ async function closeAndExit(
       .logger.warn({ event: 'rejection-during-shutdown', error });
   });
   try {
-    // Release the address before any shutdown hook, because its clients keep coming until it has moved.
-    await app?.get(VirtualAddress).release();
+    // Do this before any shutdown hook, because requests keep coming until then.
+    if (app !== undefined) await redirectClients(app);
     // Nest's interfaces omit the parameter that its class has.
     const closable: { close(signal?: string): Promise<void> } | undefined = app;
     await closable?.close(signal);

@@ -26,6 +26,8 @@ import {
 import { fetchLagging } from '../../operations/doctor/member-summary.js';
 import { ReadinessProbe, type HealthDeps } from '../../operations/health/readiness-probe.js';
 import { Health } from '../../operations/health/health.js';
+import { LeaderProbe } from '../../operations/health/leader-probe.js';
+import { LoadBalancerDrain } from '../../operations/health/load-balancer-drain.js';
 import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { MetricsListener, type Probe } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
@@ -45,6 +47,7 @@ import { HEALTH_DEPS, LOGGER } from './tokens.js';
 
 export const MONITORING_PROVIDERS: Provider[] = [
   LeadershipTracker,
+  LoadBalancerDrain,
   provide(EventLoopMonitor, {}, () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS)),
   provide(
     AddressMonitor,
@@ -78,6 +81,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       addresses: AddressMonitor,
       repair: SelfRepair,
       peers: Peers,
+      drain: LoadBalancerDrain,
     },
     ({
       args,
@@ -88,9 +92,11 @@ export const MONITORING_PROVIDERS: Provider[] = [
       addresses,
       repair,
       peers,
+      drain,
       ...deps
     }): HealthDeps => ({
       ...deps,
+      isDraining: () => drain.hasBegun,
       isListening: () => listeners.has(CORE_LISTENER),
       diskFailure: () => repair.pending?.damage ?? deps.runtime.diskFailure,
       lostAddress: () => addresses.check(),
@@ -102,6 +108,14 @@ export const MONITORING_PROVIDERS: Provider[] = [
   ),
   provide(Health, { deps: HEALTH_DEPS }, ({ deps }) => new Health(deps)),
   provide(ReadinessProbe, { deps: HEALTH_DEPS }, ({ deps }) => new ReadinessProbe(deps)),
+  provide(LeaderProbe, {
+    args: DAEMON_ARGS,
+    identity: MemberIdentity,
+    daemon: Daemon,
+    health: Health,
+    probe: ReadinessProbe,
+    drain: LoadBalancerDrain,
+  }),
   provide(
     Metrics,
     {
@@ -164,10 +178,11 @@ export const MONITORING_PROVIDERS: Provider[] = [
       args: DAEMON_ARGS,
       metrics: Metrics,
       health: Health,
+      leader: LeaderProbe,
       virtualAddress: VirtualAddress,
       inherited: InheritedSockets,
     },
-    ({ args, metrics, health, virtualAddress, inherited }) => {
+    ({ args, metrics, health, leader, virtualAddress, inherited }) => {
       const probes = new Map<string, Probe>([
         [HOLDER_CHECK, () => virtualAddress.check()],
         ...RANK_CHECKS.map(
@@ -176,6 +191,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
         ['/livez', async () => health.live()],
         ['/readyz', () => health.ready()],
         ['/rolloutz', () => health.rollout()],
+        ['/leaderz', () => leader.check()],
       ]);
       return new MetricsListener(args.metrics.address, metrics, probes, inherited, args.logger);
     },

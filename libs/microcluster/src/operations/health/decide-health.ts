@@ -1,4 +1,4 @@
-/** The liveness, readiness and rollout checks, as pure functions of the collected facts. */
+/** The liveness, readiness, rollout and leadership checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
 import { sameAddress } from '../../protocol/address.js';
 import { describeLag, type LaggingNode } from '../../protocol/lagging-node.js';
@@ -60,6 +60,13 @@ export interface ReplicationFacts {
   readonly lagging: readonly LaggingNode[];
 }
 
+/** The input of the leadership check. */
+export interface LeadingFacts {
+  /** The addresses of this member, and of the leader according to its own node. */
+  readonly view: Outcome<{ readonly self: string; readonly leader: string | undefined }>;
+  readonly isWitness: boolean;
+}
+
 /**
  * Decides whether the daemon works or should be restarted. A restart would not fix a lost leader, a lost quorum, or a
  * database process that its supervisor is already restarting, so these do not fail.
@@ -111,6 +118,19 @@ export function decideReplication({
     .filter(({ address, role }) => sameAddress(address, self) || (isWaiting && role === 'voter'))
     .map((node) => `${node.address} does not store new entries in time: it ${describeLag(node)}`);
   return reasons.length === 0 ? [] : [failed('replication', reasons.join('; '))];
+}
+
+/** Decides whether a load balancer should send writes to this member, provided that it is ready. */
+export function decideLeading({ view, isWitness }: LeadingFacts): HealthCheck {
+  const name = 'leadership';
+  if (isWitness) return failed(name, 'this member is a witness, which serves no requests');
+  if (view.kind === 'skipped') return failed(name, 'not checked, because the database is not open');
+  if (view.kind === 'failed') return failed(name, view.reason);
+  const { self, leader } = view.value;
+  if (leader === undefined) return failed(name, 'this member knows of no leader');
+  return sameAddress(self, leader)
+    ? ok(name, 'this member is the leader')
+    : failed(name, `the leader is ${leader}`);
 }
 
 function membersCheck(unavailable: WaitingFacts['unavailable']): HealthCheck {

@@ -5,8 +5,8 @@ import { z } from 'zod';
 export interface HealthCheck {
   /**
    * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `disk`, `listener`,
-   * `certificates`, `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `replication`, `releases`, or the name of a library's
-   * `@ReadinessCheck()`.
+   * `certificates`, `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `replication`, `releases`,
+   * `leadership`, or the name of a library's `@ReadinessCheck()`.
    */
   readonly name: string;
   readonly status: 'ok' | 'failed';

@@ -11,6 +11,7 @@ import {
 } from '../../http/access/decorators.js';
 import { TestApplication } from '../../module/application.fixture.js';
 import { Health } from './health.js';
+import { LoadBalancerDrain } from './load-balancer-drain.js';
 import { MicroclusterHealthIndicator } from './microcluster.health-indicator.js';
 
 @CoreApi()
@@ -77,6 +78,27 @@ it('a member is ready, and is live but not ready during shutdown', async () => {
     .poll(async () => (await started.app.inject('/core/1.0/readyz')).json())
     .toMatchObject({ error: expect.stringContaining('daemon: the daemon is shutting down') });
   expect((await started.app.inject('/core/1.0/livez')).statusCode).toBe(200);
+});
+
+it('leaderz passes on a leader, which then keeps serving while its shutdown fails the probes', async () => {
+  await using started = await TestApplication.start();
+  const statusOf = async (probe) => (await started.app.inject(`/core/1.0/${probe}`)).statusCode;
+  expect(await statusOf('leaderz')).toBe(503);
+  await started.bootstrap();
+  await expect.poll(() => statusOf('leaderz')).toBe(200);
+
+  void started.app.get(LoadBalancerDrain).drain();
+  await expect.poll(() => Promise.all(['leaderz', 'readyz'].map(statusOf))).toEqual([503, 503]);
+  expect((await started.app.inject('/core/1.0/cluster')).statusCode).toBe(200);
+});
+
+it('a shutdown does not wait for a load balancer that has never asked for the leader', async () => {
+  await using started = await TestApplication.start();
+  await started.bootstrap();
+  await started.app.inject('/core/1.0/readyz');
+  const drain = started.app.get(LoadBalancerDrain);
+  await drain.drain();
+  expect(drain.hasBegun).toBe(false);
 });
 
 it('concurrent readiness checks share one report', async () => {

@@ -20,11 +20,20 @@ export interface HealthDeps {
     readonly isOpen: boolean;
     readonly opened: Pick<
       MemberRuntime['opened'],
-      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql' | 'space' | 'capacity'
+      | 'nodeStatus'
+      | 'stalls'
+      | 'leader'
+      | 'knownLeader'
+      | 'unavailableMembers'
+      | 'sql'
+      | 'space'
+      | 'capacity'
     >;
   };
   readonly formation?: Pick<FormationStatus, 'waiting'>;
   readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
+  /** Whether a shutdown is waiting for a load balancer. */
+  readonly isDraining?: () => boolean;
   readonly isListening: () => boolean;
   /** Returns why this member cannot store entries, if it cannot. */
   readonly diskFailure?: () => string | undefined;
@@ -76,7 +85,7 @@ export class ReadinessProbe {
     ]);
     return [
       ...decideReady({
-        isShuttingDown: daemon.isShuttingDown(),
+        isShuttingDown: daemon.isShuttingDown() || this.deps.isDraining?.() === true,
         hasStarted: daemon.isReady,
         formation: this.deps.formation?.waiting,
         database: daemon.databaseStatus(),
