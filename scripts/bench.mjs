@@ -3,17 +3,17 @@
  *
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
  *                     shop, overload, save, items, http, api-tokens, large-results, queue, watches, reconciler,
- *                     backups, large-database, verification, cluster-size, layouts, virtual-address, heartbeats, tcp,
- *                     tunnel, data-source, go
- *   --duration 3      seconds per measurement; each load of overload lasts ten times as long
+ *                     backups, large-database, verification, cluster-size, layouts, virtual-address, load-balancer,
+ *                     footprint, growth, heartbeats, tcp, tunnel, data-source, go
+ *   --duration 3      seconds per measurement; ten times as long for overload, and thirty times for footprint
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
  *   --connections 20  for http and api-tokens: the number of concurrent clients
  *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
- *   --rows NAME,...   for shop: read, local, save, batch, transaction, lone
- *   --networks ...    for shop: loopback, 1ms
- *   --warm-up 5       for shop, items and virtual-address: seconds of load before a route is measured; for overload,
- *                     ten times as long
+ *   --rows NAME,...   for shop: read, local, save, batch, transaction, mixed, lone
+ *   --networks ...    for shop and load-balancer: loopback, 1ms
+ *   --warm-up 5       for shop, items, virtual-address and load-balancer: seconds of load before a route is measured;
+ *                     for overload, ten times as long
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -30,7 +30,7 @@ import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';
 import {
-  memoryLine,
+  comparisonTable,
   overloadTable,
   queueLines,
   shopLines,
@@ -54,10 +54,16 @@ const OWN_CLUSTERS = {
   reconciler: ['changes-reconciled', 'measureReconciled'],
   layouts: ['layout-cases', 'measureLayouts'],
   'virtual-address': ['address-cases', 'measureAddress'],
+  'load-balancer': ['balancer-cases', 'measureBalancer'],
+};
+/** The same for the cases that measure a cost instead of a throughput. */
+const COSTS = {
+  footprint: ['footprint-cases', 'measureFootprint'],
+  growth: ['growth-cases', 'measureGrowth'],
 };
 const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'go', 'save', 'items'];
 const CASES = [
-  ...Object.keys(OWN_CLUSTERS),
+  ...Object.keys({ ...OWN_CLUSTERS, ...COSTS }),
   'queue',
   'shop',
   'overload',
@@ -113,17 +119,17 @@ if (cases.has('go') && !(await hasProgram(GO))) {
 const library = await describeLibrary();
 const { directory } = openScratch('bench');
 const results = [];
-let memory;
+const comparisons = [];
 let queue;
 let shop;
 let overload;
 let bySize;
 
-for (const [name, [file, measureCase]] of Object.entries(OWN_CLUSTERS)) {
+for (const [name, [file, measureCase]] of Object.entries({ ...OWN_CLUSTERS, ...COSTS })) {
   if (!cases.has(name)) continue;
   const module = await import(`./bench/${file}.mjs`);
-  const options = { connections, rounds, durationMs, warmUpMs, log };
-  results.push(...(await module[measureCase](directory, options)));
+  const options = { connections, networks, rounds, durationMs, warmUpMs, log };
+  (name in COSTS ? comparisons : results).push(...(await module[measureCase](directory, options)));
 }
 if (cases.has('queue')) {
   const { measureQueue } = await import('./bench/queue-cases.mjs');
@@ -149,7 +155,7 @@ if (cases.has('cluster-size')) {
 if (DATABASE_CASES.some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);
 if (results.length > 0) console.log(table(results));
-if (memory !== undefined) console.log(memoryLine(memory));
+if (comparisons.length > 0) console.log(comparisonTable(comparisons));
 if (queue !== undefined) console.log(queueLines(queue));
 if (shop !== undefined) console.log(shopLines(shop));
 if (overload !== undefined) console.log(overloadTable(overload));
@@ -160,7 +166,7 @@ const report = {
   library,
   durationMs,
   rounds,
-  memory,
+  comparisons,
   queue,
   shop,
   overload,
@@ -236,10 +242,8 @@ async function measure(folder, workers) {
     if (cases.has('tunnel') || cases.has('data-source')) {
       const { startDaemonCluster } = await import('./bench/daemon-cluster.mjs');
       const { clientLoads, dataSourceLoads } = await import('./bench/client-cases.mjs');
-      const { residentMemory } = await import('./bench/memory.mjs');
       const cluster = await startDaemonCluster(folder);
       closing.push(cluster.close);
-      memory ??= residentMemory(cluster.members[0]);
       const load = { workers, durationMs };
       if (cases.has('tunnel'))
         add('client, tunnel', 'client, tcp', await clientLoads(cluster, load));

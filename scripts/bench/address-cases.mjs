@@ -3,10 +3,9 @@ import { waitFor } from '../demo/wait.mjs';
 import { openNetwork } from './networks.mjs';
 import { startChild } from './remote-calls.mjs';
 import { measureInRounds } from './rounds.mjs';
-import { openShop } from './shop-cases.mjs';
+import { CLIENTS_PROCESS, openShop } from './shop-cases.mjs';
 import { startClusterShop } from './shop-subjects.mjs';
 
-const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
 /** The index of the machine that has the address. Both clusters are bootstrapped on the first. */
 const HOLDER = 1;
 const PURCHASE = { path: '/shop/buy', isPost: true, isPurchase: true, onlyOn: HOLDER };

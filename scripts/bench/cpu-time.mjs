@@ -10,16 +10,21 @@ const MICROS_PER_TICK = 10_000;
  * @returns {() => number} returns the microseconds that all their threads have used since this call
  */
 export function startCounting(pids) {
-  const before = pids.map(nanoseconds);
+  const before = pids.map(cpuMicrosOf);
   return () =>
-    pids.reduce((total, pid, at) => total + Math.max(0, nanoseconds(pid) - before[at]), 0) / 1000;
+    pids.reduce((total, pid, at) => total + Math.max(0, cpuMicrosOf(pid) - before[at]), 0);
 }
 
-function nanoseconds(pid) {
+/** Since the process has started. */
+export const cpuMicrosOf = (pid) => schedulerCount(pid, 0) / 1000;
+/** How often a thread of the process has been given a CPU. */
+export const wakeUpsOf = (pid) => schedulerCount(pid, 2);
+
+function schedulerCount(pid, field) {
   try {
     return readdirSync(`/proc/${pid}/task`)
       .map((thread) =>
-        Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]),
+        Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[field]),
       )
       .reduce((a, b) => a + b, 0);
   } catch {

@@ -49,6 +49,7 @@ export async function openDelayedNetwork(roundTripMs) {
       host: `198.18.0.${at + 1}`,
       publicHost: `198.19.${at}.1`,
     }));
+    await configure(clients, ['link set lo up']);
     const devices = machines.map(({ host }, at) => ({ name: `peers${at}`, host }));
     const settings = { devices, delayMs: roundTripMs / 2 };
     const prefix = [...prefixOf(clients), ...REAL_TIME];

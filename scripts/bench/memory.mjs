@@ -1,21 +1,13 @@
-/** Measures the memory of an idle daemon and its database process. */
+/** Measures the memory of a process. */
 import { readFileSync } from 'node:fs';
-import { processesOf } from '../demo/process-group.mjs';
 
 /**
- * @param {import('../demo/member.mjs').Member} member a running member
- * @returns {{daemonMiB: number, databaseMiB: number}} resident set sizes
+ * @param {number} pid a running process
+ * @returns {{privateMiB: number, filesMiB: number}} its resident memory. Other processes can share that of the files.
  */
-export function residentMemory(member) {
-  const sizes = processesOf(member.pid).map((pid) => ({ pid, size: residentMiB(pid) }));
-  const sum = (of) => of.reduce((total, { size }) => total + size, 0);
-  return {
-    daemonMiB: sum(sizes.filter(({ pid }) => pid === member.pid)),
-    databaseMiB: sum(sizes.filter(({ pid }) => pid !== member.pid)),
-  };
-}
-
-function residentMiB(pid) {
+export function memoryOf(pid) {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Math.round(Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) / 1024);
+  const read = (name) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1] ?? 0) / 1024;
+  return { privateMiB: read('RssAnon'), filesMiB: read('RssFile') };
 }

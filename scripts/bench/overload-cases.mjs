@@ -1,7 +1,8 @@
 /** Offers the shop more requests than it can serve, on three members and on replicated PostgreSQL. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { processesOf } from '../demo/process-group.mjs';
 import { waitFor } from '../demo/wait.mjs';
-import { residentMemory } from './memory.mjs';
+import { memoryOf } from './memory.mjs';
 import { LOOPBACK } from './networks.mjs';
 import { findPostgres } from './postgres.mjs';
 import { startChild } from './remote-calls.mjs';
@@ -72,8 +73,8 @@ async function measureShop(shop, clients, { durationMs, warmUpMs, log }) {
       const before = await shop.disruptions?.();
       const [figures, halfwayMiB, endMiB] = await Promise.all([
         clients.call('offer', target, { ...load, timeoutMs: CLIENT_TIMEOUT_MS }),
-        sleep(load.durationMs / 2).then(() => memoryOf(shop)),
-        sleep(load.durationMs).then(() => memoryOf(shop)),
+        sleep(load.durationMs / 2).then(() => privateMemoryOf(shop)),
+        sleep(load.durationMs).then(() => privateMemoryOf(shop)),
         sleep(load.durationMs + RECOVERY_MS),
       ]);
       const recovery = (await latencyMs()) / normalMs;
@@ -102,8 +103,8 @@ async function measureShop(shop, clients, { durationMs, warmUpMs, log }) {
 }
 
 /** Of all daemons and their database processes. */
-function memoryOf({ members, pids }) {
+function privateMemoryOf({ members, pids }) {
   if (members === undefined) return undefined;
-  const sizes = pids.map((pid) => residentMemory({ pid }));
-  return sizes.reduce((total, { daemonMiB, databaseMiB }) => total + daemonMiB + databaseMiB, 0);
+  const sizes = pids.flatMap((pid) => processesOf(pid)).map(memoryOf);
+  return Math.round(sizes.reduce((total, { privateMiB }) => total + privateMiB, 0));
 }

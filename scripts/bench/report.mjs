@@ -14,6 +14,7 @@ const COLUMNS = [
   'p99 ratio',
   'cpu ratio',
   'MiB',
+  'reads/s',
 ];
 
 /**
@@ -35,6 +36,7 @@ export function table(results) {
     ratios?.p99?.toFixed(2) ?? '',
     ratios?.cpuMicros?.toFixed(2) ?? '',
     figures.memoryMiB?.toFixed(0) ?? '',
+    figures.readsPerSecond?.toFixed(0) ?? '',
   ]);
   return aligned(COLUMNS, rows);
 }
@@ -85,9 +87,18 @@ function aligned(columns, rows) {
   );
 }
 
-/** @param {{daemonMiB: number, databaseMiB: number}} memory of an idle daemon */
-export function memoryLine({ daemonMiB, databaseMiB }) {
-  return `\nidle daemon: ${daemonMiB} MiB, its database process: ${databaseMiB} MiB`;
+/**
+ * @typedef {{name: string, unit: string, value: number, baseline?: number, comparedWith?: string}} Comparison
+ * @param {readonly Comparison[]} comparisons
+ */
+export function comparisonTable(comparisons) {
+  const cells = comparisons.map(({ name, unit, value, baseline, comparedWith }) => [
+    name,
+    `${value.toFixed(0)} ${unit}`,
+    baseline?.toFixed(0) ?? '',
+    baseline === undefined ? '' : `${(value / baseline).toFixed(2)} of ${comparedWith}`,
+  ]);
+  return `\n${aligned(['case', 'result', 'baseline', 'ratio'], cells)}`;
 }
 
 /** @param queue the result of `measureQueue()`, without the throughput */

@@ -64,6 +64,7 @@ function condensed(rounds) {
     max: Math.max(...rounds.map(({ max }) => max)),
     cpuMicros: of('cpuMicros'),
     memoryMiB: of('memoryMiB'),
+    readsPerSecond: of('readsPerSecond'),
   };
 }
 
@@ -72,7 +73,7 @@ function ratio(own, base, key) {
   return median(ratios.filter((value) => !Number.isNaN(value)));
 }
 
-function median(values) {
+export function median(values) {
   const sorted = values.filter((value) => value !== undefined).sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   if (sorted.length === 0) return undefined;

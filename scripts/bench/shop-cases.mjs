@@ -7,8 +7,8 @@ import { violationsOf } from './shop-invariant.mjs';
 import { ROWS, routesOf } from './shop-rows.mjs';
 import { startClusterShop, startPostgresShop } from './shop-subjects.mjs';
 
-const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
-const CLIENTS = 48;
+export const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
+export const CLIENTS = 48;
 
 /**
  * @param {string} directory the folder from `openScratch()`
@@ -102,15 +102,21 @@ export async function openShop({ name, listeners, pids, call }, clients) {
   let failed = 0;
   return {
     name,
-    async load({ path, isPost, isPurchase, onlyOn }, load) {
-      const at = onlyOn === undefined ? listeners : listeners[onlyOn];
-      const figures = await clients.call('load', { path, isPost, at, pids }, load);
+    async load(
+      { path, isPost, isPurchase, onlyOn, at = listeners[onlyOn] ?? listeners, readers },
+      load,
+    ) {
+      const [figures, reads] = await Promise.all([
+        clients.call('load', { path, isPost, at, pids }, load),
+        readers &&
+          clients.call('load', { path: '/shop/read', at, pids }, { ...load, workers: readers }),
+      ]);
       if (figures.operations === 0) throw new Error(`Every request for ${path} failed on ${name}`);
       if (isPurchase) {
         acknowledged += figures.operations;
         failed += figures.failed;
       }
-      return figures;
+      return { ...figures, readsPerSecond: reads?.perSecond };
     },
     async verify() {
       const violations = violationsOf(before, await call('totals'), acknowledged);

@@ -10,6 +10,7 @@
  * @property {boolean} [isPost]
  * @property {boolean} [isPurchase]
  * @property {number} [workers]
+ * @property {number} [readers] the number of further clients that read at the same time
  * @property {number} [onlyOn] the index of the machine that receives all requests
  */
 
@@ -40,6 +41,13 @@ export const ROWS = [
     ...BUY,
     variant: { shop: 'cluster', label: 'unshared', path: '/shop/buy-unshared' },
   },
+  ...[6, 48].map((readers) => ({
+    row: 'mixed',
+    operation: `transaction() beside ${readers} readers`,
+    ...BUY,
+    workers: 12,
+    readers,
+  })),
   { row: 'lone', operation: 'transaction() on leader', ...BUY, workers: 1, onlyOn: 0 },
   { row: 'lone', operation: 'transaction() on follower', ...BUY, workers: 1, onlyOn: 1 },
 ];

@@ -26,16 +26,22 @@ const { execArgv } = process;
  *
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
- * @param {{heartbeatIntervalMs?: number, maxWriteWaitMs?: number, env?: NodeJS.ProcessEnv}} [options] for the members.
+ * @param {{heartbeatIntervalMs?: number, maxWriteWaitMs?: number, env?: NodeJS.ProcessEnv, hasProbes?: boolean}} [options]
+ *   for the members. With `hasProbes`, they listen on the metrics addresses in `probes`.
  *   With `maxWriteWaitMs`, each also holds a lock, and `disruptions()` counts the lost ones and the leader changes.
- * @returns {Promise<Shop & {members: Member[], setConsistency: (level?: string) => Promise<unknown>,
+ * @returns {Promise<Shop & {members: Member[], probes: string[], setConsistency: (level?: string) => Promise<unknown>,
  *   localReads: () => Promise<{answered: number, fallbacks: number}>,
  *   disruptions: () => Promise<{lostLeases: number, leaderChanges: number}>}>}
  */
-export async function startClusterShop(directory, machines, { env: settings, ...options } = {}) {
+export async function startClusterShop(
+  directory,
+  machines,
+  { env: settings, hasProbes, ...options } = {},
+) {
   const folder = await mkdtemp(join(directory, 'shop-'));
-  const ports = await freePorts(2 * machines.length);
+  const ports = await freePorts(3 * machines.length);
   const listeners = listenersOf(machines, ports.splice(0, machines.length));
+  const probes = machines.map(({ publicHost }) => `${publicHost}:${ports.pop()}`);
   const members = machines.map(({ host }, at) => {
     const name = `s${at + 1}`;
     const address = `${host}:${ports[at]}`;
@@ -45,7 +51,11 @@ export async function startClusterShop(directory, machines, { env: settings, ...
   const children = machines.map(({ prefix }, at) =>
     startChild(
       PROCESS,
-      { ...listeners[at], stateDir: members[at].stateDir, options },
+      {
+        ...listeners[at],
+        stateDir: members[at].stateDir,
+        options: hasProbes ? { ...options, metrics: { address: probes[at] } } : options,
+      },
       { execArgv, prefix, env },
     ),
   );
@@ -61,6 +71,7 @@ export async function startClusterShop(directory, machines, { env: settings, ...
       name: 'cluster',
       members,
       listeners,
+      probes,
       pids,
       call: children[0].call,
       setConsistency,
