@@ -113,11 +113,16 @@ describe.runIf(canMount)('a full disk', () => {
       status: 507,
       error: expect.stringContaining('does not fit on the disk of the leader'),
     };
-    disk.leave(40);
+    disk.leave(32);
+    const report = async () =>
+      (await cluster.member(1).request('GET', '/core/internal/report')).metadata;
+    await expect.poll(async () => (await report()).disk_capacity, WAIT).toBeLessThan(100 * MIB);
 
-    expect(await insert(c2, 50 * MIB)).toMatchObject(rejection);
+    // It exceeds the free space. It compresses, so it is within the limit of the data, which the leader checks first.
+    const write = `INSERT INTO ballast (body) VALUES (zeroblob(${33 * MIB}))`;
+    expect(await sql(c2, write)).toMatchObject(rejection);
     expect((await c2.tryControl('doctor', '--format', 'csv')).out).toMatch(
-      /c1 .*a write of 5\d MiB did not fit/,
+      /c1 .*a write of 3\d MiB did not fit/,
     );
     await untilReady(c2);
 
