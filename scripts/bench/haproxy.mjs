@@ -16,7 +16,7 @@ const GUIDE = new URL('../../docs/how-to/load-balancer.md', import.meta.url);
  * @returns {Promise<{pid: number, close: () => Promise<void>}>}
  */
 export async function startHaproxy({ program, directory, address, prefix = [], members, edit }) {
-  const [, documented] = /^```haproxy\n(.*?)^```/ms.exec(await readFile(GUIDE, 'utf8'));
+  const [, documented] = /^```text\n(.*?)^```/ms.exec(await readFile(GUIDE, 'utf8'));
   const config = documented
     .replace('bind :80', `bind ${address}\n  http-response set-header x-member %s`)
     .replaceAll(/192\.0\.2\.(\d):3000 check port 9464/g, (_, number) => {
