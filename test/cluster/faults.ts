@@ -112,18 +112,22 @@ export function describeFaults(given: () => DaemonCluster): void {
   });
 
   describe('processes', () => {
-    it('a killed database process causes only brief 503s, and the daemon survives', async () => {
+    it('a killed database process causes only brief errors, and the daemon survives', async () => {
       const { pid } = second;
       const database = databaseProcess(pid);
+      // Only the leader's process can die with a write that it has received.
+      const allowed = (await cluster.leader()) === second ? [503, 'OUTCOME_UNKNOWN'] : [503];
       process.kill(database, 'SIGKILL');
-      const seen = new Set<number>();
+      const failures = new Set<number | string>();
       await eventually('the database to be back', TIMEOUT_MS, async () => {
         const reply = await second.request('POST', '/1.0/items', { name: 'after the crash' });
-        seen.add(reply.status);
-        if (reply.status !== 200) throw new Error(`${reply.status} ${reply.error}`);
+        if (reply.status !== 200) {
+          failures.add(reply.status === 500 ? reply.code : reply.status);
+          throw new Error(`${reply.status} ${reply.error}`);
+        }
         if (databaseProcess(pid) === database) throw new Error('the old process is still running');
       });
-      expect([...seen].filter((status) => status !== 200 && status !== 503)).toEqual([]);
+      expect(allowed).toEqual(expect.arrayContaining([...failures]));
       expect(second.pid).toBe(pid);
       expect(isAlive(pid)).toBe(true);
       await cluster.settled();
