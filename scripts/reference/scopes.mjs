@@ -8,9 +8,9 @@ export async function scopesPage(root) {
   const load = (path) => import(join(root, DIST, path));
   const { ScopeCatalog } = await load('protocol/scopes.js');
   const { CORE_ENDPOINTS } = await load('core-api/core-endpoints.js');
-  const { metricsRoute } = await load('core-api/metrics.endpoints.js');
+  const { metricsRoute } = await load('core-api/operations/metrics.endpoints.js');
   const { coreRoutesOf } = await load('http/core-router/core-route.js');
-  const { managementRoute } = await load('core-api/extension.endpoints.js');
+  const { managementRoute } = await load('core-api/operations/extension.endpoints.js');
   const { extensionsOf } = await load('extension-api/decorators.js');
   const { ConsoleModule } = await import(join(root, 'libs/console/dist/index.js'));
   const scopes = new ScopeCatalog().all;

@@ -107,7 +107,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/1.0',                              all,      true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/ready',                        all,      true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/cluster',                      all,      true,  false, { reached: { closed: closedDatabase, open: ok } }),
-  // Our addition. The stream never ends, so `libs/microcluster/src/core-api/events.spec.ts` tests its content.
+  // Our addition. The stream never ends, so `libs/microcluster/src/core-api/operations/events.spec.ts` tests its content.
   row('GET',    '/core/1.0/events',                       internal, true,  false),
   row('DELETE', '/core/1.0/cluster/{name}',               all,      false, false, {
     sent: '/core/1.0/cluster/nobody',

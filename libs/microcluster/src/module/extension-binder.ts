@@ -5,7 +5,7 @@ import { ClusterBus } from '../cluster/bus/cluster-bus.js';
 import { BUS_PATH } from '../cluster/bus/frames.js';
 import { ActiveProviders } from '../cluster/hooks/active-providers.js';
 import { ApplicationPeers } from '../cluster/hooks/application-peers.js';
-import { managementRoute, memberRoute } from '../core-api/extension.endpoints.js';
+import { managementRoute, memberRoute } from '../core-api/operations/extension.endpoints.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { ExtensionCommands } from '../extension-api/extension-commands.js';
 import { ExtensionMethods } from '../extension-api/extension-methods.js';

@@ -8,7 +8,7 @@ import { Gauge } from 'prom-client';
 import { DataSource } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import { metricsRoute } from '../../core-api/metrics.endpoints.js';
+import { metricsRoute } from '../../core-api/operations/metrics.endpoints.js';
 import { CoreApi, ServeUnix } from '../../http/access/decorators.js';
 import { TestApplication } from '../../module/application.fixture.js';
 import { METRICS } from './metric-catalog.js';
