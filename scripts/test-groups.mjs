@@ -104,6 +104,7 @@ export const GROUPS = {
     files: [
       'libs/microcluster/src/cluster/upgrade/',
       'libs/microcluster/src/database/',
+      'libs/microcluster/src/tooling/',
       'test/upgrades/',
     ],
   },

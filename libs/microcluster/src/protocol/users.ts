@@ -16,7 +16,6 @@ export const passwordLoginSchema = z.object({
   /** The `device_token` of an earlier login. It exempts the client from the limits that other clients have reached. */
   device_token: text.max(100, 'must have at most 100 characters').optional(),
 });
-export type PasswordLogin = z.output<typeof passwordLoginSchema>;
 
 /** Body of `POST /core/1.0/users`. */
 export const userRequestSchema = onlyFields({

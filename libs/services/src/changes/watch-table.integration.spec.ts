@@ -5,7 +5,7 @@ import {
   Project,
   sql,
   table,
-} from '../../../microcluster/src/database/migrations/generator/project.fixture.js';
+} from '../../../microcluster/src/tooling/migration-generator/project.fixture.js';
 import { parseFeature } from '../../../microcluster/src/settings/features.js';
 import { contract, expand } from '../../../microcluster/src/settings/migration-marks.js';
 import { QUEUE_FEATURES } from '../queue/job-schema.js';

@@ -1,7 +1,10 @@
 /** The entry point of `microcluster migration` and `microcluster data`, which run the application's main file. */
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { ModulesContainer } from '@nestjs/core';
+import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { createInternalDataSource } from '../data-sources.js';
+import { declaredFeatures } from '../feature.module.js';
 import { provide } from './provide.js';
 
 /** Handles a tool's request and exits. The state directory depends on it, so the process never touches the disk. */
@@ -13,7 +16,14 @@ export const TOOL_ENTRY_PROVIDER = provide(
   async ({ args, modules }) => {
     const directory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
     if (!directory) return new ToolEntry();
-    const { handleToolRequest } = await loadOnDemand(() => import('../tool-requests.js'));
-    return handleToolRequest(directory, args, modules);
+    const { handleToolRequest } = await loadOnDemand(
+      () => import('../../tooling/tool-requests.js'),
+    );
+    return handleToolRequest(directory, {
+      args,
+      features: () => declaredFeatures(modules),
+      createDataSource: (args) =>
+        createInternalDataSource({ args, modules, slot: new EngineSlot() }),
+    });
   },
 );

@@ -1,0 +1,11 @@
+/** What the tools get from the application whose main file they run. */
+import type { DqliteDataSource } from '@microcluster/dqlite';
+import type { Features } from '../settings/features.js';
+import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
+
+export interface ToolApplication {
+  readonly args: ParsedDaemonArgs;
+  readonly features: () => Features;
+  /** Has the application's entities, and no database. */
+  readonly createDataSource: (args: ParsedDaemonArgs) => Promise<DqliteDataSource>;
+}
