@@ -9,7 +9,6 @@ const CHANGE_TIMEOUT_MS = 60_000;
 export const APPLICATION_TIMEOUT_MS = 60 * 60_000;
 
 const DATABASE_REASONS = new Set(['NO_LEADER', 'DATABASE_STARTING', 'UPGRADE_IN_PROGRESS']);
-const TIMED_OUT = 'The member did not respond in time';
 
 /** Whether the serving member's last test query failed. The shell keeps it current. */
 export const isDatabaseDown = createSignal(false);
@@ -51,7 +50,7 @@ export class ApiError extends Error {
   /** Whether the database was unavailable. A timeout does not say so itself, and may precede the failed test query. */
   get isDatabaseUnavailable(): boolean {
     if (this.reason !== undefined) return DATABASE_REASONS.has(this.reason);
-    const isTransient = this.status === 503 || this.message === TIMED_OUT;
+    const isTransient = this.status === 503 || this instanceof ApiTimeout;
     return isTransient && (this.#wasDatabaseDown || isDatabaseDown.value);
   }
 
@@ -60,6 +59,8 @@ export class ApiError extends Error {
     return this.status === 0 || this.reason === 'OUTCOME_UNKNOWN';
   }
 }
+
+class ApiTimeout extends ApiError {}
 
 /** An error in a form that the browser finds by itself. */
 export function fieldError(field: string, message: string): ApiError {
@@ -107,7 +108,8 @@ export async function request<T>(
   } catch (error) {
     if (error instanceof ApiError) throw error;
     signal?.throwIfAborted();
-    throw new ApiError(timeout.aborted ? TIMED_OUT : 'The member is unreachable', 0);
+    if (timeout.aborted) throw new ApiTimeout('The member did not respond in time', 0);
+    throw new ApiError('The member is unreachable', 0);
   }
 }
 

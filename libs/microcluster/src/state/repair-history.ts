@@ -4,18 +4,15 @@ import { z } from 'zod';
 import { SerialQueue } from '../async/serial-queue.js';
 import type { EventLogger } from '../errors/log-events.js';
 import { STATE_LAYOUT } from './layout.js';
+import { storedCauseSchema, type RepairCause } from './repair-cause.js';
 import type { StateDirectory } from './state-directory.js';
 import { jsonFormat, StateFile } from './state-file.js';
 
 const KEPT_REPAIRS = 20;
 
-/** The `damage` of a repair that replaces intact files, because they leave no room to catch up with the leader. */
-export const OUTDATED_FILES = 'its outdated files have filled the disk';
-
-const repairSchema = z.object({
+const repairSchema = storedCauseSchema.extend({
   /** In milliseconds since 1970, by this machine's clock. */
   time: z.number(),
-  damage: z.string(),
   /** The ID of the new node, if the member has fetched a new copy. Otherwise it has only replaced a file. */
   node: z.string().optional(),
 });
@@ -48,7 +45,7 @@ export interface RepairHistoryDeps {
 /** Reads the file each time, because an operator deletes it after checking the disk. */
 export class RepairHistory {
   private readonly queue = new SerialQueue();
-  private readonly unannounced: Repair[] = [];
+  private readonly unannounced: (Repair & RepairCause)[] = [];
 
   constructor(private readonly deps: RepairHistoryDeps) {}
 
@@ -57,8 +54,8 @@ export class RepairHistory {
   }
 
   /** Idempotent for the same `node`. */
-  async add(damage: string, node?: bigint): Promise<void> {
-    const repair = { time: currentDate().getTime(), damage, node: node?.toString() };
+  async add({ kind, damage }: RepairCause, node?: bigint): Promise<void> {
+    const repair = { time: currentDate().getTime(), kind, damage, node: node?.toString() };
     this.deps.logger.warn({ event: 'database-repaired', damage });
     this.unannounced.push(repair);
     await this.queue.run(async () => {
@@ -80,7 +77,7 @@ export class RepairHistory {
   }
 
   /** The repairs since the last call. One at startup is complete before the member can publish an event. */
-  takeUnannounced(): Repair[] {
+  takeUnannounced(): (Repair & RepairCause)[] {
     return this.unannounced.splice(0);
   }
 }

@@ -47,8 +47,11 @@ export class Leadership {
   readonly #deps: LeadershipDeps;
   /** A leader without a better voter keeps probing, which must not cost a handshake each time. */
   readonly #connections = new IdleConnections();
-  readonly #settling = new Settling();
-  readonly #lagging = new Settling();
+  readonly #settling = new Settling<{
+    readonly preferred: string | undefined;
+    readonly members: readonly NodeInfo[];
+  }>();
+  readonly #lagging = new Settling<boolean>();
   readonly #required = new TransferBackoff(MAX_BACKOFF_MS.required);
   readonly #optional = new TransferBackoff(MAX_BACKOFF_MS.optional);
   #isReady = false;
@@ -131,7 +134,7 @@ export class Leadership {
     const timely = progress.filter((it) => it.role === 'voter' && storesInTime(it));
     const lags = timely.length > 0 && !timely.some((it) => it.id === id);
     // Ignore a brief lag, and one that all voters have, because a large transaction causes both.
-    const isSlow = this.#lagging.observe(String(lags), performance.now()) && lags;
+    const isSlow = this.#lagging.observe(lags, performance.now()) && lags;
     if (isSlow) this.#slowUntil = performance.now() + SLOW_DISK_MS;
     const weight = isSlow || policy.isUnfit() ? UNFIT_WEIGHT : options.weight;
     // A leader ignores its own reach, because Raft deposes it if it has no quorum.
@@ -176,8 +179,7 @@ export class Leadership {
     const { members, signal } = round;
     const preferred = await preference.find(round.voters, signal);
     // Wait for the membership to settle too, because a join or a removal needs its leader.
-    const state = [preferred, ...members.map(({ id, role }) => `${id} ${role}`)].join();
-    const isSettled = this.#settling.observe(state, performance.now());
+    const isSettled = this.#settling.observe({ preferred, members }, performance.now());
     this.#nextSurveyAt = performance.now() + SURVEY_INTERVAL_MS[isSettled ? 'settled' : 'settling'];
     if (!isSettled) return;
     const voters = round.voters.filter(({ address }) => address === preferred);

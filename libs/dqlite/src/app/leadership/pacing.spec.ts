@@ -5,7 +5,7 @@ const seconds = (length: number) => Array.from({ length }, (_, second) => second
 
 it('settles ten seconds after a value has stopped flapping', () => {
   const settling = new Settling();
-  const valueAt = (second: number) => (second < 60 && second % 10 === 9 ? 'b' : 'a');
+  const valueAt = (second: number) => ({ voters: [second < 60 && second % 10 === 9 ? 2n : 1n] });
   expect(seconds(100).find((second) => settling.observe(valueAt(second), second * 1000))).toBe(70);
 });
 

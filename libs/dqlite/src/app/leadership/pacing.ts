@@ -1,4 +1,5 @@
 /** Decides when a transfer may be attempted. All times are monotonic milliseconds, which the caller supplies. */
+import { isDeepStrictEqual } from 'node:util';
 
 /** How long the same voter must be preferred, or the leader must lag, before that causes a transfer. */
 export const SETTLE_MS = 10_000;
@@ -7,11 +8,13 @@ const FIRST_DELAY_MS = 5_000;
 const MEMORY_MS = 30_000;
 
 /** Tells whether consecutive observations have had the same result for {@link SETTLE_MS}. */
-export class Settling {
-  #current: { readonly value: string; readonly since: number } | undefined;
+export class Settling<T> {
+  #current: { readonly value: T; readonly since: number } | undefined;
 
-  observe(value: string, now: number): boolean {
-    if (this.#current?.value !== value) this.#current = { value, since: now };
+  observe(value: T, now: number): boolean {
+    if (this.#current === undefined || !isDeepStrictEqual(this.#current.value, value)) {
+      this.#current = { value, since: now };
+    }
     return now - this.#current.since >= SETTLE_MS;
   }
 

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { moveRequestSchema, nodeIdSchema, nodesSchema } from '../../protocol/member-move.js';
 import { Journal } from '../../state/journal.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
+import { storedCauseSchema } from '../../state/repair-cause.js';
 import { jsonFormat } from '../../state/state-file.js';
 
 const recordSchema = z.discriminatedUnion('phase', [
@@ -13,8 +14,8 @@ const recordSchema = z.discriminatedUnion('phase', [
     phase: z.literal('accepted'),
     /** This member rewrites its own configuration, or the leader has replaced its node. A `repair` also drops the log. */
     method: z.enum(['rewrite', 'replace', 'repair']),
-    /** The reason for a repair. */
-    damage: z.string().optional(),
+    /** The cause of a repair. */
+    ...storedCauseSchema.partial().shape,
     address: z.string(),
     node: nodeIdSchema,
     nodes: nodesSchema,

@@ -19,7 +19,8 @@ import { encodeValue, parseValue } from '../../protocol/parse-body.js';
 import { wantedAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { OUTDATED_FILES, type RepairHistory } from '../../state/repair-history.js';
+import { causeOf, type RepairCause } from '../../state/repair-cause.js';
+import type { RepairHistory } from '../../state/repair-history.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DaemonState } from '../member/daemon-state.js';
@@ -108,7 +109,7 @@ export class MemberMove {
    */
   async replaceDamagedNode(
     leader: string,
-    damage: string,
+    cause: RepairCause,
     signal: AbortSignal,
   ): Promise<Objection | undefined> {
     const { name, address } = this.deps.identity;
@@ -120,7 +121,7 @@ export class MemberMove {
     await this.complete({
       phase: 'accepted',
       method: 'repair',
-      damage,
+      ...cause,
       address,
       node,
       nodes: reply.nodes,
@@ -231,6 +232,7 @@ export class MemberMove {
   /** Idempotent. */
   private async switchFiles({
     method,
+    kind,
     damage = '',
     address,
     node,
@@ -238,8 +240,9 @@ export class MemberMove {
   }: AcceptedMove): Promise<void> {
     const { state, identity, trust, repairs, failpoints } = this.deps;
     if (method === 'repair') {
-      await setDamagedFilesAside(state.databasePath, node, damage !== OUTDATED_FILES);
-      await repairs.add(damage, node);
+      const cause = causeOf({ kind, damage });
+      await setDamagedFilesAside(state.databasePath, node, cause.kind === 'damaged');
+      await repairs.add(cause, node);
     }
     if (method === 'rewrite') await this.node.rewrite(nodes);
     else await this.node.replace({ id: node, address }, nodes);

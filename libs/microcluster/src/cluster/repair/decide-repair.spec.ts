@@ -30,7 +30,7 @@ const go = { name: 'b', address: B, kind: 'unsupported' } as const;
 const waits = (reason: string) => ({ kind: 'wait', reason: expect.stringContaining(reason) });
 
 it.each([
-  ['a Go follower', [knows(A), go], A],
+  ['a Go follower', [knows(A), go], { kind: 'leader', address: A }],
   ['a Go leader', [knows(B), go], waits('Transfer leadership')],
   ['only Go members', [go], waits('a Go member')],
   ['no leader', [knows(''), go], waits('have no leader')],

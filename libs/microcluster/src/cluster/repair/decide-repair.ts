@@ -18,8 +18,10 @@ export function limitObjection(repairs: readonly Repair[], now: Date): Objection
   );
 }
 
-/** The address of the leader that can replace the node. The damaged node is stopped, so the others have a quorum without it. */
-export function chooseLeader(findings: readonly Finding[]): string | Objection {
+/** The leader that can replace the node. The damaged node is stopped, so the others have a quorum without it. */
+export function chooseLeader(
+  findings: readonly Finding[],
+): { readonly kind: 'leader'; readonly address: string } | Objection {
   const leader = leaderIn(findings);
   const unsupported = findings.filter(({ kind }) => kind === 'unsupported');
   const isUnsupported =
@@ -32,11 +34,9 @@ export function chooseLeader(findings: readonly Finding[]): string | Objection {
         'or remove this member and join it again',
     );
   }
-  return (
-    leader ??
-    wait(
-      `the other members have no leader (${describeFindings(findings)}). Check the network, and start any that are ` +
-        'stopped. If no quorum has intact files, read about the recovery in "microctl cluster edit --help"',
-    )
+  if (leader !== undefined) return { kind: 'leader', address: leader };
+  return wait(
+    `the other members have no leader (${describeFindings(findings)}). Check the network, and start any that are ` +
+      'stopped. If no quorum has intact files, read about the recovery in "microctl cluster edit --help"',
   );
 }

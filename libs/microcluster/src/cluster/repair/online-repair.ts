@@ -7,7 +7,7 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { sameAddress } from '../../protocol/address.js';
-import { OUTDATED_FILES } from '../../state/repair-history.js';
+import { damaged, type RepairCause } from '../../state/repair-cause.js';
 import type { MoveDeps } from '../address-change/move-member.js';
 import { announceAddress } from '../address-change/settle-move.js';
 import type { Daemon } from '../member/daemon.js';
@@ -23,9 +23,9 @@ export class OnlineRepair {
   private running: Promise<void> | undefined;
 
   constructor(private readonly deps: OnlineRepairDeps) {
-    deps.runtime.onDamage(({ damage, isReplaced }) => {
-      if (!isReplaced) return this.begin(damage);
-      deps.repairs.add(damage).catch((error: unknown) => {
+    deps.runtime.onDamage(({ cause, isReplaced }) => {
+      if (!isReplaced) return this.begin(cause);
+      deps.repairs.add(cause).catch((error: unknown) => {
         deps.logger.error({ event: 'repair-failed', error });
       });
     });
@@ -35,28 +35,28 @@ export class OnlineRepair {
   async discardCopy(damage: string): Promise<void> {
     if (this.running !== undefined) return;
     await markDamaged(this.deps.state.databasePath, damage);
-    this.begin(damage);
+    this.begin(damaged(damage));
   }
 
-  private begin(damage: string): void {
+  private begin(cause: RepairCause): void {
     const { daemon, runtime } = this.deps;
     // The supervisor reports the damage again at each restart that fails.
     if (!daemon.databaseStatus().transactions || !runtime.isOpen) return;
-    this.running ??= inRootContext(() => this.run(runtime.opened, damage)).finally(() => {
+    this.running ??= inRootContext(() => this.run(runtime.opened, cause)).finally(() => {
       this.running = undefined;
     });
   }
 
   /** Never rejects. After a failure, the daemon exits, and its next start continues the repair. */
-  private async run(database: DatabaseRuntime, damage: string): Promise<void> {
+  private async run(database: DatabaseRuntime, cause: RepairCause): Promise<void> {
     const { daemon, repair, repairs, logger } = this.deps;
     try {
       // An intact node must not wait for the limit, because it can resume as soon as its disk has room.
-      const isIntact = damage === OUTDATED_FILES;
+      const isIntact = cause.kind === 'outdated';
       if (isIntact && limitObjection((await repairs.read()).repairs, currentDate())) return;
       // If that fails, the others elect a leader when the node stops.
       await this.stepDown(database).catch(() => undefined);
-      await database.node?.replace((signal) => repair.run(damage, signal), daemon.signal);
+      await database.node?.replace((signal) => repair.run(cause, signal), daemon.signal);
       await announceAddress(this.deps, daemon.signal);
     } catch (error) {
       if (!daemon.databaseStatus().transactions) return;

@@ -2,6 +2,7 @@
 import { currentDate, sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { RepairCause } from '../../state/repair-cause.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import { collectFindings } from '../address-change/move-checks.js';
 import { MemberMove, type MoveDeps } from '../address-change/move-member.js';
@@ -11,8 +12,7 @@ import { chooseLeader, limitObjection } from './decide-repair.js';
 /** The mean pause between two attempts, in milliseconds. */
 const RETRY_MS = 1_000;
 
-export interface PendingRepair {
-  readonly damage: string;
+export interface PendingRepair extends RepairCause {
   /** Why the repair waits, if it does. */
   readonly obstacle?: string;
 }
@@ -31,22 +31,23 @@ export class SelfRepair {
    *
    * @throws MicroclusterError `DATABASE_DAMAGED` if there is no other member, or `MEMBER_REMOVED`
    */
-  async run(damage: string, signal: AbortSignal): Promise<void> {
+  async run(cause: RepairCause, signal: AbortSignal): Promise<void> {
+    const { damage } = cause;
     const { args, peers, logger } = this.deps;
     if (peers.others().every(isLost)) throw new MicroclusterError('DATABASE_DAMAGED', { damage });
     logger.error({ event: 'database-damaged', damage });
-    this.current = { damage };
+    this.current = cause;
     // After this timeout, a service manager would kill a daemon that still counts as starting.
     const startTimeout = timeLimit(args.timeouts.ready);
     let isOverdue = false;
     try {
       for (;;) {
-        const obstacle = (await this.attempt(damage, signal))?.reason;
+        const obstacle = (await this.attempt(cause, signal))?.reason;
         if (obstacle === undefined) return;
         signal.throwIfAborted();
         if (obstacle !== this.current.obstacle || isOverdue !== startTimeout.aborted) {
           isOverdue = startTimeout.aborted;
-          this.current = { damage, obstacle };
+          this.current = { ...cause, obstacle };
           logger.warn({ event: 'repair-delayed', reason: obstacle });
           this.delayStart(
             `this member cannot repair its damaged database yet: ${obstacle}`,
@@ -61,15 +62,15 @@ export class SelfRepair {
     }
   }
 
-  private async attempt(damage: string, signal: AbortSignal): Promise<Objection | undefined> {
+  private async attempt(cause: RepairCause, signal: AbortSignal): Promise<Objection | undefined> {
     const { deps } = this;
     const { name, address } = deps.identity;
     const check = { name, from: address, to: address };
-    const leader =
+    const choice =
       limitObjection((await deps.repairs.read()).repairs, currentDate()) ??
       chooseLeader(await collectFindings(deps, deps.peers.others(), check, signal));
-    if (typeof leader !== 'string') return leader;
-    return new MemberMove(deps).replaceDamagedNode(leader, damage, signal);
+    if (choice.kind !== 'leader') return choice;
+    return new MemberMove(deps).replaceDamagedNode(choice.address, cause, signal);
   }
 
   private delayStart(obstacle: string | undefined, isOverdue = false): void {

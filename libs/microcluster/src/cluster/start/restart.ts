@@ -14,6 +14,7 @@ import { isMicroclusterError, MicroclusterError } from '../../errors/microcluste
 import { certificatesIn, holdsPrivateKey } from '../../protocol/pem.js';
 import { isSameCertificate, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
+import { damaged } from '../../state/repair-cause.js';
 import { pendingIdentityFile } from '../certificates/pending-identity.js';
 import { guessIdentity, settleIdentity } from '../certificates/settle-identity.js';
 import { forgetMember } from '../member/forget-member.js';
@@ -186,7 +187,7 @@ async function openDatabase(
   } catch (error) {
     if (signal.aborted) throw error;
     const damage = damageOf(error);
-    if (damage !== undefined) await deps.repair.run(damage, signal);
+    if (damage !== undefined) await deps.repair.run(damaged(damage), signal);
     else if (isRemovalError(error) && (await move.wasRequested())) {
       await runtime.close();
       await move.run(signal, { hasLostNode: true });

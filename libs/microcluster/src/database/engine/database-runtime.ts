@@ -16,6 +16,7 @@ import type {
   WriteLoad,
 } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
+import type { RepairCause } from '../../state/repair-cause.js';
 import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
@@ -50,7 +51,7 @@ export interface OpenOptions {
 
 /** Damage that does not fail the opening: the node has replaced the file, or has found it when it restarted. */
 export interface FoundDamage {
-  readonly damage: string;
+  readonly cause: RepairCause;
   readonly isReplaced: boolean;
 }
 

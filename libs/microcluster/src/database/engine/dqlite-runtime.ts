@@ -22,7 +22,7 @@ import {
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { OUTDATED_FILES } from '../../state/repair-history.js';
+import { damaged, OUTDATED_FILES } from '../../state/repair-cause.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../sql/bulk-transaction.js';
 import { CapacityGuard } from './capacity-guard.js';
 import { exhaustedBelow } from './decide-space.js';
@@ -59,8 +59,12 @@ export async function openDqlite(
   const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
   const storage = nodeStorage.of(host);
-  storage.on('replaced', (damage) => options.onDamage?.({ damage, isReplaced: true }));
-  storage.on('damaged', (damage) => options.onDamage?.({ damage, isReplaced: false }));
+  storage.on('replaced', (damage) =>
+    options.onDamage?.({ cause: damaged(damage), isReplaced: true }),
+  );
+  storage.on('damaged', (damage) =>
+    options.onDamage?.({ cause: damaged(damage), isReplaced: false }),
+  );
   const { routes = {} } = args;
   let trust: TunnelTrust = { ...options.trust, routes };
   const dial: Dial = async (address, signal) => {
@@ -140,7 +144,7 @@ export async function openDqlite(
           storage,
           space: guard,
           isNodeStopped: () => fullDisk.isSuspended() || storage.lacksSpace,
-          onNewCopyFits: () => options.onDamage?.({ damage: OUTDATED_FILES, isReplaced: false }),
+          onNewCopyFits: () => options.onDamage?.({ cause: OUTDATED_FILES, isReplaced: false }),
           logger,
         });
   const pushTrust = (): Promise<void> => host.updateTrust(trustWhileHung(trust, app, storage));

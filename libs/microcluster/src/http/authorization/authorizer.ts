@@ -65,8 +65,8 @@ export class Authorizer {
     // An authenticator may trust a header that only the proxy in front of the management server can set.
     if (listener?.name === MANAGEMENT_LISTENER) found ??= await users.authenticate(presented);
     if (found !== undefined) return { ...found, source, isAudited: true };
-    const reason = headers.authorization === undefined ? NO_CREDENTIAL : UNKNOWN_CREDENTIAL;
-    throw new MicroclusterError('UNAUTHENTICATED', { reason });
+    if (headers.authorization === undefined) throw new NoCredentialError();
+    throw new MicroclusterError('UNAUTHENTICATED', { reason: UNKNOWN_CREDENTIAL });
   }
 
   /**
@@ -77,8 +77,8 @@ export class Authorizer {
    * @returns the error to respond with
    */
   countFailure(request: IncomingMessage, error: unknown): unknown {
+    if (error instanceof NoCredentialError) return error;
     const reason = messageOf(error);
-    if (reason === NO_CREDENTIAL) return error;
     const source = this.clientOf(request);
     const count = this.failures.add(source, performance.now());
     if (count === 1 || count === MAX_FAILED_ATTEMPTS + 1) {
@@ -133,8 +133,14 @@ export class Authorizer {
 
 const HOW_TO_AUTHENTICATE =
   'log in with `microctl console`, or send an API token as "Authorization: Bearer TOKEN"';
-const NO_CREDENTIAL = `The request has no credential; ${HOW_TO_AUTHENTICATE}`;
 const UNKNOWN_CREDENTIAL = `The credential is not recognized; ${HOW_TO_AUTHENTICATE}`;
+
+/** Does not count as a failed attempt. */
+class NoCredentialError extends MicroclusterError<'UNAUTHENTICATED'> {
+  constructor() {
+    super('UNAUTHENTICATED', { reason: `The request has no credential; ${HOW_TO_AUTHENTICATE}` });
+  }
+}
 
 const LOCAL: Identified = { actor: LOCAL_ACTOR, source: 'control socket', isAudited: true };
 

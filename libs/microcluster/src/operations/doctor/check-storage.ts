@@ -1,6 +1,6 @@
 /** Checks that each member can store entries, and reports damage to its copy of the database. */
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { OUTDATED_FILES } from '../../state/repair-history.js';
+import { causeOf } from '../../state/repair-cause.js';
 import { microctl, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
@@ -15,10 +15,10 @@ export function checkStorage(facts: Facts): Finding[] {
 
 function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
   const { failure, pending_repair: pending, unrepaired, last_repair: last } = report.storage ?? {};
+  const latest = pending ?? last;
+  const isOutdated = latest !== undefined && causeOf(latest).kind === 'outdated';
   const checkDisk =
-    failure === undefined &&
-    unrepaired === undefined &&
-    (pending ?? last)?.damage === OUTDATED_FILES
+    failure === undefined && unrepaired === undefined && isOutdated
       ? `Give ${name} as much disk space as the other members have`
       : `On ${name}, check the disk and the kernel's log`;
   const findings: Finding[] = [];

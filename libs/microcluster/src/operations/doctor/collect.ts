@@ -66,17 +66,13 @@ export async function collectFacts(
 ): Promise<Facts> {
   const call = { timeoutMs: requestTimeoutOf(options), ...signalOf(options) };
   options.onProgress?.('Querying the local daemon');
-  const [files, credentials] = await Promise.all([
-    readFileFacts(daemon),
-    readMemberCredentials(daemon.stateDir).catch((error: unknown) => errorMessage(error)),
-  ]);
+  const [files, access] = await Promise.all([readFileFacts(daemon), readAccess(daemon.stateDir)]);
   const local = daemon.localClient();
   const answer = await askDaemon(local, call).finally(() => local.close());
   options.onProgress?.('Querying the members');
-  const facts =
-    'members' in answer ? answer : await queryMembers(daemon, answer, credentials, call);
+  const facts = 'members' in answer ? answer : await queryMembers(daemon, answer, access, call);
   const isCurrent = facts.table !== undefined && facts.isTableStale !== true;
-  const table = isCurrent ? undefined : await tableFromPeers(facts, credentials, call);
+  const table = isCurrent ? undefined : await tableFromPeers(facts, access, call);
   // Throw after an abort, because aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   const isOpen = reportersOf(facts).some(
@@ -84,6 +80,19 @@ export async function collectFacts(
   );
   const fileSystemFault = isOpen ? undefined : await findFileSystemFault(daemon.stateDir);
   return { ...files, ...facts, fileSystemFault, ...(table && { table, isTableStale: false }) };
+}
+
+/** Without the local member's credentials, the doctor skips the other members. */
+type MemberAccess =
+  | { readonly kind: 'granted'; readonly credentials: MemberCredentials }
+  | Extract<MemberResponse, { kind: 'skipped' }>;
+
+async function readAccess(stateDir: string): Promise<MemberAccess> {
+  try {
+    return { kind: 'granted', credentials: await readMemberCredentials(stateDir) };
+  } catch (error) {
+    return { kind: 'skipped', reason: errorMessage(error) };
+  }
 }
 
 type ClusterFacts = Omit<Facts, keyof FileFacts>;
@@ -131,7 +140,7 @@ async function requestSurvey(
 async function queryMembers(
   { stateDir }: LocalDaemon,
   { response: localResponse, table }: LocalFacts,
-  credentials: MemberCredentials | string,
+  access: MemberAccess,
   call: Call,
 ): Promise<ClusterFacts> {
   const [config, trusted] = await Promise.all([
@@ -157,11 +166,14 @@ async function queryMembers(
     const response =
       isSelf && daemonError === undefined
         ? localResponse
-        : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, credentials, call)));
+        : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, access, call)));
     return withClock({ ...endpoint, response }, async (address) =>
-      typeof credentials === 'string'
+      access.kind === 'skipped'
         ? undefined
-        : readClock({ address, ...credentials }, anySignal(timeLimit(call.timeoutMs), call.signal)),
+        : readClock(
+            { address, ...access.credentials },
+            anySignal(timeLimit(call.timeoutMs), call.signal),
+          ),
     );
   });
   const forwarded = report?.listen_address === undefined ? undefined : report.name;
@@ -172,7 +184,7 @@ async function queryMembers(
     const isObserver = member.response.kind === 'report' && member.name !== self?.name;
     if (!isObserver || reach.length === 0) return member;
     const query = { reach: reach.join(',') };
-    const response = await queryMember(member, credentials, { ...call, query });
+    const response = await queryMember(member, access, { ...call, query });
     return response.kind === 'report' ? { ...member, response } : member;
   });
   return {
@@ -279,16 +291,16 @@ async function readTable(
 /** Reads the member table from the first member that can provide it, preferably from one that has a leader. */
 async function tableFromPeers(
   { members, table: stale }: ClusterFacts,
-  credentials: MemberCredentials | string,
+  access: MemberAccess,
   call: Call,
 ): Promise<ClusterMember[] | undefined> {
-  if (typeof credentials === 'string') return undefined;
+  if (access.kind === 'skipped') return undefined;
   const withLeader = reportersOf({ members }).filter(({ report }) => report.leader !== '');
   const others = members.filter(({ response }) =>
     response.kind === 'report' ? response.report.database_open : response.kind === 'no-report',
   );
   for (const member of distinct([...withLeader, ...(stale === undefined ? others : [])])) {
-    const table = await withMember(member, credentials, (client) => readTable(client, call));
+    const table = await withMember(member, access.credentials, (client) => readTable(client, call));
     if (table !== undefined) return table;
   }
   return undefined;
@@ -296,14 +308,14 @@ async function tableFromPeers(
 
 async function queryMember(
   endpoint: Endpoint,
-  credentials: MemberCredentials | string,
+  access: MemberAccess,
   call: Call,
 ): Promise<MemberResponse> {
-  if (typeof credentials === 'string') return { kind: 'skipped', reason: credentials };
+  if (access.kind === 'skipped') return access;
   try {
     return (
       (await checkHostName(endpoint, call)) ??
-      (await withMember(endpoint, credentials, (client) => requestReport(client, call)))
+      (await withMember(endpoint, access.credentials, (client) => requestReport(client, call)))
     );
   } catch (error) {
     return { kind: 'unreachable', reason: errorMessage(error) };

@@ -90,6 +90,8 @@ export type MemberResponse =
       readonly reason: string;
       /** The doctor could not resolve the member's host name, and sent no request. */
       readonly isUnresolved?: true;
+      /** The request has timed out, so the member may only be slow. */
+      readonly isTimeout?: true;
       /** A recovery has declared the member lost, so no request was sent. */
       readonly isLost?: true;
       /** A server responds, but does not present the cluster certificate. */

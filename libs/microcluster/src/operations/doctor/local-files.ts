@@ -8,6 +8,7 @@ import { readSpace } from '../../database/engine/space-guard.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import { readLostMembers } from '../../state/lost-members.js';
+import { causeOf } from '../../state/repair-cause.js';
 import { ageOf, type RepairHistory } from '../../state/repair-history.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -52,7 +53,7 @@ export async function readLocalFiles(deps: LocalFilesDeps): Promise<LocalFiles> 
       ...(unrepaired !== undefined && { unrepaired }),
       ...(last && {
         last_repair: {
-          damage: last.damage,
+          ...causeOf(last),
           seconds_ago: Math.floor(ageOf(last, currentDate()) / 1_000),
         },
       }),

@@ -12,6 +12,7 @@ import {
   timeSchema,
 } from '../../protocol/scalars.js';
 import { writeLoadSchema } from '../../protocol/write-load.js';
+import { storedCauseSchema } from '../../state/repair-cause.js';
 import { upgradeReportSchema } from './upgrade-report.js';
 
 /** The report's endpoint. Go members respond with 404. */
@@ -175,10 +176,10 @@ export const memberReportSchema = goObject({
     .object({
       /** Why the member cannot store entries. */
       failure: z.string().optional(),
-      pending_repair: z.object({ damage: z.string(), obstacle: z.string().optional() }).optional(),
+      pending_repair: storedCauseSchema.extend({ obstacle: z.string().optional() }).optional(),
       /** What the last verification has found, if the member could not repair it. */
       unrepaired: z.string().optional(),
-      last_repair: z.object({ damage: z.string(), seconds_ago: countSchema }).optional(),
+      last_repair: storedCauseSchema.extend({ seconds_ago: countSchema }).optional(),
     })
     .optional(),
   /** In bytes. Absent if it cannot be read, and in the reports of earlier releases. */

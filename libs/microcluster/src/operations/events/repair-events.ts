@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { OUTDATED_FILES, RepairHistory } from '../../state/repair-history.js';
+import { RepairHistory } from '../../state/repair-history.js';
 import { ClusterEvents } from './cluster-events.js';
 
 /** It waits until the member has opened its database and reaches the leader, so that the others receive the event. */
@@ -20,12 +20,12 @@ export class RepairEvents {
 
   private publish(): void {
     if (!this.daemon.databaseStatus().open) return;
-    for (const { damage, node } of this.repairs.takeUnannounced()) {
+    for (const { kind, damage, node } of this.repairs.takeUnannounced()) {
       this.events.publish({
         feature: 'database',
         name: 'repaired',
         message:
-          damage === OUTDATED_FILES
+          kind === 'outdated'
             ? 'The member has replaced its copy of the database, which had filled its disk.'
             : 'The member has repaired its damaged database. Check its disk.',
         data: { damage, new_copy: node !== undefined },

@@ -54,7 +54,6 @@ const LIMITS = {
 };
 /** How many members of a large cluster are asked whether they reach a member that the local one does not. */
 const OBSERVERS = 3;
-const TIMED_OUT = 'The request timed out';
 
 /** The result of the first, cheap step. */
 export interface PresenceCheck {
@@ -194,7 +193,7 @@ export class MemberSurvey {
       isForwarded ? report.name : undefined,
     );
     const hasTimeout = members.some(
-      ({ response }) => response.kind === 'unreachable' && response.reason === TIMED_OUT,
+      ({ response }) => response.kind === 'unreachable' && response.isTimeout === true,
     );
     return {
       ...files,
@@ -305,7 +304,7 @@ function withoutReport({ summary }: CalledMember, error: unknown): MemberRespons
   if (status === 404) return { kind: 'no-report', version };
   if (isClientError(error, 'TIMEOUT')) {
     return summary === undefined
-      ? { kind: 'unreachable', reason: TIMED_OUT }
+      ? { kind: 'unreachable', reason: 'The request timed out', isTimeout: true }
       : { kind: 'no-report', version, isLate: true };
   }
   // Drop the advice after the semicolon, which would repeat the finding's repair.

@@ -11,6 +11,7 @@ import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CheckRequest, CopyCheck, VerdictRequest } from '../../protocol/verification.js';
+import { damaged } from '../../state/repair-cause.js';
 import type { RepairHistory } from '../../state/repair-history.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 
@@ -104,7 +105,7 @@ export class CopyChecker {
     const [description] = await this.storage.findDamagedFiles(state.databasePath, signal);
     if (description === undefined) return undefined;
     const isReplaced = !isSpare && (await this.rewriteFiles(signal));
-    if (isReplaced) await repairs.add(description);
+    if (isReplaced) await repairs.add(damaged(description));
     return { description, is_replaced: isReplaced };
   }
 

@@ -157,7 +157,7 @@ class Planner {
     const notes = await featureNotes(runner, release);
     const transition = transitionSchema(stored, target, declared, obsolete);
     const runs = await runGenerated(runner, [stored, transition, target]).catch(describeFailedRun);
-    if (typeof runs === 'string') return { ...plan, blockers: [runs] };
+    if ('blocker' in runs) return { ...plan, blockers: [runs.blocker] };
     const caused = [...(await featureProblems(runner, release))]
       .filter(([subject]) => !ofFeatures.has(subject))
       .map(([, problem]) => `The migration would cause this problem: ${problem}`);
@@ -233,11 +233,12 @@ function describeBlockingView({ name }: { readonly name: string }): string {
   );
 }
 
-function describeFailedRun(error: unknown): string {
+function describeFailedRun(error: unknown): { readonly blocker: string } {
   if (!(error instanceof QueryFailedError || error instanceof ConfigurationError)) throw error;
   const statement = error instanceof QueryFailedError ? `\n  in ${error.query}` : '';
-  return (
-    `The migration would not work: ${error.message}${statement}\n` +
-    '  Correct the entity, or make this change in a migration of your own.'
-  );
+  return {
+    blocker:
+      `The migration would not work: ${error.message}${statement}\n` +
+      '  Correct the entity, or make this change in a migration of your own.',
+  };
 }
