@@ -1,8 +1,9 @@
 /** Obtains and verifies the sources of libdqlite and SQLite. */
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { debianArchive, downloadWithApt, PrivateApt } from './support/apt.mjs';
+import { download } from './support/download.mjs';
 import { runOrThrow } from './support/run.mjs';
 
 /**
@@ -43,8 +44,6 @@ export const SQLITE = {
   variable: 'MICROCLUSTER_SQLITE_SOURCE',
 };
 
-const DOWNLOAD_TIMEOUT_MS = 60_000;
-
 /** Where to look, in this order. The last origin is for the time when the pinned release has left Debian. */
 export const ORIGINS = {
   'the Debian archive': fromDebianPool,
@@ -76,9 +75,9 @@ export async function obtainSource(
     }
   }
   const failures = [];
-  for (const [origin, download] of Object.entries(origins)) {
+  for (const [origin, obtain] of Object.entries(origins)) {
     try {
-      return { ...(await download(folder, release)), origin };
+      return { ...(await obtain(folder, release)), origin };
     } catch (error) {
       failures.push(`- ${origin}: ${error.message}`);
     }
@@ -103,10 +102,8 @@ async function fromDebianPool(folder, release) {
 }
 
 async function fromPermanentAddress(folder, release) {
-  const response = await fetch(release.url, { signal: AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS) });
-  if (!response.ok) throw new Error(`the server responded with status ${response.status}`);
   const target = join(folder, release.file);
-  await writeFile(target, Buffer.from(await response.arrayBuffer()));
+  await download(release.url, target);
   return verified(target, release);
 }
 
