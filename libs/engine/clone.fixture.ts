@@ -1,4 +1,4 @@
-/** A copy of the scripts, run by an unprivileged user who has no writable home directory. */
+/** A copy of the scripts, in a path with a space. An unprivileged user runs it, who has no writable home directory. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, cp, mkdir } from 'node:fs/promises';
@@ -10,7 +10,8 @@ import { root, temporaryFolder } from './support/folder.fixture.js';
 const UNPRIVILEGED = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
 export async function unprivilegedClone() {
-  const folder = await temporaryFolder();
+  const parent = await temporaryFolder();
+  const folder = join(parent, 'my clone');
   const groups = new ProcessGroups('the scripts');
   onTestFinished(() => groups.destroy());
   for (const name of ['scripts', 'libs/engine', 'package.json']) {
@@ -19,8 +20,8 @@ export async function unprivilegedClone() {
   // The original may be in a folder that only its owner can read.
   await cp(process.execPath, join(folder, 'node'));
   await mkdir(join(folder, 'home'), { mode: 0o555 });
-  await chmod(folder, 0o777);
-  const env = { ...process.env, HOME: join(folder, 'home'), TMPDIR: folder, XDG_CACHE_HOME: '' };
+  for (const path of [parent, folder]) await chmod(path, 0o777);
+  const env = { ...process.env, HOME: join(folder, 'home'), TMPDIR: parent, XDG_CACHE_HOME: '' };
 
   const start = (args: readonly string[], variables: NodeJS.ProcessEnv = {}) => {
     const options = { ...UNPRIVILEGED, cwd: folder, detached: true, env: { ...env, ...variables } };

@@ -1,4 +1,5 @@
-import { mkdir, readdir, readFile, utimes, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, realpath, symlink, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { temporaryFolder } from './folder.fixture.js';
@@ -69,3 +70,34 @@ it("uses the clone's cache when the user's cannot be created", async () => {
 
   expect(await cacheFolder(root)).toBe(join(root, 'build', 'cache'));
 });
+
+it.each(['', 'relative'])(
+  "uses the clone's cache when HOME and XDG_CACHE_HOME are '%s'",
+  async (path) => {
+    const root = await temporaryFolder();
+    vi.stubEnv('HOME', path);
+    vi.stubEnv('XDG_CACHE_HOME', path);
+    onTestFinished(() => void vi.unstubAllEnvs());
+
+    expect(await cacheFolder(root)).toBe(join(root, 'build', 'cache'));
+  },
+);
+
+it.each(['jane doe', "o'brien", '$HOME'])(
+  'builds outside a cache in the folder %s, and cleans up',
+  async (name) => {
+    const folder = await temporaryFolder();
+    const cache = join(folder, 'link');
+    await mkdir(join(folder, name));
+    await symlink(name, cache);
+    vi.stubEnv('TMPDIR', join(folder, name));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    let used = '';
+
+    await cacheEntry(cache, 'entry', async ({ scratch }) => void (used = await realpath(scratch)));
+
+    expect(used).toMatch(/^[\w/-]+$/);
+    expect(existsSync(used)).toBe(false);
+    expect(await readdir(cache)).toEqual(['entry']);
+  },
+);
