@@ -7,6 +7,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { BREAK_ENGINE } from '../package/broken-engine.js';
 import { GeneratedProject } from '../package/generated-project.js';
 import { ciTool } from '../support/ci-tool.js';
 import { eventually } from '../support/eventually.js';
@@ -80,6 +81,20 @@ describe.skipIf(!canRun)('a generated project', () => {
     for (const release of projects) await release[Symbol.asyncDispose]();
     if (process.env['KEEP_TEST_FILES']) console.log(`kept ${directory}`);
     else await rm(directory, { recursive: true, force: true });
+  });
+
+  it('has an image whose build fails if the engine cannot be loaded', async () => {
+    const copy = join(directory, 'broken-engine');
+    await run('sh', [
+      '-ec',
+      `mkdir "$1"; cp -a "$0/Dockerfile" "$0/bundle" "$1"; cd "$1/bundle"; ${BREAK_ENGINE}`,
+      project,
+      copy,
+    ]);
+
+    await expect(buildImage(tools.buildah, copy, join(directory, 'broken-image'))).rejects.toThrow(
+      'GLIBC_2.99',
+    );
   });
 
   describe.concurrent('with Compose', () => {

@@ -16,6 +16,9 @@ RUN apt-get update \
     && echo '__name__:x:10001:' >> /etc/group \
     && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/__name__ /etc/__name__
 COPY --from=build /project/bundle /opt/__name__
+# Fails if this image cannot load the engine, for example because its glibc is too old.
+RUN cd /opt/__name__/node_modules \
+    && node --input-type=commonjs --eval "require('koffi').load(process.argv[1])" @microcluster/engine-*/lib/libdqlite.so.0
 
 # The state is in a subdirectory, because the root of a volume may be writable by others.
 ENV PATH=/opt/__name__/bin:$PATH \

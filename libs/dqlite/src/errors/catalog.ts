@@ -175,10 +175,10 @@ export const DQLITE_ERRORS = {
     'reinstall node_modules on this platform, without --omit=optional',
   ),
   LIBRARY_MISSING: entry(
-    'libdqlite was not found (tried {tried})',
+    'libdqlite could not be loaded (tried {tried})',
     'none',
     'not-executed',
-    'install the pinned engine, an optional dependency that needs Linux with glibc (see docs/install.md#the-pinned-engine), or set MICROCLUSTER_LIBDQLITE to the path of a library',
+    "install a pinned engine that suits this machine's glibc, and do not omit optional dependencies (see docs/install.md#the-pinned-engine), or set MICROCLUSTER_LIBDQLITE to the path of a library",
   ),
   LIBRARY_SYMBOL_MISSING: entry(
     'The library {library} has no function {symbol}',

@@ -34,22 +34,23 @@ function load(): Koffi {
  * Loads the first of `files` that can be loaded.
  *
  * @param missing creates the error to throw, from the reason why the first file could not be loaded
+ * @returns with that reason as `cause`, if a later file was loaded
  * @throws DqliteError `UNSUPPORTED_PLATFORM`, `KOFFI_MISSING`
  */
 export function loadFirst(
   files: readonly string[],
-  missing: (cause: unknown) => Error,
-): { readonly handle: LibraryHandle; readonly file: string } {
+  missing: (cause: Error | undefined) => Error,
+): { readonly handle: LibraryHandle; readonly file: string; readonly cause: Error | undefined } {
   const { platform } = process;
   if (platform !== 'linux') throw new DqliteError('UNSUPPORTED_PLATFORM', { platform });
   const ffi = koffi();
-  let cause: unknown;
+  let cause: Error | undefined;
   for (const file of files) {
     try {
       // Load with `deep`, or the library binds to the libuv or the SQLite inside Node (dqlite-protocol.md, rule 2).
-      return { handle: ffi.load(file, { deep: true }), file };
+      return { handle: ffi.load(file, { deep: true }), file, cause };
     } catch (error) {
-      cause ??= error;
+      cause ??= toError(error);
     }
   }
   throw missing(cause);

@@ -9,6 +9,8 @@ export interface LibraryProfile {
   readonly file: string;
   /** Whether it is the pinned engine: this project's patched build. */
   readonly isPinned: boolean;
+  /** The dynamic loader's error, if the pinned engine is installed, but this build is used because it cannot be loaded. */
+  readonly pinnedEngineError?: string;
   /** `true` if the patches were applied to a later release than the pinned one. `isPinned` is then `true` too. */
   readonly isUntested?: boolean;
   /**
@@ -33,7 +35,13 @@ export interface LibraryProfile {
 /** What the loaded libdqlite reports about itself. */
 export interface LibraryIdentity extends Pick<
   LibraryProfile,
-  'name' | 'file' | 'isPinned' | 'isUntested' | 'managesSpace' | 'managesMemory'
+  | 'name'
+  | 'file'
+  | 'isPinned'
+  | 'pinnedEngineError'
+  | 'isUntested'
+  | 'managesSpace'
+  | 'managesMemory'
 > {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;
@@ -59,6 +67,7 @@ export function profileOf({
   name,
   file,
   isPinned,
+  pinnedEngineError,
   isUntested = false,
   managesSpace = false,
   managesMemory = false,
@@ -78,6 +87,7 @@ export function profileOf({
     version,
     file,
     isPinned,
+    ...(pinnedEngineError !== undefined && { pinnedEngineError }),
     ...(isUntested && { isUntested }),
     ...(managesSpace && { managesSpace }),
     ...(managesMemory && { managesMemory }),

@@ -82,9 +82,10 @@ export function findLibrary(environment: NodeJS.ProcessEnv = process.env): Loade
   const named = environment['MICROCLUSTER_LIBDQLITE'] ?? '';
   let library = found.get(named);
   if (library === undefined) {
-    library = load(
-      named === '' ? [...pinnedEngineFiles('libdqlite.so.0'), ...SYSTEM_LIBRARIES] : [named],
-    );
+    library =
+      named === ''
+        ? load(pinnedEngineFiles('libdqlite.so.0'), SYSTEM_LIBRARIES)
+        : load([], [named]);
     found.set(named, library);
   }
   return library;
@@ -99,12 +100,20 @@ export function bindIfPresent<T>(
   return hasSymbol(handle, symbol) ? bindAll(handle) : undefined;
 }
 
-function load(files: readonly string[]): LoadedLibrary {
-  const { handle, file } = loadFirst(
-    files,
-    (cause) => new DqliteError('LIBRARY_MISSING', { tried: files.join(', ') }, { cause }),
-  );
-  return bind(handle, file, hasSymbol(handle, 'cowsql_node_create') ? 'cowsql' : 'dqlite');
+function load(pinned: readonly string[], others: readonly string[]): LoadedLibrary {
+  const files = [...pinned, ...others];
+  const { handle, file, cause } = loadFirst(files, (cause) => {
+    const tried = `${files.join(', ')}; the first failed with: ${loaderError(cause)}`;
+    return new DqliteError('LIBRARY_MISSING', { tried }, { cause });
+  });
+  const library = bind(handle, file, hasSymbol(handle, 'cowsql_node_create') ? 'cowsql' : 'dqlite');
+  if (pinned.length === 0 || pinned.includes(file)) return library;
+  return { ...library, profile: { ...library.profile, pinnedEngineError: loaderError(cause) } };
+}
+
+/** The message of `dlopen()`, without koffi's prefix. */
+function loaderError(cause: Error | undefined): string {
+  return cause?.message.replace(/^Failed to load shared library: /, '') ?? '';
 }
 
 function hasSymbol(handle: LibraryHandle, symbol: string): boolean {

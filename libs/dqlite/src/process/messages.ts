@@ -228,6 +228,9 @@ function parseLibrary(value: unknown): LibraryIdentity {
     name: stringIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
     file: stringIn(fields, 'file'),
     isPinned: booleanIn(fields, 'isPinned'),
+    ...(fields['pinnedEngineError'] !== undefined && {
+      pinnedEngineError: stringIn(fields, 'pinnedEngineError'),
+    }),
     isUntested: fields['isUntested'] === true,
     managesSpace: fields['managesSpace'] === true,
     managesMemory: fields['managesMemory'] === true,

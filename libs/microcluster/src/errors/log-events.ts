@@ -77,6 +77,8 @@ export const WARNING_EVENTS = {
     "This member's copy of the database is damaged. It [repairs itself](../how-to/disk-faults.md) if it can. Run `microctl doctor`.",
   'database-engine-can-lose-data':
     "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).",
+  'database-engine-not-loaded':
+    "The pinned engine is installed, but cannot be loaded, so the member uses the distribution's build. `reason` has the loader's error. [Build the engine](engine.md#build-the-engine) for this machine.",
   'database-engine-untested':
     'The engine was built from a later libdqlite or SQLite than it was tested with. In production, [build the pinned releases](engine.md).',
   'database-process-restarting':

@@ -506,6 +506,10 @@ export const PROBLEMS = {
     // The package name depends on the member's platform, which a doctor on another machine does not know.
     hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon (see docs/install.md#the-pinned-engine)',
   },
+  ENGINE_NOT_LOADED: {
+    description: 'The pinned engine is installed, but cannot be loaded',
+    hint: 'if the error names a version of glibc, build the engine on a distribution that is no newer than this one (see docs/reference/engine.md#build-the-engine). Otherwise, install it again. Then restart the daemon',
+  },
   ENGINES_DIFFER: {
     description: 'The members use different database engines',
     hint: 'remove the member with the embedded engine, and join it again with dqlite',

@@ -5,6 +5,7 @@ import type { OutputChunk } from 'rolldown';
 import type { Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
 import { bundleCode, CODE_FOLDER } from './bundle-code.js';
+import { assertEngineLoads } from './check-engine.js';
 import {
   copyEngine,
   copyKoffi,
@@ -44,6 +45,7 @@ export async function writeBundle(bundle: FileTree, options: BundleOptions): Pro
     await copyKoffi(bundle, dqlite),
     ...externals.values(),
   ];
+  await assertEngineLoads(bundle);
   if (includesNode) await copyNode(bundle);
 
   const chunks = await bundlePrograms(directory, settings, dqlite);

@@ -1,7 +1,7 @@
 /** Logs which libdqlite build a database process has loaded, and why a database process has exited. */
 import type { DqliteProcess } from '@microcluster/dqlite';
-import { repairFor } from '../../errors/hints.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { engineAdvice } from './engine-advice.js';
 import { libraryLabel } from './library-label.js';
 
 /** Call this before `host` starts. */
@@ -19,6 +19,14 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
     if (engine === logged) return;
     logged = engine;
     logger.log({ event: 'database-engine', engine, file: library.file });
+    const advice = engineAdvice(library.pinnedEngineError);
+    if (library.pinnedEngineError !== undefined) {
+      logger.error({
+        event: 'database-engine-not-loaded',
+        reason: library.pinnedEngineError,
+        advice,
+      });
+    }
     if (library.isUntested === true) {
       logger.warn({
         event: 'database-engine-untested',
@@ -32,7 +40,7 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
       event: 'database-engine-can-lose-data',
       engine,
       reason: library.dataLossRisks.join(' '),
-      advice: repairFor('ENGINE_CAN_LOSE_DATA'),
+      advice,
     });
   });
 }

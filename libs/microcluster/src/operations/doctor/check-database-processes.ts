@@ -1,5 +1,5 @@
 /** Checks which libdqlite build each member runs, and whether its database process makes progress. */
-import { repairFor } from '../../errors/hints.js';
+import { engineAdvice } from '../../database/engine/engine-advice.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -33,7 +33,7 @@ export function enginesOf(facts: Facts): MemberEngine[] {
 
 export function checkLibraries(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
-    process === undefined ? [] : dataLoss(name, process),
+    process === undefined ? [] : fallback(name, process),
   );
 }
 
@@ -43,17 +43,17 @@ export function checkStalls(facts: Facts): Finding[] {
   );
 }
 
-function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseProcess): Finding[] {
-  if (risks.length === 0) return [];
-  return [
-    {
-      severity: 'warning',
-      check: 'engine',
-      member,
-      problem: `${member} runs ${library}, which can lose an acknowledged write. ${risks.join(' ')}`,
-      repair: repairFor('ENGINE_CAN_LOSE_DATA'),
-    },
+function fallback(member: string, process: DatabaseProcess): Finding[] {
+  const { library, data_loss_risks: risks, pinned_engine_error: error } = process;
+  const problems = [
+    ...(error === undefined ? [] : [`${member} cannot load the pinned engine (${error}).`]),
+    ...(risks.length === 0
+      ? []
+      : [`${member} runs ${library}, which can lose an acknowledged write.`, ...risks]),
   ];
+  if (problems.length === 0) return [];
+  const problem = problems.join(' ');
+  return [{ severity: 'warning', check: 'engine', member, problem, repair: engineAdvice(error) }];
 }
 
 function stall(member: string, process: DatabaseProcess): Finding[] {

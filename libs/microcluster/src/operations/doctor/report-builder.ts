@@ -314,6 +314,7 @@ export class ReportBuilder {
       database_process: {
         library: libraryLabel(library),
         data_loss_risks: [...library.dataLossRisks],
+        pinned_engine_error: library.pinnedEngineError,
         unresponsive_seconds: Math.floor(stalls.unresponsiveMs / 1_000),
         not_applying_seconds: Math.floor((stalls.notApplyingMs ?? 0) / 1_000),
         stall_restarts: stalls.restarts,

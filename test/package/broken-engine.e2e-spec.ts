@@ -1,0 +1,56 @@
+/** An engine that is installed, but was built for a later glibc. */
+import { dirname } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freeAddresses } from '../support/addresses.js';
+import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { BREAK_ENGINE } from './broken-engine.js';
+import { GeneratedProject } from './generated-project.js';
+
+let project: GeneratedProject;
+
+beforeAll(async () => {
+  project = await GeneratedProject.installed();
+  const { code, output } = await project.run(`${BREAK_ENGINE}; npm run build`);
+  if (code !== 0) throw new Error(output);
+});
+
+afterAll(async () => {
+  await project[Symbol.asyncDispose]();
+});
+
+it.each(['bundle', 'deb'])("npm run %s fails with the loader's error", async (script) => {
+  const env = { DEBFULLNAME: 'Notes', DEBEMAIL: 'notes@example.com' };
+  const { code, output } = await project.run(`npm run ${script}`, env);
+
+  expect(output).toMatch(/^Error: The pinned engine cannot be loaded.*GLIBC_2\.99/m);
+  expect(code).toBe(1);
+  expect((await project.run('ls -A')).output).not.toMatch(/bundle|\.deb/);
+});
+
+it.runIf(isDebian)(
+  "a member on the distribution's build names the cause in its log and to the doctor",
+  async () => {
+    const [address, web] = await freeAddresses(2);
+    const env = {
+      STATE_DIR: `${project.path}/../state`,
+      HTTP_ADDRESS: web,
+      LD_LIBRARY_PATH: dirname(await debian12LibraryFile()),
+      MICROCLUSTER_LIBDQLITE: '',
+    };
+    const run = (script: string) => project.run(script, env);
+    const started = await run(
+      `node dist/main.js > log 2>&1 &
+    node dist/cli.js waitready --timeout 2m && node dist/cli.js init n1 ${address} --bootstrap || { cat log; exit 1; }`,
+    );
+    expect(started.code, started.output).toBe(0);
+
+    const { output: doctor } = await run(
+      'node dist/cli.js doctor || true; node dist/cli.js shutdown',
+    );
+
+    const log = await project.read('log');
+    expect(log).toMatch(/database-engine-not-loaded.*GLIBC_2\.99.*build the engine/);
+    expect(doctor).toMatch(/cannot load the pinned engine.*GLIBC_2\.99.*libdqlite\s+1\.11/s);
+    expect(log + doctor).not.toMatch(/install\s+the\s+package/i);
+  },
+);
