@@ -18,7 +18,7 @@ import { ControlPlane } from './control-plane.js';
 import { buildImage, type Image } from './image.js';
 import { Kubelet } from './kubelet.js';
 import { NAMESPACE } from './pod.js';
-import { TIMEOUT_MS } from './run.js';
+import { run, TIMEOUT_MS } from './run.js';
 
 const tools = {
   buildah: (await ciTool('buildah')) ?? '',
@@ -169,6 +169,15 @@ describe.skipIf(!canRun)('a generated project', () => {
         .poll(async () => (await scrape()).text)
         .toContain('microcluster_members{role="voter"} 3');
     });
+
+    it.sequential.for(['127.0.0.1', '[::1]'])(
+      'the API and the probes respond at %s',
+      async (ip) => {
+        for (const url of [`http://${ip}:3000/notes`, `http://${ip}:9464/livez`]) {
+          expect(await hosts.host(1).request('GET', url)).toMatchObject({ status: 200 });
+        }
+      },
+    );
 
     it.sequential('the members shut down cleanly on SIGTERM, and come back with other IPs', async () => {
       for (const { code, log } of await Promise.all(

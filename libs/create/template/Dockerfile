@@ -21,10 +21,12 @@ RUN cd /opt/__name__/node_modules \
     && node --input-type=commonjs --eval "require('koffi').load(process.argv[1])" @microcluster/engine-*/lib/libdqlite.so.0
 
 # The state is in a subdirectory, because the root of a volume may be writable by others.
+# [::] accepts IPv4 and IPv6, and only IPv4 on a machine without IPv6.
 ENV PATH=/opt/__name__/bin:$PATH \
     NODE_ENV=production \
     STATE_DIR=/var/lib/__name__/state \
-    MICROCLUSTER_METRICS=0.0.0.0:9464
+    HTTP_ADDRESS=[::]:3000 \
+    MICROCLUSTER_METRICS=[::]:9464
 USER 10001:10001
 VOLUME /var/lib/__name__
 # The API, the port between members, and the metrics and probes.

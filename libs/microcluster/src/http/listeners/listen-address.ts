@@ -36,6 +36,11 @@ export async function requireNotAccepting(address: Address): Promise<void> {
   }
 }
 
+/** Without a host, Node binds `[::]` too, but falls back to `0.0.0.0` if the kernel has no IPv6. */
+export function listenOptionsOf({ host, port }: Address): ListenOptions {
+  return host === '::' ? { port } : { host, port };
+}
+
 /** Whether a connection to `options` succeeds. */
 export function isAccepting(options: NetConnectOpts): Promise<boolean> {
   return new Promise((resolve) => {

@@ -12,6 +12,7 @@ import type { ListenerAdapter } from './listener-adapter.js';
 import {
   isAccepting,
   listenFailed,
+  listenOptionsOf,
   parseAddress,
   requireNotAccepting,
   tryListening,
@@ -197,7 +198,7 @@ export class ListenerSet {
     );
     if (fd === undefined) await requireNotAccepting(address);
     try {
-      await listener.open(fd === undefined ? { host: address.host, port: address.port } : { fd });
+      await listener.open(fd === undefined ? listenOptionsOf(address) : { fd });
     } catch (cause) {
       throw listenFailed(cause);
     }
@@ -221,7 +222,7 @@ export class ListenerSet {
     if (inherited?.has((bound) => canServe(bound, address))) return;
     await requireNotAccepting(address);
     try {
-      await tryListening({ host: address.host, port: address.port });
+      await tryListening(listenOptionsOf(address));
     } catch (cause) {
       throw listenFailed(cause);
     }

@@ -7,6 +7,7 @@ import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
+import { listenOptionsOf } from '../../http/listeners/listen-address.js';
 import { serveInOrder } from '../../http/listeners/pipelining.js';
 import { Address } from '../../protocol/address.js';
 import type { Metrics } from './metrics.js';
@@ -92,7 +93,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
       NAME,
       (bound) => Address.tryParse(bound)?.covers(address) === true,
     );
-    return fd === undefined ? { host: address.host, port: address.port } : { fd };
+    return fd === undefined ? listenOptionsOf(address) : { fd };
   }
 
   private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
