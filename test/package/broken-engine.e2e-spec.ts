@@ -10,7 +10,9 @@ let project: GeneratedProject;
 
 beforeAll(async () => {
   project = await GeneratedProject.installed();
-  const { code, output } = await project.run(`${BREAK_ENGINE}; npm run build`);
+  const { code, output } = await project.run(
+    `${BREAK_ENGINE}; npm pkg set author='Notes <notes@example.com>'; npm run build`,
+  );
   if (code !== 0) throw new Error(output);
 });
 
@@ -19,8 +21,7 @@ afterAll(async () => {
 });
 
 it.each(['bundle', 'deb'])("npm run %s fails with the loader's error", async (script) => {
-  const env = { DEBFULLNAME: 'Notes', DEBEMAIL: 'notes@example.com' };
-  const { code, output } = await project.run(`npm run ${script}`, env);
+  const { code, output } = await project.run(`npm run ${script}`);
 
   expect(output).toMatch(/^Error: The pinned engine cannot be loaded.*GLIBC_2\.99/m);
   expect(code).toBe(1);

@@ -1,5 +1,6 @@
 /** Uses a project that the packed generator has written and installed. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { blocksBelow } from '../docs/document.js';
 import { GeneratedProject } from './generated-project.js';
 
 let project: GeneratedProject;
@@ -19,6 +20,19 @@ it('has no type errors, and passes its own tests', async () => {
 
   expect(code, output).toBe(0);
   expect(output).toMatch(/Tests\s+5 passed/);
+});
+
+it("passes the manual's test without a cluster, although sqlite3 is not installed", async () => {
+  const [{ text }] = await blocksBelow(
+    'docs/how-to/test-your-application.md',
+    '## Without a cluster',
+  );
+  await project.write('test/app.spec.ts', text);
+
+  const { code, output } = await project.run('npm test -- test/app.spec.ts', { VITEST: '' });
+
+  expect(code, output).toBe(0);
+  expect(output).toMatch(/Tests\s+1 passed/);
 });
 
 it('takes the version of its daemon and its command line from package.json', async () => {

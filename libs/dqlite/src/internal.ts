@@ -81,3 +81,5 @@ export { impliedFormat, storageFormat } from './typeorm/dialects/storage-formats
 export { codecOf } from './typeorm/dialects/values.js';
 export { InvalidValue } from './typeorm/parameters.js';
 export { checkReadOptions } from './client/local/read-options.js';
+export { isSqlite3Installed } from './engine/sqlite/binding.js';
+export { pinnedEngineFiles } from './native/pinned-engine.js';

@@ -1,4 +1,6 @@
 /** A replacement for Nest's `Test`, for applications that import `MicroclusterModule`. */
+import { isSqlite3Installed, pinnedEngineFiles } from '@microcluster/dqlite/internal';
+import type { EngineName } from '@microcluster/nest';
 import { ConsoleLogger, type LoggerService, type ModuleMetadata } from '@nestjs/common';
 import type { TestingModuleOptions } from '@nestjs/testing';
 import { AddressBook } from '../address-book.js';
@@ -25,7 +27,8 @@ export interface TestingOptions extends TestingModuleOptions {
 
 /**
  * Creates testing modules. Import it instead of `Test` from `@nestjs/testing`, and use it in the same way. The daemon
- * runs on the embedded engine in a temporary directory, which is removed when the application closes.
+ * runs in a temporary directory, which is removed when the application closes. It uses the embedded engine, or the pinned
+ * engine if only that is installed.
  *
  * @example
  * const module = await Test.createTestingModule({ imports: [AppModule] }, { bootstrap: true })
@@ -52,10 +55,23 @@ export class Test {
       prepare: async () => {
         const stateDir = await makeTemporaryDirectory();
         return {
-          adjustment: adjustmentFor({ stateDir, engine: 'sqlite', logger, addresses, daemon }),
+          adjustment: adjustmentFor({
+            stateDir,
+            engine: installedEngine(),
+            logger,
+            addresses,
+            daemon,
+          }),
           dispose: () => removeTemporaryDirectory(stateDir),
         };
       },
     });
   }
+}
+
+/** If neither is installed, the embedded engine's error says what to do, because it runs on every platform. */
+function installedEngine(): EngineName {
+  return !isSqlite3Installed() && pinnedEngineFiles('libdqlite.so.0').length > 0
+    ? 'dqlite'
+    : 'sqlite';
 }

@@ -56,6 +56,16 @@ export interface Sqlite3Binding {
  */
 const PACKAGE = 'sqlite3';
 
+/** Whether the application has installed the package. It may still fail to load. */
+export function isSqlite3Installed(): boolean {
+  resetStatBuffer();
+  try {
+    return Boolean(createRequire(import.meta.url).resolve(PACKAGE));
+  } catch {
+    return false;
+  }
+}
+
 /** Uses `require()` because it is synchronous. During an `import()`, other code could fill the stat buffer again. */
 function requireSqlite3(): unknown {
   resetStatBuffer();
