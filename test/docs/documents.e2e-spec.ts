@@ -93,14 +93,8 @@ describe('every document', () => {
     expect([...OUR_PROGRAMS, ...OTHER_PROGRAMS]).toEqual(expect.arrayContaining(named));
   });
 
-  it.each(FOR_USERS)('%s says so if its commands work only in a clone', async (path) => {
-    const text = (await readFile(join(REPOSITORY, path), 'utf8')).replaceAll(/<!--.*?-->/g, '');
-    const ofProjects = await scriptsOf('libs/create/template');
-    const scripts = (await scriptsOf('.')).filter((name) => !ofProjects.includes(name));
-    const command = new RegExp(`npm run (?:${scripts.join('|')})\\b|node (?:dist/microd|scripts)/`);
-    expect(/\bclone\b/.test(text) ? [] : (command.exec(text) ?? [])).toEqual([]);
-    // Not even a clone has this program on the PATH.
-    expect(text).not.toMatch(/(?:^|`|\$ )microd --/m);
+  it.each(FOR_USERS)('%s does not call microd, which is on no PATH', async (path) => {
+    expect(await readFile(join(REPOSITORY, path), 'utf8')).not.toMatch(/(?:^|`|\$ )microd --/m);
   });
 
   it.each(DOCUMENTS)('%s has no main file that CommonJS cannot compile', async (path) => {

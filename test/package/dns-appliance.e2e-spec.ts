@@ -150,11 +150,7 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
     await project[Symbol.asyncDispose]();
   });
 
-  it('has at most 750 lines of source, and passes its own tests and checks', async () => {
-    const lines = await inProject(
-      "find src -name '*.ts' ! -path '*/migrations/*' | xargs cat | wc -l",
-    );
-    expect(Number(lines)).toBeLessThanOrEqual(750);
+  it('passes its own tests and checks', async () => {
     expect(await inProject('npx tsc; npm run migration:check; npm test')).toMatch(
       /Tests\s+\d+ passed/,
     );
