@@ -18,6 +18,7 @@
  *
  * Only the ratios within one run carry over to another machine.
  */
+import './require-node.mjs';
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

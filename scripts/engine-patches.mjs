@@ -4,6 +4,7 @@
  *
  *   --out DIR   a new or empty folder; the default, build/patches, is replaced
  */
+import './require-node.mjs';
 import { cp, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cachedEngine } from '../libs/engine/cache.mjs';

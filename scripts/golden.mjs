@@ -6,6 +6,7 @@
  * `--checkout` is a built checkout whose `microd` and `microctl` write the files; the default is this one. `--name` is
  * the new folder in test/golden; the default is the version of that checkout. test/golden/README.md lists the files.
  */
+import './require-node.mjs';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

@@ -2,6 +2,7 @@
  * Runs a command on one of Debian's libraries instead of the pinned engine:
  * `node scripts/on-library.mjs 1.18.1 npm test -- --project unit libs/dqlite`. Run `npm run setup` first.
  */
+import './require-node.mjs';
 import { DEBIAN_LIBRARIES, libraryEnvironment } from './setup/debian-libraries.mjs';
 import { run } from '../libs/engine/support/run.mjs';
 import { exitWithError, runScript } from './options.mjs';

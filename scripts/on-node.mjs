@@ -2,6 +2,7 @@
  * Runs a command on another version of Node from the npm registry: `node scripts/on-node.mjs 22 npm test`.
  * Run `npm run setup` first.
  */
+import './require-node.mjs';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

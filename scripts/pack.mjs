@@ -4,6 +4,7 @@
  *
  *   --no-engine   omit the package with the pinned engine; applications then need the distribution's libdqlite
  */
+import './require-node.mjs';
 import { EngineBuildError } from '../libs/engine/cache.mjs';
 import { callersPath } from './options.mjs';
 import { makeOutputFolder, packClone } from './release/tarballs.mjs';

@@ -4,6 +4,7 @@
  *
  * npm runs this as the root's `prepare` script. pnpm and Yarn run it as `prepack` of the selected workspace.
  */
+import './require-node.mjs';
 import { mkdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { build } from './build.mjs';

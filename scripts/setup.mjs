@@ -6,6 +6,7 @@
  *
  *   --all   also install the system packages without which some tests are skipped
  */
+import './require-node.mjs';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -59,7 +60,6 @@ export async function setUp({
   pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
   meanwhile,
 } = {}) {
-  assertNodeVersion();
   const whatIsWanted = () =>
     whatIsMissing({ embedded, interop, faults, clocks, inspection, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
@@ -73,13 +73,6 @@ export async function hasDqlite() {
   const named = process.env['MICROCLUSTER_LIBDQLITE'];
   if (named) return existsSync(named);
   return (await isEngineInstalled(root)) || hasSystemDqlite();
-}
-
-function assertNodeVersion() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major < 20 || (major === 20 && minor < 19)) {
-    throw new Error(`Node ${process.versions.node} is too old. Install 20.19 or later`);
-  }
 }
 
 /** Checks the npm packages, the engine, the compiled sqlite3 and each entry of {@link SYSTEM_NEEDS}. */
