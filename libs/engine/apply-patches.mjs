@@ -52,12 +52,19 @@ export async function writeDiffs({ tree, scratch, target }) {
     await applyPatches(join(scratch, 'a'), [patch]);
     const withoutTimes = output.replaceAll(/^((?:--- a|\+\+\+ b)\/\S+)\t.*$/gm, '$1');
     const file = `${String(at + 1).padStart(4, '0')}-${patch.name}.patch`;
-    await writeFile(join(target, file), `${describe(patch)}---\n${withoutTimes}`);
+    await writeFile(join(target, file), `Subject: ${describe(patch)}---\n${withoutTimes}`);
   }
 }
 
-/** @type {(patch: import('./series.mjs').Patch) => string} */
-function describe({ title, reason, test, suitsUpstream }) {
-  const facts = `Test: ${test ?? 'none'}\nSuits upstream: ${suitsUpstream ? 'yes' : 'no'}\n`;
-  return `Subject: ${title}\n\n${reason.replaceAll(/(.{1,72})(?: |$)/g, '$1\n')}\n${facts}`;
+/**
+ * The patch's description, in the form of a commit message.
+ *
+ * @type {(patch: import('./series.mjs').Patch) => string}
+ */
+export function describe({ title, reason, tests, suitsUpstream }) {
+  const facts = [
+    ...tests.map((test) => `Test: ${test}`),
+    `Suits upstream: ${suitsUpstream ? 'yes' : 'no'}`,
+  ];
+  return `${title}\n\n${reason.replaceAll(/(.{1,72})(?: |$)/g, '$1\n')}\n${facts.join('\n')}\n`;
 }

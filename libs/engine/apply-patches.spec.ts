@@ -29,8 +29,10 @@ it('has every patch in the series, and every C file in one patch', async () => {
   expect(PATCHES.flatMap(({ files = [] }) => files).sort()).toEqual(await filesOf('c'));
 });
 
-it('names only tests that exist', () => {
-  const tests = PATCHES.flatMap(({ test }) => test ?? []);
+it('has a test for every patch, and names only files that exist', () => {
+  const untested = PATCHES.filter(({ tests }) => !tests.some((test) => test.endsWith('spec.ts')));
+  expect(untested.map(({ name }) => name)).toEqual([]);
+  const tests = PATCHES.flatMap((patch) => patch.tests);
   expect(tests.filter((test) => !existsSync(join(root, test)))).toEqual([]);
 });
 

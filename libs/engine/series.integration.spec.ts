@@ -5,13 +5,13 @@ import { expect, it } from 'vitest';
 import { root, temporaryFolder } from './support/folder.fixture.js';
 import { run, runOrThrow } from './support/run.mjs';
 import { prepareTree } from './recipe.mjs';
-import { SERIES } from './series.mjs';
+import { SERIES, SQLITE_SERIES } from './series.mjs';
 import { obtainSource } from './source.mjs';
 
 const writeDiffs = (out) =>
   run(process.execPath, ['scripts/engine-patches.mjs', '--out', out], { cwd: root });
 
-it('writes diffs that turn the release into the source that is built', async () => {
+it('writes diffs and commits that turn the release into the source that is built', async () => {
   const [folder, diffs, cwd] = [
     await temporaryFolder(),
     await temporaryFolder(),
@@ -22,11 +22,24 @@ it('writes diffs that turn the release into the source that is built', async () 
   await runOrThrow('tar', ['-xf', source.file, '--strip-components=1'], { cwd });
 
   expect(await writeDiffs(diffs)).toMatchObject({ code: 0 });
-  const files = (await readdir(diffs)).sort();
+  const files = (await readdir(diffs)).filter((file) => file.endsWith('.patch')).sort();
   for (const file of files) await runOrThrow('git', ['apply', join(diffs, file)], { cwd });
 
   expect(files).toHaveLength(SERIES.length);
   expect(await run('diff', ['-r', cwd, join(folder, 'built')])).toEqual({ code: 0, output: '' });
+  const git = (name, ...args) => runOrThrow('git', args, { cwd: join(diffs, name) });
+  for (const [name, series] of [
+    ['libdqlite', SERIES],
+    ['sqlite', SQLITE_SERIES],
+  ]) {
+    const subjects = await git(name, 'log', '--reverse', '--format=%s', 'release..');
+    expect(subjects.trimEnd().split('\n')).toEqual(series.map(({ title }) => title));
+  }
+  await git('libdqlite', 'clone', '--quiet', '.', join(folder, 'clone'));
+  expect(await run('diff', ['-r', '-x', '.git', cwd, join(folder, 'clone')])).toEqual({
+    code: 0,
+    output: '',
+  });
   expect(await writeDiffs(diffs)).toEqual({
     code: 1,
     output: expect.stringContaining('is not empty'),

@@ -12,7 +12,8 @@
  * @typedef {object} Patch
  * @property {string} title
  * @property {string} reason
- * @property {string | null} test its test file, relative to the repository
+ * @property {readonly string[]} tests its test files, relative to the repository. A test in C, or a report whose
+ *   reproduction serves as one, is followed by the file that runs it.
  * @property {boolean} suitsUpstream false if it serves only this project's client, supervisor or build
  * @property {readonly string[]} [files] the files of c/ that it adds to the folder microcluster/ of the tree
  * @property {readonly Edit[]} [edits]

@@ -75,14 +75,23 @@ export async function cachedSqlite({ rebuild = false, log = console.log, meanwhi
   return { folder, version: await readFile(join(folder, 'version'), 'utf8') };
 }
 
-async function build({ scratch, target, log, meanwhile }) {
-  const source = await obtainSource(scratch, { release: SQLITE });
-  log(`compiling SQLite ${source.version} from ${source.origin} (once, about a minute)`);
-  const cwd = join(scratch, 'tree');
+/**
+ * Unpacks the source into `cwd`, and generates `sqlite3.c` there, to which the patches apply.
+ *
+ * @type {(source: import('./source.mjs').Source, cwd: string) => Promise<void>}
+ */
+export async function amalgamate(source, cwd) {
   await unpack(source, cwd);
   // The parser of the published amalgamation does not accept LIMIT in UPDATE and DELETE, so this generates another one.
   await runOrThrow('sh', ['./configure', '--disable-tcl', '--enable-update-limit'], { cwd });
   await runOrThrow('make', ['--silent', 'sqlite3.c'], { cwd });
+}
+
+async function build({ scratch, target, log, meanwhile }) {
+  const source = await obtainSource(scratch, { release: SQLITE });
+  log(`compiling SQLite ${source.version} from ${source.origin} (once, about a minute)`);
+  const cwd = join(scratch, 'tree');
+  await amalgamate(source, cwd);
   await applyPatches(cwd, SQLITE_SERIES);
   await writeFile(join(cwd, 'connection.c'), CONFIGURE_CONNECTION);
   for (const name of ['sqlite3.h', 'LICENSE.md'])

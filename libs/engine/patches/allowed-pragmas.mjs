@@ -6,7 +6,7 @@ export default {
     'the first. Pragmas that change the whole process are denied, because a heap limit makes the node ' +
     'fail to apply entries. ' +
     'So is fts3_tokenizer(), with which a client can crash the node.',
-  test: 'libs/dqlite/test/engine/statements.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/statements.integration.spec.ts'],
   suitsUpstream: false,
   files: ['pragmas.c'],
   edits: [

@@ -2,7 +2,7 @@
 export default {
   title: 'Write a backtrace on a fatal signal',
   reason: 'A segmentation fault left no diagnostic.',
-  test: 'libs/microcluster/src/database/engine/log-database-process.integration.spec.ts',
+  tests: ['libs/microcluster/src/database/engine/log-database-process.integration.spec.ts'],
   suitsUpstream: false,
   files: ['backtrace.c'],
 };

@@ -7,7 +7,7 @@ export default {
     'Only an open segment referred to a barrier that waited for another one. If that segment closed during ' +
     'a snapshot, the truncation behind it never ran, and two segments overlapped. A closing segment could ' +
     'also start a truncation while the snapshot was still running.',
-  test: 'libs/engine/test/barriers.c',
+  tests: ['libs/engine/test/barriers.c', 'libs/engine/test/upstream.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     // Each request has its own barrier, in a list that begins at `uv->barrier`.

@@ -4,7 +4,7 @@ export default {
   reason:
     'Free pages keep the deleted rows, so a snapshot needed as much disk space after a delete as before. ' +
     'Zeros take almost none, because snapshots are compressed.',
-  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/disk-space.integration.spec.ts'],
   suitsUpstream: true,
   files: ['blank-free-pages.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'The engine is built on machines that have only a C compiler and make. The loader recognizes it by an ' +
     'exported function.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: false,
   files: ['Makefile', 'additions.h', 'staging.h', 'identity.c'],
 };

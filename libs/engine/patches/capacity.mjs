@@ -4,7 +4,7 @@ export default {
   reason:
     'A database could grow until no node had room for a snapshot. Only a snapshot shortens the log, so the ' +
     'disks stayed full even after the data was deleted.',
-  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/disk-space.integration.spec.ts'],
   suitsUpstream: false,
   files: ['capacity.c'],
   edits: [

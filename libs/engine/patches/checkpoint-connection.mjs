@@ -4,7 +4,7 @@ export default {
   reason:
     "A checkpoint on a client's connection cleared the error of the statement that had just committed, " +
     'and aborted the node if that statement had been interrupted.',
-  test: 'libs/dqlite/test/engine/checkpoints.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/checkpoints.integration.spec.ts'],
   suitsUpstream: true,
   files: ['checkpoint.inc.h'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'SQLite had committed, so the connection kept the schema of the rejected transaction. When another ' +
     'change reached the same schema version, the connection wrote index entries into the pages of another table.',
-  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/disk-space.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

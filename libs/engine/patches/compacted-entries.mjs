@@ -4,7 +4,7 @@ export default {
   reason:
     'A leader without a snapshot sends its log from index 1 until it gets a response. A follower that had ' +
     'taken a snapshot in between took the dropped entries for new ones, and aborted.',
-  test: 'libs/dqlite/test/engine/snapshots.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/snapshots.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

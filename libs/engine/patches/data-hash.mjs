@@ -2,7 +2,7 @@
 export default {
   title: 'Hash a database at one log position',
   reason: 'Nodes had no way to compare their copies while writes continued.',
-  test: 'test/disk/verification.e2e-spec.ts',
+  tests: ['test/disk/verification.e2e-spec.ts'],
   suitsUpstream: false,
   files: ['data-hash.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     "A truncation and a snapshot's installation deleted the oldest segment first. A crash in between left " +
     'a gap, or discarded entries that seemed to continue the log.',
-  test: 'libs/dqlite/test/engine/power-cuts.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/power-cuts.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -4,7 +4,7 @@ export default {
   reason:
     'The node filled the disk and then failed. After an entry, the leader stepped down, the outcome was ' +
     'unknown, and the error did not name the disk.',
-  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/disk-space.integration.spec.ts'],
   suitsUpstream: false,
   files: ['disk-space.c', 'fallback-files.c', 'log-space.inc.h'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'An EXEC request stopped a write with RETURNING at its first row. The write then committed after the ' +
     'response had reported an error, was not replicated, and kept the write lock.',
-  test: 'libs/dqlite/src/process/pinned-engine-frames.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine-frames.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

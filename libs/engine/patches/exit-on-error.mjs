@@ -4,7 +4,7 @@ export default {
   reason:
     'After a failed write, a node kept responding to heartbeats although it stored nothing, or went on with ' +
     'files that no longer matched its log. A leader still survives a full disk, because it rolls the entry back.',
-  test: 'test/disk/failing-disk.e2e-spec.ts',
+  tests: ['test/disk/failing-disk.e2e-spec.ts'],
   suitsUpstream: false,
   files: ['exit-on-error.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'Every member computed them one byte at a time before it wrote an entry. The original loop handles ' +
     'the remaining bytes.',
-  test: 'libs/dqlite/src/native/raft-crc.spec.ts',
+  tests: ['libs/dqlite/src/native/raft-crc.spec.ts'],
   suitsUpstream: true,
   files: ['crc32.c'],
   edits: [

@@ -3,7 +3,7 @@ export default {
   title: 'Finish a query whose client has disconnected',
   reason:
     'A query whose client left in the middle of its result was never finished, and kept its locks.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -8,7 +8,13 @@ export default {
     'While the leader probed a follower, it sent the whole backlog with every heartbeat. It also repeated a ' +
     'snapshot after 30 s, and canceled a promotion after 50 s, so a follower on a slow link never caught up. ' +
     'docs/internals/replication.md has the safety argument.',
-  test: 'libs/dqlite/test/engine/slow-links.integration.spec.ts',
+  tests: [
+    'libs/engine/test/partial-requests.c',
+    'libs/engine/test/upstream.integration.spec.ts',
+    'libs/dqlite/test/engine/slow-links.integration.spec.ts',
+    'libs/dqlite/test/engine/slow-join.integration.spec.ts',
+    'test/upgrades/stale-entries.e2e-spec.ts',
+  ],
   suitsUpstream: true,
   files: ['replication.h', 'flow-control.c', 'partial-message.c'],
   edits: [

@@ -5,7 +5,7 @@ export default {
     'A follower opened a connection for each entry, which read the whole WAL and parsed the schema. ' +
     'libdqlite frees a deleted database when its last connection closes, so the connection is still ' +
     'closed after an entry that may be a deletion: one that writes only page 1.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -5,7 +5,7 @@ export default {
     'libdqlite does not read a connection while its statement runs, so an endless statement ran until the ' +
     'process exited. It is now interrupted when its client disconnects, or the node stops or loses ' +
     'leadership.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: true,
   files: ['interrupt.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'VACUUM renumbered the rows of a table without an index or an INTEGER PRIMARY KEY. A full-text index ' +
     'with external content then pointed to other rows.',
-  test: 'libs/dqlite/test/engine/storage.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/storage.integration.spec.ts'],
   suitsUpstream: false,
   edits: [
     {

@@ -5,7 +5,7 @@ export default {
     'Only the leader answered reads. A client can now open a read-only copy on any node, which takes none ' +
     'of the locks that replication needs, and can learn how far that copy has applied the log. ' +
     'docs/internals/local-reads.md has the safety argument.',
-  test: 'libs/dqlite/test/engine/local-reads.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/local-reads.integration.spec.ts'],
   suitsUpstream: false,
   files: [
     'local-snapshots.h',

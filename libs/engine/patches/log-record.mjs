@@ -4,7 +4,7 @@ export default {
   reason:
     'Nothing showed where an open segment begins, or which of its writes had completed. A node therefore ' +
     'gave entries wrong numbers after a file was lost, and took corruption for a torn write.',
-  test: 'libs/dqlite/test/disk/log-check.integration.spec.ts',
+  tests: ['libs/dqlite/test/disk/log-check.integration.spec.ts'],
   suitsUpstream: false,
   files: ['log-record.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'Each statement passed to a worker thread and back, which doubled its CPU time. The patch relies on ' +
     'libuv tolerating a loop that changes threads, so MICROCLUSTER_ENGINE_LOOP_THREAD=off disables it.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: false,
   files: ['loop-thread.c'],
   edits: [

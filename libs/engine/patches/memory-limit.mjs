@@ -4,7 +4,7 @@ export default {
   reason:
     'A leader accepted a transaction of any size, which then got every node killed, also at each restart. ' +
     'A node kept a large entry in memory until its second snapshot, and loaded it at each start until then.',
-  test: 'libs/dqlite/test/engine/memory.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/memory.integration.spec.ts'],
   suitsUpstream: false,
   files: ['memory-limit.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'A checkpoint copied the WAL before it freed it, and so did the installation of a snapshot with its ' +
     'buffer and the former database. A node that had just fitted into its memory could not start again.',
-  test: 'libs/dqlite/test/engine/memory.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/memory.integration.spec.ts'],
   suitsUpstream: true,
   files: ['move-pages.inc.h'],
   edits: [

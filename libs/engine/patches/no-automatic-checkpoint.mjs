@@ -4,7 +4,7 @@ export default {
   reason:
     'SQLite enables automatic checkpoints after the hook in which libdqlite disables them. They copied a ' +
     'transaction into the database before Raft had committed it.',
-  test: 'libs/dqlite/test/faults/safety.integration.spec.ts',
+  tests: ['libs/dqlite/test/faults/safety.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

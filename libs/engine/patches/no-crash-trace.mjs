@@ -4,7 +4,7 @@ export default {
   reason:
     "Every trace point made a system call, for a record that only a build with upstream's backtraces can " +
     'print.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: false,
   edits: [{ file: 'src/tracing.h', find: '\t\tCRASH_TRACE(__VA_ARGS__); ', replace: '' }],
 };

@@ -5,7 +5,7 @@ export default {
     'SQLite never writes the page at 1 GiB, so a snapshot of a database that had just passed it used an ' +
     'uninitialized pointer. The test for that page also overflowed at 5 GiB, and then replaced a page ' +
     'with uninitialized memory.',
-  test: 'libs/dqlite/test/engine/snapshots.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/snapshots.integration.spec.ts'],
   suitsUpstream: true,
   files: ['empty-page.c'],
   edits: [

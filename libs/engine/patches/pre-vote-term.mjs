@@ -4,7 +4,7 @@ export default {
   reason:
     "A rejected pre-vote echoed the candidate's term. A candidate with the newest log and an old term " +
     'then never learned the current term, and no other voter could win either.',
-  test: 'libs/dqlite/test/faults/liveness.integration.spec.ts',
+  tests: ['libs/dqlite/test/faults/liveness.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

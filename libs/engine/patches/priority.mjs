@@ -4,7 +4,7 @@ export default {
   reason:
     'Under overload, each heartbeat and each renewal of a lease waited for a transaction of every member ' +
     '(docs/internals/overload.md). The highest bit of the ID in a client request now asks for priority.',
-  test: 'libs/dqlite/test/engine/priority.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/priority.integration.spec.ts'],
   suitsUpstream: false,
   files: ['priority-turns.inc.h'],
   edits: [

@@ -3,8 +3,11 @@ export default {
   title: 'Publish the WAL index before the write lock is released',
   reason:
     'A connection published its copy of the WAL index after it had released the write lock, so it could ' +
-    'overwrite the index of the next writer. No test forces that order of threads.',
-  test: null,
+    'overwrite the index of the next writer.',
+  tests: [
+    'libs/engine/upstream/publish-before-unlock.md',
+    'libs/engine/test/upstream.integration.spec.ts',
+  ],
   suitsUpstream: true,
   edits: [
     {

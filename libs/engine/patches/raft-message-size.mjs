@@ -4,7 +4,7 @@ export default {
   reason:
     'A database above 500 MiB could not be sent to a new member, nor be restored. Release 1.11 has no ' +
     'such limit.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -6,7 +6,7 @@ export default {
     'They bypassed the write queue, and stopped all writes or aborted the leader. They now fail with ' +
     'SQLITE_READONLY, unless their transaction already has the write lock. WAL recovery is not affected, ' +
     'because it holds no read lock.',
-  test: 'libs/dqlite/test/engine/statements.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/statements.integration.spec.ts'],
   suitsUpstream: true,
   files: ['read-only.inc.h'],
   edits: [

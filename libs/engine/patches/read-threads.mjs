@@ -5,7 +5,7 @@ export default {
     "Reads and Raft's disk writes share libuv's pool. More slow reads than it has threads therefore " +
     'stopped all commits. Reads without priority now wait in their own queue, and slow ones take turns ' +
     'while there are more of them than cores.',
-  test: 'libs/dqlite/test/engine/priority.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/priority.integration.spec.ts'],
   suitsUpstream: false,
   files: ['read-threads.inc.h', 'slow-reads.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'The names of the columns were encoded before the first step, in which SQLite notices that another ' +
     'connection has changed the schema. A result then had the new values under the old names.',
-  test: 'libs/dqlite/test/typeorm-contract/changed-columns.spec.ts',
+  tests: ['libs/dqlite/test/typeorm-contract/changed-columns.spec.ts'],
   suitsUpstream: true,
   files: ['recompiled-columns.inc.h'],
   edits: [

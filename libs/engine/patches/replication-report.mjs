@@ -4,7 +4,7 @@ export default {
   reason:
     'Only the leader knows whether a voter stores new entries. A voter that responds to probes can be ' +
     'minutes behind.',
-  test: 'libs/dqlite/test/engine/slow-links.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/slow-links.integration.spec.ts'],
   suitsUpstream: false,
   files: ['replication-report.c'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'A leader that could not read its snapshot tried again without end, so a follower that needed it never ' +
     'caught up. It now takes a new one. A verification that finds a damaged file requests the same.',
-  test: 'test/disk/verification.e2e-spec.ts',
+  tests: ['test/disk/verification.e2e-spec.ts'],
   suitsUpstream: false,
   files: ['rewrite-files.c'],
   edits: [

@@ -6,7 +6,7 @@ export default {
     '(docs/internals/shared-commits.md). The patch also replicates a statement that fails but commits, ' +
     'such as INSERT OR FAIL, which kept the write lock. The parts depend on each other. Only the leader ' +
     'needs them, and they change no stored format.',
-  test: 'libs/dqlite/test/faults/shared-commits.integration.spec.ts',
+  tests: ['libs/dqlite/test/faults/shared-commits.integration.spec.ts'],
   suitsUpstream: false,
   files: ['write-queue.inc.h', 'shared-commits.inc.h', 'staged-frames.inc.h'],
   edits: [

@@ -4,7 +4,7 @@ export default {
   reason:
     'A snapshot or a dump wrote past the end of an array if the database had shrunk since the last ' +
     'checkpoint.',
-  test: 'libs/dqlite/src/process/pinned-engine-frames.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine-frames.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

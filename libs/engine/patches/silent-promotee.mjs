@@ -4,7 +4,7 @@ export default {
   reason:
     'The promotion of a server that had just failed blocked every membership change for 50 s. A server ' +
     'that is receiving a snapshot is exempt, because it cannot respond meanwhile.',
-  test: 'libs/dqlite/test/engine/membership.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/membership.integration.spec.ts'],
   suitsUpstream: true,
   files: ['silent-promotee.inc.h'],
   edits: [

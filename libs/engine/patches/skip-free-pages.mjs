@@ -4,7 +4,7 @@ export default {
   reason:
     'A DELETE with a WHERE clause wrote every page that had held a deleted row to the Raft log, so it ' +
     'needed as much disk space as the rows.',
-  test: 'libs/dqlite/test/engine/disk-space.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/disk-space.integration.spec.ts'],
   suitsUpstream: false,
   files: ['free-pages.inc.h'],
   edits: [

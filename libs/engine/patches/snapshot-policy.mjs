@@ -4,7 +4,7 @@ export default {
   reason:
     'The snapshot interval was a number of entries that could not change while a node ran. After a ' +
     'VACUUM, a node kept its memory, its log and two snapshots of the former size.',
-  test: 'libs/dqlite/test/engine/storage.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/storage.integration.spec.ts'],
   suitsUpstream: false,
   files: ['storage.h', 'snapshot-policy.c', 'stored-databases.inc.h', 'return-memory.c'],
   edits: [

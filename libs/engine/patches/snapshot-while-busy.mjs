@@ -4,7 +4,7 @@ export default {
   reason:
     "A follower ignored the leader's snapshot while it took its own, and the leader sent it again only " +
     'after 30 s. After a rejection, the leader sends it with the next heartbeat.',
-  test: 'libs/dqlite/test/engine/snapshots.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/snapshots.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -4,7 +4,7 @@ export default {
   reason:
     'After ROLLBACK TO, spilled frames can remain behind the commit frame. libdqlite took that for a ' +
     'rollback, but acknowledged the commit and published its WAL index.',
-  test: 'libs/dqlite/src/process/pinned-engine-frames.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine-frames.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

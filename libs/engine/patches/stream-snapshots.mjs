@@ -4,7 +4,7 @@ export default {
   reason:
     'A leader read the whole snapshot into memory, once for each follower that needed it. Two new members ' +
     'tripled its memory.',
-  test: 'libs/dqlite/test/engine/memory.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/memory.integration.spec.ts'],
   suitsUpstream: true,
   files: ['stream-snapshots.inc.h'],
   edits: [

@@ -6,7 +6,7 @@ export default {
     'Raft had already discarded its log, and the node never acknowledged a write again. Such a client is ' +
     'now disconnected. If a restore still fails, the process aborts, and loads the snapshot from disk ' +
     'when it restarts.',
-  test: 'libs/dqlite/test/engine/snapshots.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/snapshots.integration.spec.ts'],
   suitsUpstream: true,
   files: ['unread-result.c'],
   edits: [

@@ -5,7 +5,7 @@ export default {
     'A voter that had missed its promotion denied its vote, and never forgot its leader, so two voters of ' +
     "three could not elect a leader. The candidate's configuration decides whose votes count. " +
     'docs/internals/engine.md has the safety argument.',
-  test: 'libs/dqlite/test/engine/membership.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/membership.integration.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

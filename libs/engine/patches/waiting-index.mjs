@@ -4,7 +4,7 @@ export default {
   reason:
     'A leader that could not apply an entry kept responding, so nothing replaced it. The stall watchdog ' +
     'reads this index.',
-  test: 'libs/engine/builds.integration.spec.ts',
+  tests: ['libs/engine/builds.integration.spec.ts'],
   suitsUpstream: false,
   files: ['waiting-index.c'],
   edits: [

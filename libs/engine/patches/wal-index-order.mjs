@@ -4,7 +4,7 @@ export default {
   reason:
     'SQLite maps the regions of the WAL index from the last one down. libdqlite aborted when one was ' +
     'skipped, which needs more than 32 MiB in the WAL.',
-  test: 'libs/dqlite/src/process/pinned-engine.spec.ts',
+  tests: ['libs/dqlite/src/process/pinned-engine.spec.ts'],
   suitsUpstream: true,
   edits: [
     {

@@ -5,7 +5,7 @@ export default {
     'A checkpoint needs a moment without open transactions, so the WAL grew until the leader ran out of ' +
     'memory. The leader now holds back new transactions briefly, and disconnects a read that retains too ' +
     'much (docs/internals/overload.md).',
-  test: 'libs/dqlite/test/engine/open-reads.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/open-reads.integration.spec.ts'],
   suitsUpstream: false,
   files: ['wal-limit.h', 'wal-limit.inc.h', 'wal-usage.inc.h'],
   edits: [

@@ -2,7 +2,7 @@
 export default {
   title: 'Add PRAGMA microcluster_wal_pages',
   reason: 'A client could not measure how much memory its open read transactions retain.',
-  test: 'libs/dqlite/src/client/leader/snapshot-watch.spec.ts',
+  tests: ['libs/dqlite/src/client/leader/snapshot-watch.spec.ts'],
   suitsUpstream: false,
   edits: [
     {

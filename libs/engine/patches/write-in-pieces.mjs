@@ -4,7 +4,7 @@ export default {
   reason:
     'A node copied each batch into an aligned buffer, and kept that buffer until it closed the segment. A ' +
     'large transaction therefore needed its size in memory once more.',
-  test: 'libs/dqlite/test/engine/memory.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/memory.integration.spec.ts'],
   suitsUpstream: true,
   files: ['write-in-pieces.inc.h'],
   edits: [

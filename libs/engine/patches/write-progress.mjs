@@ -4,7 +4,7 @@ export default {
   reason:
     'A large entry was one write, and a snapshot had one flush. On a slow disk, nothing else completed ' +
     'meanwhile, so the supervisor took the disk for a hung one.',
-  test: 'libs/dqlite/test/engine/slow-disks.integration.spec.ts',
+  tests: ['libs/dqlite/test/engine/slow-disks.integration.spec.ts'],
   suitsUpstream: false,
   files: ['write-progress.c', 'long-write.inc.h'],
   edits: [

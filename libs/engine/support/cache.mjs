@@ -57,6 +57,7 @@ export async function cacheEntry(cache, name, fill, { refresh = false, log = con
     try {
       const target = join(partial, 'target');
       await mkdir(target);
+      // Prefer the cache, because a temporary folder can be small, or forbid the execution of programs.
       scratch = await createScratch(partial);
       await fill({ target, scratch });
       if (refresh && existsSync(entry)) await rename(entry, join(partial, 'replaced'));
@@ -71,9 +72,13 @@ export async function cacheEntry(cache, name, fill, { refresh = false, log = con
   return entry;
 }
 
-/** Prefers `partial`, because a temporary folder can be small, or forbid the execution of programs. */
-async function createScratch(partial) {
-  for (const parent of [partial, tmpdir()]) {
+/**
+ * Creates a folder whose path needs no quoting, in `preferred` if possible. The caller removes it.
+ *
+ * @type {(preferred: string) => Promise<string>}
+ */
+export async function createScratch(preferred) {
+  for (const parent of [preferred, tmpdir()]) {
     const path = await realpath(parent).catch(() => '');
     if (PLAIN_PATH.test(path)) return mkdtemp(join(path, 'microcluster-build-'));
   }

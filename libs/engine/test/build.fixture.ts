@@ -1,5 +1,5 @@
-/** Builds test programs from the patched source of libdqlite, in a temporary folder. */
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+/** Builds test programs from the source of libdqlite, in a temporary folder. */
+import { copyFile, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,8 @@ import { afterAll, beforeAll } from 'vitest';
 import { runOrThrow } from '../support/run.mjs';
 import { findDependencies } from '../dependencies.mjs';
 import { prepareTree } from '../recipe.mjs';
-import { obtainSource } from '../source.mjs';
+import { obtainSource, unpack } from '../source.mjs';
+import { addReproduction, type Report } from './reports.fixture.js';
 
 export const TEST_FOLDER = dirname(fileURLToPath(import.meta.url));
 
@@ -19,12 +20,27 @@ export interface Build {
   readonly tree: string;
   /** The environment in which the programs find their libraries. */
   readonly env: NodeJS.ProcessEnv;
+  /** Builds programs again after a change to the tree. */
+  make(programs: readonly string[]): Promise<void>;
 }
 
+interface TreeOptions {
+  /** Default: `true`. */
+  readonly isPatched?: boolean;
+  /** Their reproductions are added to upstream's tests. */
+  readonly reports?: readonly Report[];
+}
+
+type Source = Awaited<ReturnType<typeof obtainSource>>;
+
 /** Obtains the source and the libraries once for a test file. Returns a function that builds in a new tree. */
-export function useBuilder(): (programs: readonly string[], cflags: string) => Promise<Build> {
+export function useBuilder(): (
+  programs: readonly string[],
+  cflags: string,
+  options?: TreeOptions,
+) => Promise<Build> {
   let folder: string;
-  let source: Awaited<ReturnType<typeof obtainSource>>;
+  let source: Source;
   let env: NodeJS.ProcessEnv;
 
   beforeAll(async () => {
@@ -35,18 +51,27 @@ export function useBuilder(): (programs: readonly string[], cflags: string) => P
   });
   afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
 
-  return async (programs, cflags) => {
+  return async (programs, cflags, { isPatched = true, reports = [] } = {}) => {
     const tree = await mkdtemp(join(folder, 'tree-'));
-    await prepareTree(source, tree);
+    await (isPatched ? prepareTree : prepareRelease)(source, tree);
     await addTestFiles(tree);
+    for (const report of reports) await addReproduction(tree, report);
     const jobs = `--jobs=${availableParallelism()}`;
     const makefile = join(TEST_FOLDER, 'tests.mk');
-    await runOrThrow('make', ['--silent', jobs, '-f', makefile, `CFLAGS=${cflags}`, ...programs], {
-      cwd: tree,
-      env,
-    });
-    return { tree, env };
+    const make = async (targets: readonly string[]) => {
+      const args = ['--silent', jobs, '-f', makefile, `CFLAGS=${cflags}`, ...targets];
+      await runOrThrow('make', args, { cwd: tree, env });
+    };
+    await make(programs);
+    return { tree, env, make };
   };
+}
+
+/** Adds only what our makefile needs. */
+async function prepareRelease(source: Source, tree: string): Promise<void> {
+  await unpack(source, tree);
+  await cp(join(TEST_FOLDER, '../c/Makefile'), join(tree, 'microcluster/Makefile'));
+  await writeFile(join(tree, 'microcluster/additions.h'), '');
 }
 
 async function addTestFiles(tree: string): Promise<void> {

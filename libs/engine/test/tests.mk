@@ -11,6 +11,10 @@ UPSTREAM_PROGRAMS := unit-test integration-test raft-core-unit-test raft-core-in
 FLAGS += -I. -DMUNIT_TEST_NAME_LEN=60
 LINK = $(CC) -pthread $(CFLAGS) -o $@ $^ $(LDFLAGS) -luv -llz4 -lsqlite3 -ldl
 
+# A diff of a report can change a header.
+FLAGS += -MMD
+-include $(wildcard src/*.d src/*/*.d test/*/*.d test/raft/*/*.d)
+
 objects = $(sort $(patsubst %.c,%.o,$1))
 
 # It calls an inline function that has no external definition.
@@ -23,7 +27,7 @@ node-host: node-host.o $(call objects,$(SOURCES))
 
 # One archive serves all of upstream's programs, so that each file is compiled once.
 libtest.a: $(call objects,$(SOURCES) $(libraft_la_SOURCES) $(libtest_la_SOURCES))
-	$(AR) qcs $@ $^
+	rm -f $@ && $(AR) qcs $@ $^
 
 raft-core-fuzzy-test: with-flow-control.o
 

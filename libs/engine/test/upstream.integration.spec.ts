@@ -1,7 +1,9 @@
 /** libdqlite's own test suites, and our tests that use its fixtures, on the patched source. */
 import { beforeAll, describe, expect, it } from 'vitest';
+import { SERIES } from '../series.mjs';
 import { run, tail } from '../support/run.mjs';
 import { useBuilder, type Build } from './build.fixture.js';
+import { REPORTS } from './reports.fixture.js';
 
 interface Suite {
   readonly program: string;
@@ -59,9 +61,11 @@ describe("libdqlite's test suites", () => {
   let build: Build;
 
   beforeAll(async () => {
+    const tests = SERIES.flatMap((patch) => patch.tests);
     build = await buildPrograms(
       SUITES.map(({ program }) => program),
       '-O0 -w',
+      { reports: REPORTS.filter(({ name }) => tests.includes(`libs/engine/upstream/${name}.md`)) },
     );
   });
 
