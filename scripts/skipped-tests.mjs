@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The tests that `.ci/run --full` may skip in all of its steps. `name` is a part of the test's full name.
+ * The tests that a shard or `.ci/run --full` may skip in all of its steps. `name` is a part of the test's full name.
  *
  * @type {readonly {file: string, name: string, reason: string}[]}
  */
@@ -75,7 +75,9 @@ if (process.argv[1] === import.meta.filename) {
   const skipped = skippedTests(reports, process.cwd());
   for (const reason of new Set(skipped.map((it) => it.reason))) {
     console.log(
-      reason === undefined ? 'Skipped, which --full rejects:' : `Skipped, because ${reason}:`,
+      reason === undefined
+        ? 'Skipped, which a shard and --full reject:'
+        : `Skipped, because ${reason}:`,
     );
     for (const { test } of skipped.filter((it) => it.reason === reason)) console.log(`  ${test}`);
     if (reason === undefined) process.exitCode = 1;

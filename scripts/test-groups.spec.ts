@@ -1,18 +1,18 @@
-/** Checks that `.ci/run --full` runs every test file. */
+/** Checks that the shards run every test file. */
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { CI_TOOLS } from './ci-tools/tools.mjs';
-import { GROUPS, groupOf, matches, testFiles } from './test-groups.mjs';
+import { groupOf, matches, testFiles } from './test-groups.mjs';
+import { GROUPS, SHARDS } from './test-groups/groups.mjs';
 
 const root = dirname(import.meta.dirname);
 const run = (file: string, ...args: string[]) =>
   promisify(execFile)(file, args, { cwd: root, timeout: 60_000 });
 const files = testFiles();
 
-it('every test file belongs to a group of scripts/test-groups.mjs', () => {
+it('every test file belongs to a group of scripts/test-groups/groups.mjs', () => {
   expect(files.filter((file) => groupOf(file) === undefined)).toEqual([]);
   expect(groupOf('test/new-folder/new.e2e-spec.ts')).toBeUndefined();
 });
@@ -37,13 +37,16 @@ it('the groups install every external tool, and no other', () => {
   expect(new Set(tools)).toEqual(new Set(Object.keys(CI_TOOLS)));
 });
 
-it('.ci/run rejects an unknown group, and lists the groups that CONTRIBUTING.md describes', async () => {
-  const { code, stderr } = await run('.ci/run', 'nonsense').catch((error) => error);
-  expect(code).toBe(2);
-  const offered = /The groups are: (.*)/.exec(stderr)?.[1]?.split(' ');
-  const manual = await readFile(join(root, 'CONTRIBUTING.md'), 'utf8');
-  const section = manual.split(/^#+ /m).find((text) => text.startsWith('Test groups')) ?? '';
-  const described = [...section.matchAll(/^\| `([\w-]+)`/gm)].map(([, name]) => name);
-  expect(offered?.toSorted()).toEqual(described.toSorted());
-  expect(offered).toEqual(expect.arrayContaining(Object.keys(GROUPS)));
+it('every path that a group covers exists', async () => {
+  const tracked = (await run('git', 'ls-files')).stdout.split('\n');
+  const patterns = Object.values(GROUPS).flatMap(({ covers }) => covers);
+  expect(patterns.filter((pattern) => !tracked.some((path) => matches(path, pattern)))).toEqual([]);
+});
+
+it('every group is in exactly one shard, and no shard takes more than 50 minutes', () => {
+  expect(Object.values(SHARDS).flat().toSorted()).toEqual(Object.keys(GROUPS).toSorted());
+  for (const [name, groups] of Object.entries(SHARDS)) {
+    const minutes = groups.reduce((sum, group) => sum + GROUPS[group].minutes, 0);
+    expect(minutes, name).toBeLessThanOrEqual(50);
+  }
 });

@@ -2,7 +2,7 @@
  * Runs the setup, the build and the tests.
  *
  *   npm test                        the group `quick`: fast unit tests, and a tour of a cluster of real daemons
- *   npm test -- --group core,http   the files of these groups, from test-groups.mjs
+ *   npm test -- --group core,http   the files of these groups, which `.ci/run --help` lists
  *   npm run test:all                all test files
  *   npm test -- test/cli            the files that Vitest selects; all other arguments go to Vitest too
  */

@@ -19,13 +19,9 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
-    env:
-      # Every group runs at night, on request, and for the tag of a release.
-      FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag' }}
-      ALL_FAILPOINTS: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && '1' || '' }}
+    timeout-minutes: 75
     # The setup downloads the engine's source and the other builds of libdqlite from Debian 12's archive.
-    container:
+    container: &container
       image: debian:12
       # --privileged: the tests create network namespaces and mount file systems.
       # --init: the tests kill daemons, whose orphaned children must be reaped.
@@ -33,7 +29,8 @@ jobs:
       options: --privileged --init --volume /tmp
     steps:
       # This comes first, because the checkout has no .git folder unless git is installed.
-      - name: Install the programs that the tests call
+      - &install-programs
+        name: Install the programs that the tests call
         env:
           DEBIAN_FRONTEND: noninteractive
         run: |
@@ -44,29 +41,52 @@ jobs:
           # The workspace belongs to the runner's user, and the job runs as root.
           git config --system --add safe.directory '*'
 
-      - uses: actions/checkout@v6
+      - &checkout
+        uses: actions/checkout@v6
         with:
           fetch-depth: 0
           persist-credentials: false
 
-      - uses: actions/setup-node@v6
+      - &node
+        uses: actions/setup-node@v6
         with:
           node-version: 20
 
+      - run: .ci/run
+        timeout-minutes: 30
+
+      - name: Run the tests of the patches if the engine has changed
+        if: github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch')
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        run: git diff --quiet "$BASE" -- libs/engine || .ci/run --patches
+
+  # Every test runs at night, on request, and for the tag of a release.
+  shards:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [base, storage, cluster, features, deployment, installation]
+    runs-on: ubuntu-24.04
+    # A shard takes less than an hour, but longer with all failpoints.
+    timeout-minutes: 150
+    env:
+      ALL_FAILPOINTS: ${{ github.event_name != 'workflow_dispatch' && '1' || '' }}
+    container: *container
+    steps:
+      - *install-programs
+      - *checkout
+      - *node
+
       - uses: mamba-org/setup-micromamba@v3
-        if: env.FULL == 'true'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
           generate-run-shell: false
           post-cleanup: none
 
-      - run: .ci/run
-        if: env.FULL != 'true'
-        timeout-minutes: 30
-
-      - run: .ci/run --full
-        if: env.FULL == 'true'
+      - run: .ci/run --shard ${{ matrix.shard }}
 
   # Fails on a broken link. The group `site` tests the result in a browser.
   site:
@@ -137,7 +157,7 @@ jobs:
 
   publish:
     if: github.event_name == 'push' && github.ref_type == 'tag'
-    needs: [ci, packages]
+    needs: [ci, shards, packages]
     runs-on: ubuntu-24.04
     # The script waits up to 45 minutes until npm serves the engines.
     timeout-minutes: 60
