@@ -9,6 +9,7 @@ import { format } from 'oxfmt';
 import { apiReports } from './reference/api.mjs';
 import { commandsPage } from './reference/commands.mjs';
 import { daemonArgsPage } from './reference/daemon-args.mjs';
+import { designNotesPage } from './reference/design-notes.mjs';
 import { errorsPage } from './reference/errors.mjs';
 import { hooksPage } from './reference/hooks.mjs';
 import { scopesPage } from './reference/scopes.mjs';
@@ -18,6 +19,7 @@ export const root = dirname(import.meta.dirname);
 /** The expected content of each generated file, by path. */
 export async function referencePages() {
   const pages = {
+    'docs/contributing/design-notes.md': await designNotesPage(root),
     'docs/microctl.md': await commandsPage(root),
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
     'docs/reference/errors.md': await errorsPage(root),

@@ -68,10 +68,16 @@ export default {
             fuzzy: false,
             weights: { prefix: 0.15 },
             // These functions are sent to the browser as text, so they can use no outer variable.
-            processTerm: (term) =>
-              /^(?:an?|do|how|i|the|to)$/i.test(term) ? null : term.toLowerCase(),
+            processTerm: (term) => {
+              if (/^(?:an?|do|how|i|the|to)$/i.test(term)) return null;
+              // Other projects call a member a node. With a capital letter, the term is the runtime.
+              return term.replace(/^node(?=s?$)/, 'member').toLowerCase();
+            },
             boostDocument: (id, _term, { titles }) => {
-              if (/internals|DESIGN|CONTRIBUTING|^\/(?:test|scripts)/.test(id)) return 0.1;
+              if (
+                /internals|DESIGN|CONTRIBUTING|contributing|upstream|^\/(?:test|scripts)/.test(id)
+              )
+                return 0.1;
               if (id.startsWith('/api/')) return titles.length === 0 ? 0.5 : 0.2;
               // The concepts define the terms, and the first section of a page states its topic.
               if (id.includes('concepts')) return 2.5;
