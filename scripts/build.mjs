@@ -129,8 +129,8 @@ async function bundle(name, sources) {
     },
   });
   try {
-    // Nest and TypeORM depend on class names.
-    await made.write({ dir: folder, format: 'esm', keepNames: true });
+    // Nest and TypeORM depend on class names, and on reflect-metadata running before any decorator.
+    await made.write({ dir: folder, format: 'esm', keepNames: true, strictExecutionOrder: true });
   } finally {
     await made.close();
   }

@@ -67,6 +67,7 @@ async function bundleFloor(directory) {
     entryFileNames: 'main.mjs',
     chunkFileNames: '[hash].mjs',
     keepNames: true,
+    strictExecutionOrder: true,
   });
   await build.close();
   return pathToFileURL(join(dir, 'main.mjs'));

@@ -41,3 +41,18 @@ it('keeps the names of functions, and one statement on each line of a stack trac
   expect(name).toBe('reserveStock');
   expect(code.split('\n')[line - 1].trim()).toMatch(/^return .*Error\("sold out"\)\)?\.stack;$/);
 });
+
+it('runs a polyfill before a later import, even if that is in a shared chunk', async () => {
+  const project = folderWith({
+    'polyfill.cjs': 'globalThis.metadata = "present";',
+    'shared.js': 'export const seen = globalThis.metadata ?? "missing";',
+    'main.js': 'import "./polyfill.cjs"; import { seen } from "./shared.js"; console.log(seen);',
+    'other.js': 'import { seen } from "./shared.js"; console.log("other", seen);',
+  });
+  const entries = { main: join(project, 'main.js'), other: join(project, 'other.js') };
+
+  const chunks = await bundleCode({ project, entries, external: [], cliName: 'x' });
+
+  for (const { fileName, code } of chunks) writeFileSync(join(project, fileName), code);
+  expect(String(execFileSync(process.execPath, [join(project, 'main.mjs')]))).toBe('present\n');
+});

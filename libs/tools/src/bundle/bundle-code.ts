@@ -51,6 +51,8 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       chunkFileNames: '[name]-[hash].mjs',
       // Keep the names, because TypeORM derives table names from class names.
       keepNames: true,
+      // Otherwise, a shared chunk can run decorators before reflect-metadata.
+      strictExecutionOrder: true,
       // V8 keeps the source text in memory, with two bytes for each character if any is outside Latin-1.
       charset: 'ascii',
       // Keep the lines, so that a stack trace leads to a statement. The licenses are in a separate file.
