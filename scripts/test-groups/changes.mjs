@@ -39,8 +39,10 @@ export function patchTests() {
  */
 export function testsFor(paths) {
   const all = testFiles();
-  // A changed test needs only itself, and a design note only the tests of documents.
-  const sources = paths.filter((path) => !all.includes(path));
+  // A changed test needs only itself, and a design note only the tests of every Markdown file.
+  const sources = paths
+    .filter((path) => !all.includes(path))
+    .map((path) => path.replace(/.*\/(?=DESIGN\.md$)/, ''));
   const code = sources.filter((path) => !path.endsWith('.md'));
   const ofPatches = code.some((path) => path.startsWith('libs/engine/')) ? patchTests() : [];
   const hasChanged = (changed, patterns) =>

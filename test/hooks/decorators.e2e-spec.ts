@@ -18,8 +18,8 @@ const calls: string[] = [];
 class Hooks {
   @OnPreJoin()
   async beforeJoin({ state }, { site }) {
-    const [{ count }] = await state.dataSource.query(
-      'SELECT count(*) AS count FROM core_cluster_members',
+    const [{ count }] = await state.transaction((manager) =>
+      manager.query('SELECT count(*) AS count FROM core_cluster_members'),
     );
     calls.push(`preJoin on ${state.name} at ${site} sees ${count} members`);
   }

@@ -9,6 +9,6 @@ it("reports the loader's error if no library can be loaded", async () => {
   await writeFile(file, 'truncated');
 
   expect(() => findLibrary({ MICROCLUSTER_LIBDQLITE: file })).toThrow(
-    `the first failed with: ${file}: file too short`,
+    `${file}; the first failed with: file too short`,
   );
 });
