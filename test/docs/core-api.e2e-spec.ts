@@ -40,10 +40,10 @@ it("the README's example serves what its table says", async () => {
   const [example] = await blocksOf('README.md', 'ts');
   await sandbox.addSource(example.replace('0.0.0.0:3000', web).replace('127.0.0.1:8000', preInit));
   const listeners = {
-    'Control socket': SOCKET,
-    'Pre-init listener': `https://${preInit}`,
-    "Member's address": `${AS_MEMBER} https://${core}`,
-    'Public server': `http://${web}`,
+    'Unix socket': SOCKET,
+    'Setup port': `https://${preInit}`,
+    'Cluster port': `${AS_MEMBER} https://${core}`,
+    'Web port': `http://${web}`,
   };
   const lines = (await readFile(join(REPOSITORY, 'README.md'), 'utf8')).split('\n');
   const expectColumn = async (column: number) => {

@@ -9,7 +9,7 @@ const sidebar = readFileSync(join(import.meta.dirname, '../../../docs/README.md'
   .slice(1)
   .map((section) => ({
     text: section.split('\n')[0],
-    collapsed: section.startsWith('Internals'),
+    collapsed: /^(?:Internals|Contribute)/.test(section),
     items: [...section.matchAll(LINK)].map(([, label, path]) => ({
       text: label[0].toUpperCase() + label.slice(1),
       link: join('/docs', path),
