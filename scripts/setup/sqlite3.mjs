@@ -5,11 +5,12 @@
  * sqlite3 compiles its bundled SQLite, which takes minutes.
  */
 import { existsSync } from 'node:fs';
-import { cp, realpath, rm, symlink } from 'node:fs/promises';
+import { cp, rm, symlink } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { availableParallelism } from 'node:os';
 import { installPackages, packagesAreInstalled } from './npm-packages.mjs';
+import { createScratch } from '../../libs/engine/support/cache.mjs';
 import { hasProgram, run, tail } from '../../libs/engine/support/run.mjs';
 
 /** The prefix of the library and its headers on Debian and most other distributions. */
@@ -21,6 +22,7 @@ const SYSTEM = '/usr';
 const MANIFESTS = 'scripts/setup/sqlite3-package';
 /** The folder in node_modules that holds sqlite3 and its dependencies. `node_modules/sqlite3` links into it. */
 const PREFIX = '.sqlite3';
+const BINARY = 'build/Release/node_sqlite3.node';
 
 /** Whether the sqlite3 of the lockfile is installed and can be loaded. */
 export async function sqlite3Works(root) {
@@ -82,7 +84,23 @@ export async function buildSqlite3(root) {
   if (!headers) {
     return "Node's headers (include/node) were not found; set npm_config_nodedir to the folder that contains them";
   }
-  const source = await realpath(join(root, 'node_modules', 'sqlite3'));
+  // gyp splits a path at a space, and those of the clone and of Node can have one.
+  const scratch = await createScratch(join(root, 'node_modules'));
+  try {
+    await cp(join(root, 'node_modules', PREFIX), scratch, { recursive: true });
+    await symlink(headers, join(scratch, 'node'));
+    return await compileCopy(root, join(scratch, 'node_modules', 'sqlite3'), join(scratch, 'node'));
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Compiles the copy in `source`, and installs its binary in the clone.
+ *
+ * @type {(root: string, source: string, headers: string) => Promise<string | undefined>}
+ */
+async function compileCopy(root, source, headers) {
   const require = createRequire(join(source, 'package.json'));
   let gyp;
   try {
@@ -90,12 +108,13 @@ export async function buildSqlite3(root) {
   } catch {
     return 'node-gyp is not installed';
   }
-  const compile = (...options) =>
-    run(
-      process.execPath,
-      [gyp, 'rebuild', `--nodedir=${headers}`, `--jobs=${availableParallelism()}`, ...options],
-      { cwd: source },
-    );
+  const compile = async (...options) => {
+    const args = [gyp, 'rebuild', `--nodedir=${headers}`, `--jobs=${availableParallelism()}`];
+    const result = await run(process.execPath, [...args, ...options], { cwd: source });
+    if (result.code === 0)
+      await cp(join(source, BINARY), join(root, 'node_modules', 'sqlite3', BINARY));
+    return result;
+  };
   if (await hasSqliteLibrary()) {
     const { code } = await compile(`--sqlite=${SYSTEM}`);
     // On other systems the library may be elsewhere, or too old.
