@@ -41,9 +41,9 @@ it("the README's example serves what its table says", async () => {
   await sandbox.addSource(example.replace('0.0.0.0:3000', web).replace('127.0.0.1:8000', preInit));
   const listeners = {
     'Unix socket': SOCKET,
-    'Setup port': `https://${preInit}`,
+    'Port 8000': `https://${preInit}`,
     'Cluster port': `${AS_MEMBER} https://${core}`,
-    'Web port': `http://${web}`,
+    'Port 3000': `http://${web}`,
   };
   const lines = (await readFile(join(REPOSITORY, 'README.md'), 'utf8')).split('\n');
   const expectColumn = async (column: number) => {
