@@ -99,7 +99,14 @@ export async function startCluster(
     },
     [Symbol.asyncDispose]: async () => {
       await Promise.all(clients.map((client) => client.close()));
-      for (const { node } of nodes) if (node.state === 'running') await node.stop();
+      for (const [index, { node }] of nodes.entries()) {
+        if (node.state !== 'running') continue;
+        // libdqlite 1.11 aborts if it stops while it responds to a closed client (dqlite-protocol.md, rule 13). It has
+        // processed those requests when it responds on a later connection.
+        const later = await connect(index);
+        await later.leader().finally(() => later.close());
+        await node.stop();
+      }
       for (const { node } of nodes) node.close();
       for (const directory of directories) directory.remove();
     },
