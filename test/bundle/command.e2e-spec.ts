@@ -1,4 +1,5 @@
 /** `microcluster bundle` on a project that was not generated, and that links to the packages of a clone. */
+import { readFileSync } from 'node:fs';
 import { mkdir, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -83,9 +84,10 @@ it('the launchers run a member with its assets, its external packages and the pi
 it('help and hints show the names of the programs', async () => {
   const { output } = await machine.run('shop --help; shopctl --help; shopctl --version');
   expect(output).toMatch(/^Usage: shop .*^Usage: shopctl .*^2\.1\.0$/ms);
-  const daemon = await readFile(join(bundle, 'lib/shop.mjs'), 'utf8');
-  expect(daemon).toContain('shopctl ');
-  expect(daemon.match(/microctl (cluster|doctor|init|tokens).*/g)).toBeNull();
+  const chunks = await readdir(join(bundle, 'lib'));
+  const code = chunks.map((chunk) => readFileSync(join(bundle, 'lib', chunk), 'utf8')).join('\n');
+  expect(code).toContain('shopctl doctor');
+  expect(code.match(/microctl (cluster|doctor|init|tokens).*/g)).toBeNull();
 });
 
 it('the bundle has the licenses, and only the binary of koffi that it needs', async () => {

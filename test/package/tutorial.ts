@@ -1,7 +1,9 @@
 /** Follows the tutorial in a generated project, with the page's own commands. Each test continues the previous one. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { databaseProcess, isAlive } from '../cluster/processes.js';
 import { blocksBelow, commandsOf } from '../docs/document.js';
 import { freeAddresses } from '../support/addresses.js';
+import { eventually } from '../support/eventually.js';
 import { Dev, groups, READY } from './dev-run.js';
 import type { GeneratedProject } from './generated-project.js';
 
@@ -79,7 +81,13 @@ export function followTutorial(generate: () => Promise<GeneratedProject>): void 
       await dev.until(/Unpinned notes: 1/);
       const [findLeader, kill, write] = await commandsBelow('Kill a member');
       const [, leader] = /^Leader: (n\d)$/m.exec(await run(findLeader));
-      await run(kill.replace('PID', String(dev.member(leader).pid)));
+      const { pid } = dev.member(leader);
+      const database = databaseProcess(pid);
+      await run(kill.replace('PID', String(pid)));
+      // The database process ends just after its daemon. A write that it still receives has an unknown outcome.
+      await eventually('the database process to end', TIMEOUT_MS, () => {
+        expect(isAlive(database)).toBe(false);
+      });
       const written = await run(leader === 'n2' ? write.replace('3001', '3000') : write);
 
       expect(written).toContain('"id":2');

@@ -14,6 +14,7 @@ import { MembersTable } from '../../database/tables/members-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
+import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
 import type { CoreTables, Tables } from './core-tables.js';
 
 /** The address of the member `c<host>`. */
@@ -37,6 +38,7 @@ export function tablesOf(session: FixtureSession): Tables {
     backupId: new BackupIdTable(session),
     credentials: new CredentialsTables(session),
     users: new UsersTable(session),
+    virtualAddress: new VirtualAddressTable(session),
     schemaState: () => readSchemaState(session),
   };
 }
