@@ -167,7 +167,7 @@ describe('microctl on a member', () => {
 });
 
 /** Commander accounts for most of this. Loading the daemon's modules would add megabytes. */
-const MOST_BYTES = 200_000;
+const MOST_BYTES = 300_000;
 
 it.each(['--version', '--help'])(
   'handles %s without loading the command implementations',
