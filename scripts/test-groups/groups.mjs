@@ -37,7 +37,7 @@ export const GROUPS = {
   core: {
     about:
       'Slow unit tests, fuzz tests, the TypeORM contract, conformance, and the data and programs of all releases',
-    minutes: 6,
+    minutes: 7,
     files: [
       ...SLOW_UNIT_TESTS.filter((file) => !isOfServices(file)),
       /\.fuzz\.spec\.ts$/,
@@ -86,7 +86,7 @@ export const GROUPS = {
   },
   database: {
     about: 'Database processes, stalls, kills, power cuts, and full or faulty disks',
-    minutes: 22,
+    minutes: 16,
     files: ['libs/dqlite/', 'test/cluster/', 'test/disk/', 'test/faults/', 'test/kill/'],
     covers: [
       'libs/engine/',
@@ -123,7 +123,7 @@ export const GROUPS = {
   },
   membership: {
     about: 'Joins, removals, hooks, formation, addresses and failpoints',
-    minutes: 19,
+    minutes: 18,
     files: [
       'libs/microcluster/src/state/',
       'test/address-change/',
@@ -142,7 +142,7 @@ export const GROUPS = {
   upgrades: {
     about:
       'Schema and engine upgrades, generated migrations, and an upgrade from the previous release',
-    minutes: 15,
+    minutes: 10,
     files: [
       ...nest('cluster/upgrade/', 'database/', 'tooling/migration-generator/'),
       'test/upgrades/',
@@ -182,7 +182,7 @@ export const GROUPS = {
   },
   operations: {
     about: 'The command line, backups of all releases, imports, recovery, the status and systemd',
-    minutes: 13,
+    minutes: 10,
     files: [
       'libs/microcluster/src/operations/',
       'test/backups/',
@@ -314,13 +314,13 @@ export const GROUPS = {
   },
   libraries: {
     about: "The database's tests on Debian's builds of libdqlite",
-    minutes: 7,
+    minutes: 5,
     files: [],
     covers: ['libs/dqlite/', 'scripts/on-library.mjs'],
   },
   newest: {
     about: 'The unit tests and the tour on the newest dependencies',
-    minutes: 8,
+    minutes: 7,
     files: [],
     covers: [MANIFEST, /\/compat\//, 'scripts/on-newest.mjs'],
   },
