@@ -24,8 +24,12 @@ function largeSegment(): Buffer {
 
 const INTACT = largeSegment();
 const flipped = (at: number) => Buffer.from(INTACT).fill(INTACT[at] ^ 1, at, at + 1);
-const scanInPieces = (segment: Buffer) =>
-  scanSingleBatch(segment.length, (start, end) => segment.subarray(start, end));
+function scanInPieces(segment: Buffer) {
+  const reused = Buffer.alloc(segment.length);
+  return scanSingleBatch(segment.length, (start, end) =>
+    reused.subarray(0, segment.copy(reused, 0, start, end)),
+  );
+}
 
 it.each([
   ['intact', () => INTACT, [3n, 4n]],

@@ -15,7 +15,7 @@ const ENTRY_HEADER = 16;
 const CONFIGURATION = 3;
 
 /** The usual size of a segment. It also holds the header of the largest batch. */
-const PIECE_BYTES = 8 * 2 ** 20;
+export const PIECE_BYTES = 8 * 2 ** 20;
 /** An open segment ends with zeros up to the next block. */
 const MAX_PADDING_BYTES = 64 * 1024;
 
@@ -141,7 +141,7 @@ export function scanSegment(segment: Buffer): SegmentScan {
  * Like {@link scanSegment}, in constant memory, for a segment that one batch has made larger than usual. No write follows
  * such a batch. Returns `undefined` for any other segment.
  *
- * @param read returns fewer bytes at the end of the file
+ * @param read returns fewer bytes at the end of the file, and may overwrite its previous result
  */
 export function scanSingleBatch(
   size: number,
@@ -157,14 +157,15 @@ export function scanSingleBatch(
   if (batch.end > size) return { ...broken, stamp: undefined };
 
   const stamp = stampIn(head, WORD);
+  const expected = head.readUInt32LE(WORD + 4);
+  const terms = Array.from({ length: batch.entries }, (_, at) =>
+    head.readBigUInt64LE(batch.data - (batch.entries - at) * ENTRY_HEADER),
+  );
   let checksum = 0;
   for (let at = batch.data; at < batch.end; at += PIECE_BYTES) {
     checksum = raftCrc(read(at, Math.min(at + PIECE_BYTES, batch.end)), checksum);
   }
-  if (checksum !== head.readUInt32LE(WORD + 4)) return { ...broken, stamp };
-  const terms = Array.from({ length: batch.entries }, (_, at) =>
-    head.readBigUInt64LE(batch.data - (batch.entries - at) * ENTRY_HEADER),
-  );
+  if (checksum !== expected) return { ...broken, stamp };
   const hasBrokenBatch = read(batch.end, size).some((byte) => byte !== 0);
   return { ...scan, terms, intactBytes: batch.end, hasBrokenBatch, stamp };
 }

@@ -23,7 +23,7 @@ import {
   type SegmentFile,
   type SnapshotFile,
 } from '../raft-files.js';
-import { scanSegment, scanSingleBatch, type SegmentScan } from '../segment.js';
+import { PIECE_BYTES, scanSegment, scanSingleBatch, type SegmentScan } from '../segment.js';
 import { isIntactMeta, isIntactSnapshot } from './snapshots.js';
 import { checkVote, parseRecord, type LogRecord, type StoredVote } from './votes.js';
 
@@ -58,6 +58,7 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
     const record = parseRecord(files.contents(LOG_RECORD));
     const names = readdirSync(directory).filter((it) => isRaftFile(it) && !it.startsWith('tmp-'));
     files.open(names);
+    const scanner = new SegmentScanner();
     return {
       record,
       vote: checkVote((name) => files.contents(name), record),
@@ -66,7 +67,7 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
         .toReversed()
         .map((it) => ({
           ...it,
-          ...(files.read(it.name, scanFile) ?? scanSegment(Buffer.alloc(0))),
+          ...(files.read(it.name, (fd) => scanner.scan(fd)) ?? scanSegment(Buffer.alloc(0))),
         }))
         .toReversed(),
       snapshots: readSnapshots(files, names, snapshots === 'all'),
@@ -78,14 +79,31 @@ export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredL
   }
 }
 
-/** A segment with a large entry is read in pieces, because a running node has no memory for another copy of it. */
-function scanFile(fd: number): SegmentScan {
-  const { size } = fstatSync(fd);
-  const read = (start: number, end: number): Buffer => {
-    const piece = Buffer.allocUnsafe(end - start);
-    return piece.subarray(0, readSync(fd, piece, 0, piece.length, start));
-  };
-  return scanSingleBatch(size, read) ?? scanSegment(readFileSync(fd));
+/**
+ * Reads all segments through one buffer. V8 would keep up to 75 MiB of discarded buffers, and might not collect them
+ * before the node has loaded its database.
+ */
+class SegmentScanner {
+  #buffer = Buffer.allocUnsafe(PIECE_BYTES);
+
+  /** A segment with a large entry is read in pieces, because a running node has no memory for another copy of it. */
+  scan(fd: number): SegmentScan {
+    const { size } = fstatSync(fd);
+    const read = (start: number, end: number): Buffer => this.#read(fd, start, end - start);
+    return scanSingleBatch(size, read) ?? scanSegment(read(0, size));
+  }
+
+  #read(fd: number, start: number, length: number): Buffer {
+    if (this.#buffer.length < length) this.#buffer = Buffer.allocUnsafe(length);
+    let filled = 0;
+    // A read stops early before a bad sector, and only the next one fails.
+    while (filled < length) {
+      const count = readSync(fd, this.#buffer, filled, length - filled, start + filled);
+      if (count === 0) break;
+      filled += count;
+    }
+    return this.#buffer.subarray(0, filled);
+  }
 }
 
 function readSnapshots(files: OpenFiles, names: string[], readsAll: boolean): StoredSnapshot[] {
