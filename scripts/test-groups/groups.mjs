@@ -80,7 +80,7 @@ export const GROUPS = {
   engine: {
     about:
       "The engine's recipe and patches, libdqlite's own suites, and stress tests under sanitizers",
-    minutes: 19,
+    minutes: 12,
     files: ['libs/engine/', 'libs/dqlite/test/engine/'],
     covers: ['libs/dqlite/src/native/', 'scripts/engine'],
   },
@@ -102,7 +102,7 @@ export const GROUPS = {
   limits: {
     about:
       'Full clusters, and operations that do not fit, under real memory limits and on small disks',
-    minutes: 8,
+    minutes: 7,
     files: ['test/limits/'],
     covers: [
       'libs/engine/',
@@ -111,7 +111,7 @@ export const GROUPS = {
   },
   ported: {
     about: 'Comparisons with real PostgreSQL, MySQL and MariaDB servers',
-    minutes: 10,
+    minutes: 8,
     files: ['test/ported/'],
     covers: [
       'libs/dqlite/src/engine/',
@@ -201,7 +201,7 @@ export const GROUPS = {
   },
   years: {
     about: 'Wrong clocks, expired certificates, and the soak test',
-    minutes: 10,
+    minutes: 8,
     files: ['test/clocks/', 'test/soak/'],
     covers: [
       /^libs\/dqlite\/src\/[^/]+$/,

@@ -74,10 +74,10 @@ describe.each([
         await valueOf(c1, CREATE);
       });
       await step('fill', async () => {
-        expect(await untilRejected(c1, insertRows(1000, row))).toContain(
-          resource === 'memory' ? 'memory' : 'disk',
-        );
-        expect(await untilRejected(c1, insertRows(30, row))).toContain(resource);
+        // Either the daemon or the leader's engine rejects the rows, whichever notices first.
+        const reason = resource === 'memory' ? 'memory' : 'disk';
+        expect(await untilRejected(c1, insertRows(1000, row))).toContain(reason);
+        expect(await untilRejected(c1, insertRows(30, row))).toContain(reason);
         const full = await sizeOf(c1);
         if (MEMORY_LIMIT_MIB) console.log(`The database has ${full} MiB.`);
         // The manual's rules.

@@ -157,7 +157,12 @@ describe.runIf(isPinned)('a compaction', () => {
       await client.exec('CREATE TABLE later (id)');
       const saved = temporaryDirectory();
       onTestFinished(() => saved.remove());
-      const segments = segmentsOf(readdirSync(node.directory));
+      const listSegments = () => segmentsOf(readdirSync(node.directory));
+      // A large compaction goes into one of two spare segments, which the node creates in the background.
+      await expect
+        .poll(() => listSegments().filter(({ kind }) => kind === 'open'), WAIT)
+        .toHaveLength(3);
+      const segments = listSegments();
       for (const { name } of segments) linkSync(join(node.directory, name), join(saved.path, name));
       const index = await compact([node]);
       await untilReleased(node, index);
