@@ -58,7 +58,7 @@ export const GROUPS = {
   },
   services: {
     about: 'The services and the test helpers on real clusters',
-    minutes: 11,
+    minutes: 14,
     files: [
       ...SLOW_UNIT_TESTS.filter(isOfServices),
       /^libs\/(?:services|testing)\/.*\.integration\.spec\.ts$/,
@@ -152,7 +152,7 @@ export const GROUPS = {
   http: {
     about:
       'Listeners, users, credentials, the audit log, OpenAPI, invalid input, overload and shutdown',
-    minutes: 8,
+    minutes: 10,
     files: [
       'test/audit/',
       'test/credentials/',
@@ -211,20 +211,20 @@ export const GROUPS = {
   },
   console: {
     about: 'The console in a browser',
-    minutes: 10,
+    minutes: 7,
     files: ['libs/console/', 'test/console/'],
     covers: ['scripts/console-ui.', ...nest('auth/', 'core-api/auth/', 'operations/status/')],
     tools: ['chromium'],
   },
   guides: {
     about: 'The links, code blocks and commands of the manual',
-    minutes: 9,
+    minutes: 12,
     files: ['test/docs/'],
     covers: [/\.md$/, /^libs\/[^/]+\/api\//, 'libs/tools/src/migration/'],
   },
   site: {
     about: "The site's build, links and search",
-    minutes: 4,
+    minutes: 5,
     files: ['test/site/'],
     covers: ['docs/', 'scripts/site/'],
     tools: ['chromium'],
