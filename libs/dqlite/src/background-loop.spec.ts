@@ -191,10 +191,13 @@ describe('a loop that runs until a signal aborts', () => {
   it('waits for the first delay, and leaves no timer or listener', async () => {
     const { starts, stop, ended } = running({ round: async () => 10 }, 5);
     await vi.advanceTimersByTimeAsync(30);
+    // Unit tests share a process, so a poll of another file can also have set a fake timer by now.
+    const timers = vi.getTimerCount();
     stop.abort();
     await ended;
     expect(starts).toEqual([5, 15, 25]);
-    expect([vi.getTimerCount(), getEventListeners(stop.signal, 'abort')]).toEqual([0, []]);
+    expect(vi.getTimerCount()).toBe(timers - 1);
+    expect(getEventListeners(stop.signal, 'abort')).toEqual([]);
   });
 
   it('backs off in spite of wakes, and starts over after a success', async () => {
