@@ -55,6 +55,9 @@ jobs:
       - run: .ci/run
         timeout-minutes: 30
 
+      - run: .ci/run contract
+        timeout-minutes: 15
+
       - name: Run the tests of the patches if the engine has changed
         if: github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch')
         env:

@@ -19,6 +19,7 @@ const ANYTHING = /./;
 const MANIFEST = /^libs\/[^/]+\/package\.json$/;
 const SERVICES = ['libs/services/', 'libs/testing/'];
 const isOfServices = (file) => SERVICES.some((folder) => file.startsWith(folder));
+const isOfDqlite = (file) => file.startsWith('libs/dqlite/');
 const nest = (...folders) => folders.map((folder) => `libs/microcluster/src/${folder}`);
 
 /** A change to one of these needs every group. */
@@ -35,15 +36,11 @@ export const SHARED = [
 /** @type {Readonly<Record<string, Group>>} */
 export const GROUPS = {
   core: {
-    about:
-      'Slow unit tests, fuzz tests, the TypeORM contract, conformance, and the data and programs of all releases',
-    minutes: 7,
+    about: 'Slow unit tests, fuzz tests, conformance, and the data and programs of all releases',
+    minutes: 5,
     files: [
-      ...SLOW_UNIT_TESTS.filter((file) => !isOfServices(file)),
+      ...SLOW_UNIT_TESTS.filter((file) => !isOfServices(file) && !isOfDqlite(file)),
       /\.fuzz\.spec\.ts$/,
-      'libs/dqlite/test/disk/log-check.',
-      'libs/dqlite/test/faults/',
-      'libs/dqlite/test/typeorm-contract/',
       'libs/microcluster/test/simulation/',
       'test/conformance/',
       'test/console/smoke.',
@@ -55,6 +52,17 @@ export const GROUPS = {
     ],
     covers: [ANYTHING],
     tools: ['chromium'],
+  },
+  contract: {
+    about: "The TypeORM contract, Raft's safety and liveness, and the database's slow unit tests",
+    minutes: 3,
+    files: [
+      ...SLOW_UNIT_TESTS.filter(isOfDqlite),
+      'libs/dqlite/test/disk/log-check.',
+      'libs/dqlite/test/faults/',
+      'libs/dqlite/test/typeorm-contract/',
+    ],
+    covers: ['libs/dqlite/', 'libs/engine/'],
   },
   services: {
     about: 'The services and the test helpers on real clusters',
@@ -339,7 +347,7 @@ export const GROUPS = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const SHARDS = {
-  base: ['quick', 'core', 'database', 'libraries', 'newest'],
+  base: ['quick', 'core', 'contract', 'database', 'libraries', 'newest'],
   storage: ['engine', 'limits', 'ported', 'years', 'interop'],
   cluster: ['membership', 'upgrades', 'operations'],
   features: ['http', 'services', 'console', 'guides', 'site'],
