@@ -239,7 +239,7 @@ export const GROUPS = {
   },
   appliance: {
     about: 'The `.deb` under systemd, the DNS example, and containers',
-    minutes: 40,
+    minutes: 31,
     files: ['test/containers/', /^test\/package\/(?:another-service|appliance|deb|dns-)/],
     covers: [
       'docs/how-to/control-another-service.md',
