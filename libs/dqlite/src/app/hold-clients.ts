@@ -1,4 +1,5 @@
 /** Pauses clients during a leadership transfer, so that no statement or transaction is in flight. */
+import { lockWrites } from '../client/client.js';
 import { Deadline } from '../client/deadline.js';
 import type { DqliteClient } from '../client/index.js';
 import { leaderPool } from '../client/leader/leader-pool.js';
@@ -10,19 +11,25 @@ import { leaderPool } from '../client/leader/leader-pool.js';
 const HOLD_TIMEOUT_MS = 5000;
 /** The same before an optional transfer, which is postponed if the work takes longer. */
 const DRAIN_TIMEOUT_MS = 1500;
+/** How long to wait for the write lock alone. It allows for a few short transactions. */
+const LOCK_TIMEOUT_MS = 1000;
 
 type Resume = () => Promise<void>;
 
 /**
  * Blocks new calls on `clients`, and writers on all members, until the returned function is called. If a client's work
- * does not finish within the timeout, its database is not held.
+ * does not finish within the timeout, only the writers are blocked, so that a long read fails no transaction. If the
+ * write lock is not free either, the database is not held.
  */
 export async function holdClients(
   clients: Iterable<DqliteClient>,
   signal: AbortSignal,
 ): Promise<Resume> {
-  const wait = { signal, deadlineMs: HOLD_TIMEOUT_MS };
-  return resumeOf(await Promise.allSettled(used(clients).map((client) => client.hold(wait))));
+  const hold = (client: DqliteClient): Promise<Resume> =>
+    client
+      .hold({ signal, deadlineMs: HOLD_TIMEOUT_MS })
+      .catch(() => lockWrites(client, new Deadline({ signal, deadlineMs: LOCK_TIMEOUT_MS })));
+  return resumeOf(await Promise.allSettled(used(clients).map(hold)));
 }
 
 /** Like {@link holdClients}, but if work does not finish in time, it rejects and blocks nothing. */

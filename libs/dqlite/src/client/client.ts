@@ -328,16 +328,9 @@ export class DqliteClient {
     const deadline = this.#deadline(wait);
     const resume = await this.#pool.reserve(deadline);
     try {
-      const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-      const lease = await this.acquire({ ...rest, write: true, internal: true });
-      try {
-        await lease.begin('immediate', { ...rest, deadlineMs: deadline.remainingMs });
-      } catch (error) {
-        await lease.release();
-        throw error;
-      }
+      const unlock = await lockWrites(this, deadline);
       return async () => {
-        await lease.release();
+        await unlock();
         resume();
       };
     } catch (error) {
@@ -436,6 +429,22 @@ async function rollingBackOnError<T>(
       await lease.rollbackAndFinish().catch((failure: unknown) => failure),
     );
   }
+}
+
+/** Blocks the writers of all members until the returned function is called. Waits for earlier transactions. */
+export async function lockWrites(
+  client: DqliteClient,
+  deadline: Deadline,
+): Promise<() => Promise<void>> {
+  const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
+  const lease = await client.acquire({ ...rest, write: true, internal: true });
+  try {
+    await lease.begin('immediate', { ...rest, deadlineMs: deadline.remainingMs });
+  } catch (error) {
+    await lease.release();
+    throw error;
+  }
+  return () => lease.release();
 }
 
 /** A transaction that spans several calls needs a dedicated connection. */
