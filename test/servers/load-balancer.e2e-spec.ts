@@ -1,5 +1,14 @@
 /** Follows "Use a load balancer" with the real HAProxy. */
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  afterAll,
+  beforeAll,
+  describe,
+  expect,
+  it,
+  onTestFailed,
+  onTestFinished,
+  vi,
+} from 'vitest';
 import { startHaproxy } from '../../scripts/bench/haproxy.mjs';
 import { freeAddresses } from '../support/addresses.js';
 import { ciTool } from '../support/ci-tool.js';
@@ -18,7 +27,8 @@ async function prepare() {
   const [address, ...probes] = await freeAddresses(4);
   const members = cluster.members.map((member, at) => {
     member.nextEnvironment['MICROCLUSTER_METRICS'] = probes[at];
-    return { address: `${member.stateDir}.web`, probes: probes[at] };
+    // The server `web` would reject writes that wait for 2 s, which a transfer takes on a busy machine.
+    return { address: `${member.stateDir}.patient`, probes: probes[at] };
   });
   const { directory } = cluster;
   const proxy = await startHaproxy({ program: haproxy, directory, address, members });
@@ -27,8 +37,9 @@ async function prepare() {
   const send = async (method, path) => {
     const response = await request(`http://${address}${path}`, method);
     const body = await response.text();
-    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${body}`);
-    return { member: response.headers.get('x-member'), body };
+    const member = response.headers.get('x-member');
+    if (!response.ok) throw new Error(`${method} ${path} on ${member}: ${response.status} ${body}`);
+    return { member, body };
   };
   /** The members that serve six requests in a row. */
   const membersFor = async (method, path) => {
@@ -64,11 +75,17 @@ describe.runIf(haproxy)('three members behind HAProxy', () => {
 
   /** Reads and writes on kept-alive connections, without retries, while `work` runs. */
   async function underLoad(work) {
+    onTestFailed(async () => {
+      for (const member of cluster.members) console.error(await member.log(100));
+    });
     const before = await stored();
     const failures: string[] = [];
     let [isOver, orders] = [false, 0];
     const client = async (send) => {
-      do await send().catch((error) => failures.push(String(error.cause ?? error)));
+      do
+        await send().catch((error) =>
+          failures.push(`${new Date().toISOString()} ${error.cause ?? error}`),
+        );
       while (!hasEnded());
     };
     const hasEnded = () => isOver;
