@@ -71,10 +71,13 @@ async function remote(actor: string, scope: string): Promise<Microctl> {
   return (...args) => runProgram('microctl', args, env);
 }
 
-/** Asks both members, because each also lists its own entries that are not in the table yet. */
+/**
+ * Asks both members, because each also lists its own entries that are not in the table yet. The last page wins, and is
+ * n1's: until n1 has stored an outcome, n2 lists the entry as it was while the command ran.
+ */
 async function auditOf(actor: string): Promise<string[]> {
   const pages = await Promise.all(
-    [1, 2].map((number) => new Microcluster(cluster.member(number).stateDir).auditLog({ actor })),
+    [2, 1].map((number) => new Microcluster(cluster.member(number).stateDir).auditLog({ actor })),
   );
   const entries = new Map(pages.flatMap((page) => page.entries).map((it) => [it.id, it]));
   return [...entries.values()]
