@@ -48,9 +48,9 @@ export function hasLongCall(clients: Iterable<DqliteClient>): boolean {
   return [...clients].some((client) => leaderPool.of(client).longestUseMs > DRAIN_TIMEOUT_MS);
 }
 
-/** The clients that have connections. Holding an unused database would create it. */
+/** The clients that have opened their database. Holding an unused database would create it. */
 function used(clients: Iterable<DqliteClient>): DqliteClient[] {
-  return [...clients].filter(({ stats }) => stats.idleConnections + stats.usedConnections > 0);
+  return [...clients].filter((client) => leaderPool.of(client).hasOpenedDatabase);
 }
 
 async function allOrNone(holds: readonly Promise<() => unknown>[]): Promise<Resume> {

@@ -118,6 +118,7 @@ export class LeaderPool {
   readonly #onAbandoned: (address: string) => void;
   readonly #onConnected: LeaderPoolOptions['onConnected'];
   readonly #onWritten: LeaderPoolOptions['onWritten'];
+  #hasOpenedDatabase = false;
   #closed: DqliteError | undefined;
   #onDrained: (() => void) | undefined;
 
@@ -147,6 +148,11 @@ export class LeaderPool {
       connections: () => [...this.#inUse.keys(), ...this.#opening],
       onLeaderChanged: (leader, silent) => this.#abandon(leader, silent),
     });
+  }
+
+  /** Whether any connection has opened the database, even if none is left. */
+  get hasOpenedDatabase(): boolean {
+    return this.#hasOpenedDatabase;
   }
 
   get idle(): number {
@@ -321,6 +327,7 @@ export class LeaderPool {
       // Open the database with priority, because other callers may be waiting for this attempt.
       connection.setPriority(true);
       await connection.open(this.#database, wait);
+      this.#hasOpenedDatabase = true;
       this.#onConnected(connection);
       await connection.identifyEngine(wait, this.#clientId, this.#snapshots.raisedLimitPages);
       if (this.#closed !== undefined) throw this.#closed;
