@@ -1,4 +1,5 @@
 /** Real nodes over plain TCP, for client tests. */
+import { isDqliteError } from '../errors/index.js';
 import {
   DqliteNode,
   BOOTSTRAP_ID,
@@ -38,6 +39,17 @@ export function supportsReturning(): boolean {
 /** The expected outcome of a write with RETURNING on the loaded libdqlite: `ok`, or an error code. */
 export function returningOutcome(): string {
   return supportsReturning() ? 'ok' : 'STATEMENT_REFUSED';
+}
+
+/** Transfers leadership. Only libcowsql gets a second attempt, because it sometimes fails just after a write. */
+export async function transferTo(leader: DqliteConnection, id: bigint): Promise<void> {
+  try {
+    await leader.transfer(id);
+  } catch (error) {
+    if (findLibrary().profile.name !== 'libcowsql' || !isDqliteError(error, 'MEMBERSHIP'))
+      throw error;
+    await leader.transfer(id);
+  }
 }
 
 /** Node options with an election timeout that is long enough to avoid spurious elections on a busy machine. */
