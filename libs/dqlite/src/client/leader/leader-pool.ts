@@ -260,7 +260,7 @@ export class LeaderPool {
     this.#closeIdle((connection) => connection.address === address);
   }
 
-  /** Closes the idle connections. Those in use are closed when they are returned, or at the end of {@link drain}. */
+  /** Closes the unused connections. Those in use are closed when they are returned, or at the end of {@link drain}. */
   close(error: DqliteError): void {
     this.#closed = error;
     this.#slots.close(error);
@@ -271,6 +271,7 @@ export class LeaderPool {
     this.#snapshots.close();
     this.#watch.close();
     this.#closeIdle(() => true);
+    for (const connection of this.#opening) connection.close();
   }
 
   /** Waits up to `graceMs` for all connections to be returned, then closes those that are still in use. */
@@ -334,7 +335,7 @@ export class LeaderPool {
     } catch (error) {
       connection.close();
       this.#connector.forget(connection.address);
-      throw error;
+      throw this.#closed ?? error;
     } finally {
       this.#opening.delete(connection);
     }
