@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
+import { describe, expect, it, vi } from 'vitest';
+import { canMount, type SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import type { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { MIB, sql, storedBytes, WAIT } from './ballast.js';
@@ -37,6 +37,16 @@ async function repeat(member: Daemon, times: number, query: string): Promise<voi
 
 const untilAccepted = (member: Daemon, query: string) =>
   expect.poll(() => sql(member, query), WAIT).toMatchObject({ status: 200 });
+
+/** Waits for the snapshot that follows large writes, which would compete with `leave()` for the free space. */
+async function untilUsageIsStable(disk: SmallDisk): Promise<void> {
+  const samples: number[] = [];
+  await vi.waitUntil(() => {
+    samples.push(disk.freeBytes);
+    const recent = samples.slice(-20);
+    return recent.length === 20 && Math.max(...recent) - Math.min(...recent) < MIB;
+  }, WAIT);
+}
 
 async function expectRecovery({ members }: DaemonCluster): Promise<void> {
   for (const member of members) {
@@ -140,6 +150,7 @@ describe.runIf(canMount)('a database that fills its disks', () => {
   it('has backups, online and offline, that fit on a new machine of the same size', async () => {
     const { disks, c1 } = await form([300]);
     const rows = 1024 * (await untilRejected(c1, insertKib(1024)));
+    await untilUsageIsStable(disks[0]);
     disks[0].leave(5);
 
     await c1.control('backup', backupFile(c1, 'online.mcb'));
