@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { canCreateHosts, Hosts, ipIn } from '../support/hosts.js';
-import { hasHistory, previousRelease } from '../support/previous-release.js';
+import { builtRelease, hasCommit, VERSION_0_4 } from '../support/previous-release.js';
 import { runFile } from '../support/programs.js';
 import { daemonOn, diagnosis, TIMEOUT_MS } from './members.js';
 
@@ -184,9 +184,9 @@ describe.skipIf(!canCreateHosts || !keepalived)(
       expect(await n1.control('status')).not.toContain('Virtual address');
     });
 
-    it.runIf(hasHistory)('cannot be set while a member runs the previous release', async () => {
+    it.runIf(hasCommit(VERSION_0_4))('cannot be set while a member runs version 0.4', async () => {
       await n3.stop();
-      n3.nextProgram = join(await previousRelease(), 'dist/microd/main.js');
+      n3.nextProgram = join(await builtRelease(VERSION_0_4), 'dist/microd/main.js');
       await n3.start();
       await n3.join(await n1.issueToken('n3'));
 

@@ -101,13 +101,22 @@ describe.each(withServices)('a member of version %s with the services', (version
     await expectServicesToContinue(opened);
 
     const { apiToken } = await recordedBy(version, engine);
-    const audit = await fetch(`${url}/core/1.0/audit?limit=1000`, {
-      headers: { authorization: `Bearer ${apiToken}` },
-    });
-    const creation = { action: 'api-token.create', target: 'golden', outcome: 'succeeded' };
-    expect(await audit.json()).toMatchObject({
-      metadata: { entries: expect.arrayContaining([expect.objectContaining(creation)]) },
-    });
+    const entries = [];
+    for (let before = ''; typeof before === 'string';) {
+      const audit = await fetch(`${url}/core/1.0/audit?limit=1000&before=${before}`, {
+        headers: { authorization: `Bearer ${apiToken}` },
+      });
+      const { metadata } = await audit.json();
+      entries.push(...metadata.entries);
+      before = metadata.next;
+    }
+    expect(entries).toContainEqual(
+      expect.objectContaining({
+        action: 'api-token.create',
+        target: 'golden',
+        outcome: 'succeeded',
+      }),
+    );
   });
 });
 

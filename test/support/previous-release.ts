@@ -5,8 +5,10 @@ import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { REPOSITORY } from './programs.js';
 
-/** Version 0.4.0. */
-const PREVIOUS = '99b051a5';
+/** Version 0.5.0. */
+const PREVIOUS = 'e75fb1f7';
+/** The last release without bound jobs, commands with `--target`, and a virtual address for the whole cluster. */
+export const VERSION_0_4 = '99b051a5';
 
 /** Whether this clone has the commit. A shallow clone lacks it. */
 export function hasCommit(commit: string): boolean {

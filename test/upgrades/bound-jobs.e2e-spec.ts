@@ -5,11 +5,9 @@ import { expect, it } from 'vitest';
 import { add, call, column, LATER, runsOf, untilJob } from '../services/jobs.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { builtRelease, hasCommit } from '../support/previous-release.js';
+import { builtRelease, hasCommit, VERSION_0_4 } from '../support/previous-release.js';
 import { REPOSITORY, testProgram } from '../support/programs.js';
 
-/** The last release without bound jobs. */
-const VERSION_0_4 = '99b051a5';
 const APPLICATION = 'test/services/job-application';
 const REMOVED = { state: 'failed', error: expect.stringContaining('c3 was removed') };
 

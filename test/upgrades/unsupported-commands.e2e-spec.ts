@@ -1,17 +1,17 @@
-/** Commands that the previous release does not support, in a cluster with one member of each release. */
+/** Commands that version 0.4 does not support, in a cluster with one member of each release. */
 import { join } from 'node:path';
 import { Microcluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
-import { hasHistory, previousRelease } from '../support/previous-release.js';
+import { builtRelease, hasCommit, VERSION_0_4 } from '../support/previous-release.js';
 
 const BUILD_TIMEOUT_MS = 15 * 60_000;
 
-describe.runIf(hasHistory)('a member of the previous release', () => {
+describe.runIf(hasCommit(VERSION_0_4))('a member of version 0.4', () => {
   let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    const program = join(await previousRelease(), 'dist/microd/main.js');
+    const program = join(await builtRelease(VERSION_0_4), 'dist/microd/main.js');
     cluster = await DaemonCluster.prepare(2, { args: ['--services'] });
     cluster.member(2).nextProgram = program;
     await Promise.all(cluster.members.map((member) => member.start()));
