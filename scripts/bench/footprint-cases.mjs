@@ -1,5 +1,5 @@
-/** Measures an idle member of a generated project's bundle, compared with a bundle of plain Nest, Fastify and TypeORM. */
-import { mkdir, mkdtemp, rename, symlink, writeFile } from 'node:fs/promises';
+/** Measures an idle member of a generated project, bundled and copied, compared with a bundle of plain Nest, Fastify and TypeORM. */
+import { mkdir, mkdtemp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -33,29 +33,41 @@ class BundledMember extends Member {
  * @returns {Promise<import('./report.mjs').Comparison[]>}
  */
 export async function measureFootprint(directory, { rounds, durationMs, log }) {
-  log('bundling a generated project');
-  const programs = { member: await bundleProject(directory), floor: await bundleFloor(directory) };
-  const starts = await measureStarts(directory, programs, rounds);
-  log(`waiting for ${(2 * IDLE_FACTOR * durationMs) / 1000} s`);
-  return [...starts, ...(await measureIdle(directory, programs, IDLE_FACTOR * durationMs))];
+  log('packaging a generated project');
+  const floor = await bundleFloor(directory);
+  const results = [];
+  for (const [form, member] of Object.entries(await packageProject(directory))) {
+    const programs = { member, floor };
+    const starts = await measureStarts(directory, programs, rounds);
+    log(`${form}: waiting for ${(2 * IDLE_FACTOR * durationMs) / 1000} s`);
+    const idle = await measureIdle(directory, programs, IDLE_FACTOR * durationMs);
+    results.push(...[...starts, ...idle].map((it) => ({ ...it, name: `${form}: ${it.name}` })));
+  }
+  return results;
 }
 
-async function bundleProject(directory) {
+/** @returns {Promise<{bundled: string, copied: string}>} the daemon's file in each form */
+async function packageProject(directory) {
   const project = join(directory, 'project');
   for (const { path, text } of await renderTemplate(join(root, 'libs/create/template'), NAME)) {
     await mkdir(dirname(join(project, path)), { recursive: true });
     await writeFile(join(project, path), text);
   }
   await symlink(join(root, 'node_modules'), join(project, 'node_modules'));
-  for (const args of [
-    ['node_modules/@typescript/native/bin/tsc', '--project', 'tsconfig.build.json', '--noCheck'],
-    [join(root, 'libs/tools/dist/main.js'), 'bundle', '--no-build'],
-  ]) {
-    await runOrThrow(process.execPath, args, { cwd: project });
-  }
-  // As on an appliance, the bundle must find no node_modules.
-  await rename(join(project, 'bundle'), join(directory, 'bundle'));
-  return join(directory, 'bundle/lib', NAME);
+  const node = (...args) => runOrThrow(process.execPath, args, { cwd: project });
+  await node('node_modules/@typescript/native/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck');
+  // As on an appliance, a bundle must find no node_modules above it.
+  const bundle = (form) =>
+    node(join(root, 'libs/tools/dist/main.js'), 'bundle', '--no-build', '--out', `../${form}`);
+  await bundle('bundled');
+  const file = join(project, 'package.json');
+  const manifest = JSON.parse(await readFile(file, 'utf8'));
+  await writeFile(file, JSON.stringify({ ...manifest, microcluster: { external: ['zod'] } }));
+  await bundle('copied');
+  return {
+    bundled: join(directory, 'bundled/lib', NAME),
+    copied: join(directory, 'copied/dist/main.js'),
+  };
 }
 
 async function bundleFloor(directory) {

@@ -9,6 +9,7 @@ export const KNOWN_VARIABLES: readonly string[] = [
   ...SETTING_ENTRIES.flatMap(([, { variable, flagVariable }]) => variable ?? flagVariable ?? []),
   // The daemon's variables that have no option in the module.
   'MICROCLUSTER_PACKAGE_DEFAULTS',
+  'MICROCLUSTER_PROGRAM_NAME',
   'MICROCLUSTER_TRY_UPDATES',
   'MICROCLUSTER_VIRTUAL_ADDRESS',
   'SCHEMA_UPDATE',

@@ -9,7 +9,7 @@ import { folderWith } from './folder.fixture.js';
 async function run(source: string) {
   const project = folderWith({ 'main.js': source });
   const [main, bundled] = [join(project, 'main.js'), join(project, 'bundled.mjs')];
-  const [{ code }] = await bundleCode({ project, entries: { main }, external: [], cliName: 'x' });
+  const [{ code }] = await bundleCode({ project, entries: { main }, cliName: 'x' });
   writeFileSync(bundled, code);
   return { code, printed: JSON.parse(String(execFileSync(process.execPath, [bundled]))) };
 }
@@ -51,7 +51,7 @@ it('runs a polyfill before a later import, even if that is in a shared chunk', a
   });
   const entries = { main: join(project, 'main.js'), other: join(project, 'other.js') };
 
-  const chunks = await bundleCode({ project, entries, external: [], cliName: 'x' });
+  const chunks = await bundleCode({ project, entries, cliName: 'x' });
 
   for (const { fileName, code } of chunks) writeFileSync(join(project, fileName), code);
   expect(String(execFileSync(process.execPath, [join(project, 'main.mjs')]))).toBe('present\n');

@@ -4,10 +4,12 @@ import { stripVTControlCharacters } from 'node:util';
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown';
 import { transformSync } from 'rolldown/utils';
 import { ToolError } from '../tool-error.js';
-import { packageOf } from './installed-package.js';
+import { isFrameworkPackage, packageOf } from './installed-package.js';
 
 /** The folder of the bundle that holds the code. */
 export const CODE_FOLDER = 'lib';
+/** The framework loads these native packages at run time. */
+export const NEVER_BUNDLED = ['koffi', 'sqlite3'];
 
 /** Declared at the top of every chunk. `__inBundle` resolves a path against the root of the bundle. */
 const PRELUDE = `import * as __nodeUrl from 'node:url';
@@ -19,15 +21,13 @@ export interface CodeOptions {
   readonly project: string;
   /** The absolute paths of the entry points, by output name. */
   readonly entries: Readonly<Record<string, string>>;
-  readonly external: readonly string[];
   /** The name that replaces `microctl` in the framework's messages. */
   readonly cliName: string;
 }
 
-/** @throws {ToolError} if the project imports a module that does not exist, or one that cannot be bundled */
+/** @throws {ToolError} if the project imports a module that cannot be bundled */
 export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
-  const { project, entries, external, cliName } = options;
-  const unresolved: string[] = [];
+  const { project, entries, cliName } = options;
   try {
     await using build = await rolldown({
       cwd: project,
@@ -35,15 +35,12 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       platform: 'node',
       // Use no tsconfig, because the input is compiled already.
       tsconfig: false,
-      external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
+      external: (id) => NEVER_BUNDLED.some((name) => id === name || id.startsWith(`${name}/`)),
       plugins: [keepModulePaths(project), renameCli(cliName)],
       // Omit these comments, which would contain paths of the build machine.
       experimental: { attachDebugInfo: 'none' },
-      onLog(_, { code, id, exporter }) {
-        // Ignore the imports of dependencies such as Nest and TypeORM, whose optional packages need not be installed.
-        if (code !== 'UNRESOLVED_IMPORT' || id === undefined || !isOwn(id, project)) return;
-        unresolved.push(`${relative(project, id)} imports ${exporter}, which is not installed.`);
-      },
+      // Ignore the warnings about Nest's and TypeORM's optional packages, which need not be installed.
+      onLog() {},
     });
     const { output } = await build.generate({
       format: 'esm',
@@ -59,12 +56,11 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       comments: false,
       intro: PRELUDE,
     });
-    if (unresolved.length > 0) throw new ToolError(unresolved.join('\n'));
     return output.filter((file) => file.type === 'chunk');
   } catch (error) {
-    if (error instanceof ToolError || !(error instanceof Error)) throw error;
+    if (!(error instanceof Error)) throw error;
     throw new ToolError(
-      `Cannot bundle the project. If a package contains native code, add it to "microcluster.external" in package.json.\n${stripVTControlCharacters(error.message)}`,
+      `Cannot bundle the project. To copy it instead, set "microcluster.external" in package.json to ["@microcluster/nest"].\n${stripVTControlCharacters(error.message)}`,
       { cause: error },
     );
   }
@@ -123,5 +119,5 @@ function renameCli(cliName: string): Plugin {
 }
 
 function isFramework(id: string): boolean {
-  return isAbsolute(id) && packageOf(id)?.name.startsWith('@microcluster/') === true;
+  return isAbsolute(id) && isFrameworkPackage(packageOf(id)?.name ?? '');
 }

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ToolError } from '../tool-error.js';
-import { ENGINE } from './external-packages.js';
+import { ENGINE } from './engine-packages.js';
 import type { FileTree } from './file-tree.js';
 
 const TIMEOUT_MS = 60_000;

@@ -1,6 +1,15 @@
 /** Writes the files of a bundle or a package, with modes that depend on neither the umask nor the source. */
-import { chmod, copyFile, mkdir, readdir, realpath, stat, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import {
+  chmod,
+  copyFile,
+  mkdir,
+  readdir,
+  realpath,
+  stat,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
 import { ToolError } from '../tool-error.js';
 
 export const READABLE = 0o644;
@@ -11,6 +20,8 @@ export type CopyFilter = (source: string, isDirectory: boolean) => boolean | Pro
 
 /** Paths are relative to the root, which must exist. */
 export class FileTree {
+  private readonly createdFolders = new Set(['.']);
+
   constructor(readonly root: string) {}
 
   async write(path: string, content: string | Uint8Array, mode = READABLE): Promise<void> {
@@ -22,6 +33,11 @@ export class FileTree {
   /** Copies a file or a folder, and follows symbolic links. */
   async copy(source: string, path: string, filter: CopyFilter = () => true): Promise<void> {
     await this.copyEntry(source, path, filter, []);
+  }
+
+  /** Creates a relative symbolic link, which stays valid when the tree is moved. */
+  async link(target: string, path: string): Promise<void> {
+    await symlink(relative(dirname(path), target), await this.prepare(path));
   }
 
   /** Creates a folder and its parents. */
@@ -42,7 +58,8 @@ export class FileTree {
   }
 
   private async prepare(path: string): Promise<string> {
-    if (dirname(path) !== '.') await this.folder(dirname(path));
+    if (!this.createdFolders.has(dirname(path))) await this.folder(dirname(path));
+    this.createdFolders.add(dirname(path));
     return join(this.root, path);
   }
 

@@ -2,19 +2,25 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { ToolError } from '../tool-error.js';
 
 const versions = z.record(z.string(), z.string()).catch({});
 
-const manifestSchema = z.object({
+export const dependenciesSchema = z.object({
+  dependencies: versions,
+  devDependencies: versions,
+  optionalDependencies: versions,
+  peerDependencies: versions,
+});
+
+const manifestSchema = dependenciesSchema.extend({
   name: z.string(),
   version: z.string().catch(''),
   license: z.string().optional().catch(undefined),
-  cpu: z.array(z.string()).catch([]),
-  dependencies: versions,
-  optionalDependencies: versions,
-  peerDependencies: versions,
-  peerDependenciesMeta: z.record(z.string(), z.object({ optional: z.boolean() })).catch({}),
+  files: z.array(z.string()).optional().catch(undefined),
 });
+
+export type Dependencies = z.infer<typeof dependenciesSchema>;
 
 export interface InstalledPackage extends z.infer<typeof manifestSchema> {
   /** The real path, from which Node resolves the package's own dependencies. */
@@ -23,12 +29,32 @@ export interface InstalledPackage extends z.infer<typeof manifestSchema> {
 
 /** The package that a module in the folder `from` gets when it imports `name`. */
 export function findPackage(name: string, from: string): InstalledPackage | undefined {
-  return firstPackage(ancestors(from).map((folder) => join(folder, 'node_modules', name)));
+  const folders = ancestors(from).map((folder) => join(folder, 'node_modules', name));
+  return firstPackage(folders) ?? generatedPackage(name, folders);
+}
+
+/** @throws {ToolError} if the package is not installed */
+export function requirePackage(name: string, from: string): InstalledPackage {
+  const found = findPackage(name, from);
+  if (found !== undefined) return found;
+  throw new ToolError(
+    `The package ${name} is not installed. Add it to the project's dependencies, and install them.`,
+  );
 }
 
 /** The package that contains `file`. */
 export function packageOf(file: string): InstalledPackage | undefined {
   return firstPackage(ancestors(dirname(file)));
+}
+
+/** The names of the packages that may be loaded in production, including optional ones. */
+export function productionNames(manifest: Dependencies): string[] {
+  const { dependencies, optionalDependencies, peerDependencies } = manifest;
+  return Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
+}
+
+export function isFrameworkPackage(name: string): boolean {
+  return name.startsWith('@microcluster/');
 }
 
 /** `folder` and its parents, nearest first. */
@@ -48,4 +74,11 @@ function firstPackage(folders: readonly string[]): InstalledPackage | undefined 
     if (data !== undefined) return { ...data, directory: realpathSync(folder) };
   }
   return undefined;
+}
+
+/** Node also loads from a folder without a manifest, such as a code generator's `node_modules/.prisma`. */
+function generatedPackage(name: string, folders: readonly string[]): InstalledPackage | undefined {
+  const folder = folders.find((candidate) => existsSync(candidate));
+  if (folder === undefined) return undefined;
+  return { ...manifestSchema.parse({ name }), directory: realpathSync(folder) };
 }

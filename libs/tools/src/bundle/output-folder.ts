@@ -8,7 +8,7 @@ import { EXECUTABLE, FileTree } from './file-tree.js';
 import { ancestors } from './installed-package.js';
 
 /** Lists the files that were written, one on each line. */
-const FILE_LIST = '.bundle-files';
+export const FILE_LIST = '.bundle-files';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const AT_FDCWD = -100;
 const RENAME_EXCHANGE = 2;

@@ -26,23 +26,34 @@ export function secretKind(name: string, content: Uint8Array): string | undefine
   return isHexadecimal && !name.endsWith('.sha256') ? 'a cluster secret' : undefined;
 }
 
-/** Accepts every file, or throws. */
-export const rejectPrivateFiles: CopyFilter = async (source, isDirectory) => {
+/** @returns why a file or a folder must not be shipped, and how to remove it from the assets */
+export async function privateContent(
+  source: string,
+  isDirectory: boolean,
+): Promise<{ reason: string; advice: string } | undefined> {
   const real = await realpath(source);
   const state = ancestors(isDirectory ? real : dirname(real)).find((folder) =>
     STATE_FILES.some((file) => existsSync(join(folder, file))),
   );
   if (state !== undefined) {
-    throw new ToolError(
-      `Cannot include ${source}: ${state} is a state directory, and each member needs its own keys and data. ` +
-        'Move the state directory, or list other assets in package.json.',
-    );
+    return {
+      reason: `${state} is a state directory, and each member needs its own keys and data`,
+      advice: 'Move the state directory, or list other assets in package.json',
+    };
   }
-  if (isDirectory || (await stat(source)).size > MAX_SECRET_BYTES) return true;
+  if (isDirectory || (await stat(source)).size > MAX_SECRET_BYTES) return undefined;
   const kind = secretKind(basename(source), await readFile(source));
-  if (kind === undefined) return true;
-  throw new ToolError(
-    `Cannot include ${source}: it contains ${kind}. ` +
-      'Move it out of the folders that are bundled, and install it on each machine separately.',
-  );
+  if (kind === undefined) return undefined;
+  return {
+    reason: `it contains ${kind}`,
+    advice:
+      'Move it out of the folders that are bundled, and install it on each machine separately',
+  };
+}
+
+/** Accepts every file, or throws. */
+export const rejectPrivateFiles: CopyFilter = async (source, isDirectory) => {
+  const found = await privateContent(source, isDirectory);
+  if (found === undefined) return true;
+  throw new ToolError(`Cannot include ${source}: ${found.reason}. ${found.advice}.`);
 };

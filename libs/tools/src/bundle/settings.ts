@@ -41,7 +41,7 @@ export interface ShippingSettings {
   /** `undefined` selects the standard command line. */
   readonly cli: string | undefined;
   readonly assets: readonly string[];
-  /** The npm packages that are copied instead of bundled. */
+  /** Additional npm packages to ship. If there are any, the project is copied instead of bundled. */
   readonly external: readonly string[];
   /** Additional dependencies of the Debian package. */
   readonly depends: readonly string[];

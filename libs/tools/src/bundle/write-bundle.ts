@@ -1,29 +1,30 @@
 /** Assembles a bundle in an empty folder. */
 import { existsSync, realpathSync } from 'node:fs';
-import { isAbsolute, join } from 'node:path';
+import { basename, isAbsolute, join, relative } from 'node:path';
 import type { OutputChunk } from 'rolldown';
 import type { Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
-import { bundleCode, CODE_FOLDER } from './bundle-code.js';
+import { bundleCode, CODE_FOLDER, NEVER_BUNDLED } from './bundle-code.js';
 import { assertEngineLoads } from './check-engine.js';
-import {
-  copyEngine,
-  copyKoffi,
-  copyPackages,
-  planPackages,
-  requirePackage,
-} from './external-packages.js';
+import { assertImportsResolve } from './check-imports.js';
+import { declaredPackages, reasonToCopy } from './choose-form.js';
+import { copyProject } from './copy-project.js';
+import { copyEngine, copyKoffi } from './engine-packages.js';
 import { EXECUTABLE, type FileTree } from './file-tree.js';
-import { packageOf, type InstalledPackage } from './installed-package.js';
+import {
+  dependenciesSchema,
+  packageOf,
+  requirePackage,
+  type InstalledPackage,
+} from './installed-package.js';
 import { licenseText, THIRD_PARTY_LICENSES, thirdPartyLicenses } from './licenses.js';
-import { hasNativeCode } from './native-code.js';
+import { readModuleGraph, type ModuleGraph } from './module-graph.js';
 import { copyNode, NODE } from './node-runtime.js';
 import { rejectPrivateFiles } from './private-files.js';
 import type { ShippingSettings } from './settings.js';
 
 const NEST = '@microcluster/nest';
-/** The framework loads these at run time. Only the embedded engine needs sqlite3, so it is copied only on request. */
-const NEVER_BUNDLED = ['koffi', 'sqlite3'];
+const CLI = '@microcluster/cli';
 
 export interface BundleOptions {
   readonly project: Project;
@@ -31,81 +32,128 @@ export interface BundleOptions {
   readonly includesNode: boolean;
 }
 
+/** The input of both forms. */
+interface Programs extends BundleOptions {
+  readonly graph: ModuleGraph;
+  readonly dqlite: InstalledPackage;
+  /** The real path of the daemon's file. */
+  readonly main: string;
+  /** The real path of the project's own command line, if it has one. */
+  readonly cli: string | undefined;
+}
+
+/** What a form has written. Paths are relative to the bundle. */
+interface WrittenCode {
+  /** The folder that corresponds to the project's. */
+  readonly project: string;
+  readonly main: string;
+  readonly cli: string;
+  readonly packages: readonly InstalledPackage[];
+}
+
 export async function writeBundle(bundle: FileTree, options: BundleOptions): Promise<void> {
   const { project, settings, includesNode } = options;
-  const directory = realpathSync(project.directory);
-  const nest = requirePackage(NEST, directory);
-  const dqlite = requirePackage('@microcluster/dqlite', nest.directory);
-
-  const externals = planPackages(settings.external, directory);
-  await copyAssets(bundle, directory, settings.assets);
-  await copyPackages(bundle, externals);
-  const copied = [
-    await copyEngine(bundle, dqlite),
-    await copyKoffi(bundle, dqlite),
-    ...externals.values(),
-  ];
+  const { name } = settings;
+  const programs = await readPrograms(options);
+  const { graph, dqlite } = programs;
+  const reason = reasonToCopy(graph, dependenciesSchema.parse(project.manifest), settings.external);
+  console.log(
+    reason === undefined
+      ? 'Bundling the code, because the project uses only packages that are tested in a bundle.'
+      : `Copying the code and its packages as they are installed, because ${reason}.`,
+  );
+  const code = await (reason === undefined ? writeBundled : writeCopied)(bundle, programs);
+  for (const asset of settings.assets) {
+    const source = existing(graph.project, asset, 'assets');
+    await bundle.copy(source, join(code.project, asset), rejectPrivateFiles);
+  }
+  const engine = await copyEngine(bundle, dqlite);
   await assertEngineLoads(bundle);
   if (includesNode) await copyNode(bundle);
+  await bundle.write(`bin/${name}`, launcher(code.main, includesNode, name), EXECUTABLE);
+  await bundle.write(`bin/${name}ctl`, launcher(code.cli, includesNode), EXECUTABLE);
 
-  const chunks = await bundlePrograms(directory, settings, dqlite);
+  await bundle.write(THIRD_PARTY_LICENSES, await thirdPartyLicenses([...code.packages, engine]));
+  const ownLicense = await licenseText(graph.project);
+  if (ownLicense !== '') await bundle.write(`licenses/${name}.txt`, ownLicense);
+}
+
+async function readPrograms(options: BundleOptions): Promise<Programs> {
+  const { external, ...settings } = options.settings;
+  const project = realpathSync(options.project.directory);
+  const dqlite = requirePackage('@microcluster/dqlite', requirePackage(NEST, project).directory);
+  for (const name of external) requirePackage(name, project);
+  const main = realpathSync(existing(project, settings.main, 'main'));
+  const cli = settings.cli && realpathSync(existing(project, settings.cli, 'cli'));
+  const entries = cli === undefined ? [main] : [main, cli];
+  const graph = await readModuleGraph(project, entries, [...NEVER_BUNDLED, ...external]);
+  await assertImportsResolve(graph, external);
+  if (!graph.imports.some(({ name }) => name === NEST)) {
+    console.warn(
+      `Warning: ${settings.main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See docs/how-to/use-a-monorepo.md`,
+    );
+  }
+  return { ...options, graph, dqlite, main, cli };
+}
+
+async function writeBundled(bundle: FileTree, programs: Programs): Promise<WrittenCode> {
+  const { graph, dqlite, main } = programs;
+  const { name } = programs.settings;
+  const cliName = `${name}ctl`;
+  const cli = programs.cli ?? join(requirePackage(CLI, graph.project).directory, 'dist/main.js');
+  const database = join(dqlite.directory, 'dist/process/main.js');
+  const chunks: OutputChunk[] = [];
+  // The command line is bundled separately, because shared chunks would make it load the daemon's code.
+  for (const entries of [{ [name]: main, 'database-process': database }, { [cliName]: cli }]) {
+    chunks.push(...(await bundleCode({ project: graph.project, cliName, entries })));
+  }
   for (const { fileName, code } of chunks) {
     // Drop an entry point's hashbang, because only the launchers are executable.
     await bundle.write(join(CODE_FOLDER, fileName), code.replace(/^#!.*\n/, ''));
   }
-  for (const program of [settings.name, `${settings.name}ctl`]) {
+  for (const program of [name, cliName]) {
     // Help shows the name of the executed file, so that file has no extension.
     await bundle.write(join(CODE_FOLDER, program), `import './${program}.mjs';\n`);
-    await bundle.write(`bin/${program}`, launcher(program, includesNode), EXECUTABLE);
   }
   // The programs read their name and version from it.
-  const { version = '0.0.0', description, license } = project.manifest;
-  const manifest = { name: settings.name, version, description, license, type: 'module' };
+  const { version = '0.0.0', description, license } = programs.project.manifest;
+  const manifest = { name, version, description, license, type: 'module' };
   await bundle.write('package.json', `${JSON.stringify(manifest, undefined, 2)}\n`);
-
-  const bundled = packagesIn(chunks).filter((found) => found.directory !== directory);
-  warnAboutAddons(bundled);
-  await bundle.write(THIRD_PARTY_LICENSES, await thirdPartyLicenses([...bundled, ...copied]));
-  const ownLicense = await licenseText(directory);
-  if (ownLicense !== '') await bundle.write(`licenses/${settings.name}.txt`, ownLicense);
-}
-
-async function copyAssets(
-  bundle: FileTree,
-  project: string,
-  assets: readonly string[],
-): Promise<void> {
-  for (const asset of assets) {
-    await bundle.copy(existing(project, asset, 'assets'), asset, rejectPrivateFiles);
-  }
-}
-
-/** The command line is bundled separately, because shared chunks would make it load the daemon's code. */
-async function bundlePrograms(
-  project: string,
-  { name, main, cli, external }: ShippingSettings,
-  dqlite: InstalledPackage,
-): Promise<OutputChunk[]> {
-  const cliName = `${name}ctl`;
-  const daemon = {
-    [name]: existing(project, main, 'main'),
-    'database-process': join(dqlite.directory, 'dist/process/main.js'),
+  const bundled = packagesIn(chunks).filter(({ directory }) => directory !== graph.project);
+  return {
+    project: '.',
+    main: join(CODE_FOLDER, name),
+    cli: join(CODE_FOLDER, cliName),
+    packages: [...bundled, await copyKoffi(bundle, dqlite)],
   };
-  const commandLine = {
-    [cliName]: cli === undefined ? standardCli(project) : existing(project, cli, 'cli'),
-  };
-  const shared = { project, cliName, external: [...NEVER_BUNDLED, ...external] };
-  const chunks = await bundleCode({ ...shared, entries: daemon });
-  if (!external.includes(NEST) && !packagesIn(chunks).some((found) => found.name === NEST)) {
-    console.warn(
-      `Warning: ${main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See docs/how-to/use-a-monorepo.md`,
-    );
-  }
-  return [...chunks, ...(await bundleCode({ ...shared, entries: commandLine }))];
 }
 
-function standardCli(project: string): string {
-  return join(requirePackage('@microcluster/cli', project).directory, 'dist/main.js');
+async function writeCopied(bundle: FileTree, programs: Programs): Promise<WrittenCode> {
+  const { graph, dqlite, main, cli, project, settings } = programs;
+  const cliName = `${settings.name}ctl`;
+  const declared = declaredPackages(dependenciesSchema.parse(project.manifest));
+  if (cli === undefined) declared.push(requirePackage(CLI, graph.project).name);
+  const { base, packages } = await copyProject(bundle, {
+    graph,
+    entries: cli === undefined ? [main] : [main, cli],
+    declared,
+    external: settings.external,
+    koffi: requirePackage('koffi', dqlite.directory),
+    cliName,
+  });
+  const folder = relative(base, graph.project);
+  const standardCli = join(folder, 'libexec', `${cliName}.mjs`);
+  if (cli === undefined) {
+    const options = JSON.stringify({ version: project.manifest.version ?? '0.0.0' });
+    const code = `import { runCommandLine } from '${CLI}';\n\nawait runCommandLine(${options});\n`;
+    await bundle.write(standardCli, code);
+  }
+  return {
+    project: folder,
+    main: relative(base, main),
+    cli: cli === undefined ? standardCli : relative(base, cli),
+    packages,
+  };
 }
 
 function existing(project: string, path: string, setting: string): string {
@@ -115,13 +163,19 @@ function existing(project: string, path: string, setting: string): string {
   );
 }
 
-/** `exec` keeps the process ID, on which signals, `sd_notify` and socket activation depend. */
-function launcher(program: string, includesNode: boolean): string {
+/**
+ * `exec` keeps the process ID, on which signals, `sd_notify` and socket activation depend.
+ *
+ * @param name the daemon's name, for its help
+ */
+function launcher(file: string, includesNode: boolean, name?: string): string {
+  const path = `"$bundle/${file.replaceAll(/["$`\\]/g, '\\$&')}"`;
+  const isRenamed = name !== undefined && basename(file) !== name;
   return `#!/bin/sh
 set -e
 launcher=$(readlink -f -- "$0")
 bundle=\${launcher%/*/*}
-exec ${includesNode ? `"$bundle/${NODE}"` : 'node'} "$bundle/${CODE_FOLDER}/${program}" "$@"
+${isRenamed ? `export MICROCLUSTER_PROGRAM_NAME=${name}\n` : ''}exec ${includesNode ? `"$bundle/${NODE}"` : 'node'} ${path} "$@"
 `;
 }
 
@@ -131,16 +185,4 @@ function packagesIn(chunks: readonly OutputChunk[]): InstalledPackage[] {
   );
   const packages = [...files].flatMap((file) => packageOf(file) ?? []);
   return [...new Map(packages.map((found) => [found.directory, found])).values()];
-}
-
-/** Not an error: many such packages are optional, or fall back to JavaScript. */
-function warnAboutAddons(bundled: readonly InstalledPackage[]): void {
-  for (const found of bundled) {
-    const { name } = found;
-    // Skip the package of the pinned engine, which is copied separately.
-    if (name === '@microcluster/dqlite' || !hasNativeCode(found)) continue;
-    console.warn(
-      `Warning: ${name} has a native binary, which is not in the bundle. If the application uses ${name}, add it to "microcluster.external" in package.json.`,
-    );
-  }
 }

@@ -1,6 +1,6 @@
 /** Runs Debian's packaging programs. None of them needs root. */
 import { execFile, spawnSync, type ExecFileOptions } from 'node:child_process';
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { FileTree } from '../bundle/file-tree.js';
@@ -40,7 +40,10 @@ export async function libraryDependencies(
   );
   const binaries: string[] = [];
   for (const file of await root.files()) {
-    if (await isElf(join(root.root, file))) binaries.push(`-e${join(root.root, file)}`);
+    const path = join(root.root, file);
+    if (!(await isElf(path))) continue;
+    // An npm package may have binaries for other platforms too, for which dpkg-shlibdeps fails.
+    if (!file.includes('/node_modules/') || findsLibraries(path)) binaries.push(`-e${path}`);
   }
   const options = ['-O', '--warnings=0', `-x${name}`];
   const output = await run('dpkg-shlibdeps', [...options, ...binaries], { cwd: workspace.root });
@@ -72,7 +75,15 @@ export async function buildArchive(
   await run('dpkg-deb', [...options, '--build', root.root, file], { env });
 }
 
+function findsLibraries(binary: string): boolean {
+  const env = { ...process.env, LC_ALL: 'C' };
+  const result = spawnSync('ldd', [binary], { encoding: 'utf8', env, timeout: TIMEOUT_MS });
+  if (result.error) throw new ToolError(`Cannot run ldd: ${result.error.message}`);
+  return result.status === 0 && !result.stdout.includes('not found');
+}
+
 async function isElf(path: string): Promise<boolean> {
+  if (!(await stat(path)).isFile()) return false;
   const file = await open(path);
   try {
     const { buffer } = await file.read(Buffer.alloc(ELF_MAGIC.length));

@@ -60,7 +60,9 @@ export function parseInvocation(
 
 /** Declares the flags. `npm run docs` lists them in `docs/microctl.md`. */
 export function commandOf(program: DaemonProgram, invocation: Invocation): Command {
-  const { name = path.basename(invocation.argv[0] ?? 'daemon'), version } = program;
+  // The launcher of a copied project executes a file such as `main.js`, and passes its own name in this variable.
+  const executed = invocation.environment['MICROCLUSTER_PROGRAM_NAME'] || invocation.argv[0];
+  const { name = path.basename(executed ?? 'daemon'), version } = program;
   const command = new Command(name)
     .description(program.description ?? 'Runs a member of a cluster')
     .helpOption('-h, --help', 'print this help')

@@ -1,0 +1,80 @@
+/** Arranges packages in `node_modules` folders, so that each import finds the same package as in the project. */
+import { join } from 'node:path';
+import {
+  ancestors,
+  findPackage,
+  productionNames,
+  type InstalledPackage,
+} from './installed-package.js';
+
+/** A package that the modules in a folder of the bundle must find by a name. */
+export interface Requirement {
+  readonly folder: string;
+  readonly name: string;
+  readonly found: InstalledPackage;
+}
+
+export interface LayoutOptions {
+  /** The real path that corresponds to the root of the bundle. */
+  readonly base: string;
+  readonly requirements: readonly Requirement[];
+  /** The paths in the bundle of the packages that must stay outside `node_modules`, by their real paths. */
+  readonly fixed: ReadonlyMap<string, string>;
+  /** The names that a package imports, which its manifest may omit. */
+  importsOf(dependent: InstalledPackage): Iterable<string>;
+}
+
+/** All paths are relative to the bundle. */
+export interface Layout {
+  /** Each package has one copy, so Node loads it as often as in the project. */
+  readonly copies: ReadonlyMap<string, InstalledPackage>;
+  /** The copy to which each link points. A link serves a dependent that cannot see that copy. */
+  readonly links: ReadonlyMap<string, string>;
+}
+
+/** Includes the installed optional peers, because a library enables features if it finds them. */
+export function layOutPackages(options: LayoutOptions): Layout {
+  const { base, fixed } = options;
+  const copies = new Map<string, InstalledPackage>();
+  const links = new Map<string, string>();
+  const copyOf = new Map<string, string>();
+  const directoryAt = new Map<string, string>();
+  const queue = [...options.requirements];
+  // The loop also visits the entries that it adds.
+  for (const { folder, name, found } of queue) {
+    const { directory } = found;
+    const visible = ancestors(folder)
+      .map((parent) => directoryAt.get(join(parent, 'node_modules', name)))
+      .find((candidate) => candidate !== undefined);
+    if (visible === directory) continue;
+    // Reserve the top folder for the version that is there in the project.
+    const isHoisted = (visible ?? findPackage(name, base)?.directory ?? directory) === directory;
+    const path = join(isHoisted ? '.' : folder, 'node_modules', name);
+    const copy = copyOf.get(directory) ?? fixed.get(directory) ?? path;
+    directoryAt.set(path, directory);
+    if (copy !== path) links.set(path, copy);
+    if (copyOf.has(directory)) continue;
+    copyOf.set(directory, copy);
+    copies.set(copy, found);
+    const names = [...productionNames(found), ...options.importsOf(found)];
+    queue.push(...requirementsOf(names, directory, copy));
+  }
+  return { copies, links };
+}
+
+/**
+ * Skips a package that is not installed, such as the binary of another platform.
+ *
+ * @param from the real path of the dependent
+ * @param folder its path in the bundle
+ */
+export function requirementsOf(
+  names: readonly string[],
+  from: string,
+  folder: string,
+): Requirement[] {
+  return [...new Set(names)].flatMap((name) => {
+    const found = findPackage(name, from);
+    return found === undefined ? [] : { folder, name, found };
+  });
+}
