@@ -33,10 +33,9 @@ async function run(script: string): Promise<string> {
 beforeAll(async () => {
   workspace = await GeneratedProject.installed();
   const [settings, rspack] = await codeBlocks('docs/how-to/use-a-monorepo.md');
-  // Nest's CLI needs the compiler API, which TypeScript 7 lacks.
   await run(`
     rm node_modules/.package-lock.json
-    npm install --save-dev @nestjs/cli@12 typescript@6 @rspack/core@2 webpack-node-externals@3 tsconfig-paths-webpack-plugin@4
+    npm install --save-dev @nestjs/cli@12 @rspack/core@2 webpack-node-externals@3 tsconfig-paths-webpack-plugin@4
     mkdir --parents ${MONOREPO}/{apps/shop,libs/notes}
     cp package.json tsconfig.json ${MONOREPO}
     mv src/notes ${MONOREPO}/libs/notes/src
