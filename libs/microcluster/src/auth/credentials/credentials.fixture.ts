@@ -18,7 +18,7 @@ import { SessionActors } from './session-actors.js';
 import { SessionTransfers } from './session-transfers.js';
 import { Sessions } from './sessions.js';
 
-export async function openMember({ isEnabled = true } = {}) {
+export async function openMember({ isEnabled = true, hasUsers = false } = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'credentials-'));
   const { tables, coreTables: real, close } = await openTables();
   const database = { isAvailable: true, writes: 0, reads: 0 };
@@ -49,7 +49,7 @@ export async function openMember({ isEnabled = true } = {}) {
   const clock = new ClusterClock();
   const reopen = () => CredentialStore.open({ directory, lifecycle, clock, isEnabled, logger });
   const store = await reopen();
-  const sync = new CredentialSync({ store, coreTables, peers, lifecycle, isEnabled });
+  const sync = new CredentialSync({ store, coreTables, peers, lifecycle, isEnabled, hasUsers });
   const scopes = new ScopeCatalog();
   const trusted = new Map<string, TrustEntry>();
   const sessions = new Sessions({
@@ -68,6 +68,7 @@ export async function openMember({ isEnabled = true } = {}) {
     identity,
     trusted,
     database,
+    coreTables,
     table: tables.credentials,
     logger,
     lifecycle,
