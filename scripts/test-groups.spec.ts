@@ -1,20 +1,38 @@
-/** Checks that the shards run every test file. */
+/** Checks that the shards run every test file, and that the critical tests run by default. */
 import { execFile } from 'node:child_process';
 import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { CI_TOOLS } from './ci-tools/tools.mjs';
 import { groupOf, matches, testFiles } from './test-groups.mjs';
-import { GROUPS, SHARDS } from './test-groups/groups.mjs';
+import {
+  DATABASE_SAFETY_TESTS,
+  REQUIRED_BY_DEFAULT,
+  REQUIRED_IN_QUICK,
+} from './test-groups/critical-tests.mjs';
+import { DEFAULT_GROUPS, GROUPS, SHARDS, UNIT_TEST } from './test-groups/groups.mjs';
 
 const root = dirname(import.meta.dirname);
 const run = (file: string, ...args: string[]) =>
   promisify(execFile)(file, args, { cwd: root, timeout: 60_000 });
 const files = testFiles();
+const unitTests = files.filter((file) => UNIT_TEST.test(file));
 
 it('every test file belongs to a group of scripts/test-groups/groups.mjs', () => {
   expect(files.filter((file) => groupOf(file) === undefined)).toEqual([]);
   expect(groupOf('test/new-folder/new.e2e-spec.ts')).toBeUndefined();
+});
+
+it.each([
+  ['npm test', ['quick'], REQUIRED_IN_QUICK, unitTests],
+  ['.ci/run', DEFAULT_GROUPS, REQUIRED_BY_DEFAULT, unitTests],
+  ['.ci/run', DEFAULT_GROUPS, DATABASE_SAFETY_TESTS, files],
+])('%s runs the tests of access and data safety (list %#)', (_, groups, patterns, candidates) => {
+  const critical = candidates.filter((file) => patterns.some((path) => matches(file, path)));
+
+  expect(critical.filter((file) => !groups.includes(groupOf(file)))).toEqual([]);
+  // A renamed file must not drop out of the list.
+  expect(patterns.filter((path) => !critical.some((file) => matches(file, path)))).toEqual([]);
 });
 
 it('every test file belongs to exactly one project of vitest.config.ts', async () => {

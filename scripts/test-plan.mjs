@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { groupOf, testFiles } from './test-groups.mjs';
 import { changedPaths, patchTests, testsFor } from './test-groups/changes.mjs';
-import { GROUPS, SHARDS } from './test-groups/groups.mjs';
+import { DEFAULT_GROUPS, GROUPS, SHARDS } from './test-groups/groups.mjs';
 
 /** @typedef {string[]} Step the name of a function `step_NAME` in `.ci/run`, and its arguments */
 
@@ -12,7 +12,7 @@ const USAGE = `Usage: .ci/run [GROUP... | --since REV | --patches | --shard NAME
 
   (nothing)     what every change needs: quick, lint, format, types, build, the demo and core
   GROUP...      only these groups
-  --since REV   the changed test files, and then the groups that the changes affect, shortest first
+  --since REV   the changed test files, what every change needs, and then the groups that the changes affect
   --patches     the tests that the engine's patches name
   --shard NAME  one part of --full
   --full        everything; fails if a test is skipped without a listed reason
@@ -74,8 +74,9 @@ export function planChanges(paths) {
   const { files, groups } = testsFor(paths);
   return [
     ...runFiles('changed', files),
-    ...(groups.includes('quick') ? [] : [['checks']]),
-    ...groups.flatMap((name) => runGroups([name], { checks: true, except: files })),
+    ...[...DEFAULT_GROUPS, ...groups].flatMap((name) =>
+      runGroups([name], { checks: true, except: files }),
+    ),
   ];
 }
 
@@ -94,7 +95,7 @@ export function plan({ since, patches, shard, full }, groups) {
   if (since !== undefined) steps = planChanges(changedPaths(since, dirname(import.meta.dirname)));
   else if (patches) steps = runFiles('patches', patchTests());
   else if (groups.length > 0) steps = runGroups([...new Set(groups)]);
-  else steps = runGroups(['quick', 'core'], { checks: true });
+  else steps = runGroups(DEFAULT_GROUPS, { checks: true });
   return [['setup'], ...steps, ['list_skips']];
 }
 

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../libs/engine/support/folder.fixture.js';
 import { run, runOrThrow } from '../libs/engine/support/run.mjs';
 import { groupOf, testFiles } from './test-groups.mjs';
 import { changedPaths, testsFor } from './test-groups/changes.mjs';
-import { GROUPS, SHARDS } from './test-groups/groups.mjs';
+import { DEFAULT_GROUPS, GROUPS, SHARDS } from './test-groups/groups.mjs';
 import { plan, planChanges } from './test-plan.mjs';
 
 const root = dirname(import.meta.dirname);
@@ -15,6 +15,13 @@ const filesIn = (steps) =>
   steps.flatMap(([name, _label, ...files]) => (name === 'files' ? files : []));
 const labelsOf = (steps) =>
   steps.filter(([name]) => name !== 'tools').map(([name, label]) => label ?? name);
+
+it('.ci/run without arguments runs npm test, the checks and every file of core', () => {
+  const steps = plan({}, []);
+
+  expect(labelsOf(steps)).toEqual(['setup', 'quick', 'checks', 'core', 'list_skips']);
+  expect(filesIn(steps)).toEqual(testFiles().filter((file) => groupOf(file) === 'core'));
+});
 
 describe('the shards', () => {
   const plans = Object.keys(SHARDS).map((shard) => plan({ shard }, []));
@@ -48,7 +55,7 @@ describe('the shards', () => {
 });
 
 describe('--since', () => {
-  it('runs the changed tests, and then the affected groups without them, shortest first', () => {
+  it('runs the changed tests, the default checks, and then the affected groups, shortest first', () => {
     const test = 'test/hooks/decorators.e2e-spec.ts';
 
     const steps = planChanges([test, 'libs/microcluster/src/core-api/cluster/hooks.endpoints.ts']);
@@ -57,18 +64,21 @@ describe('--since', () => {
       'changed',
       'quick',
       'checks',
-      'interop',
       'core',
+      'interop',
       'http',
       'membership',
     ]);
     expect(filesIn(steps).filter((file) => file === test)).toEqual([test]);
   });
 
-  it('runs only the checks beside a changed test', () => {
+  it('runs the default checks even if no source has changed', () => {
+    const byDefault = plan({}, []).slice(1, -1);
+
+    expect(planChanges([])).toEqual(byDefault);
     expect(labelsOf(planChanges(['test/hooks/decorators.e2e-spec.ts']))).toEqual([
       'changed',
-      'checks',
+      ...labelsOf(byDefault),
     ]);
   });
 
@@ -79,12 +89,18 @@ describe('--since', () => {
     ['test/package/dns-machines.ts', ['appliance']],
     ['libs/dqlite/src/DESIGN.md', ['guides']],
     ['test/hooks/deleted.e2e-spec.ts', []],
+    ['test/faults/checkers/bank.ts', ['harness', 'database']],
+    ['scripts/bench/http-load.mjs', ['harness', 'scripts']],
+    [
+      'libs/dqlite/src/client/client.ts',
+      ['contract', 'libraries', 'services', 'database', 'membership'],
+    ],
   ])('a change to %s needs %j beside the default groups', (path, groups) => {
-    expect(testsFor([path])).toEqual({ files: [], groups: ['quick', 'core', ...groups] });
+    expect(testsFor([path])).toEqual({ files: [], groups });
   });
 
   it('runs everything after a change to the dependencies', () => {
-    expect(testsFor(['package-lock.json']).groups.toSorted()).toEqual(
+    expect([...DEFAULT_GROUPS, ...testsFor(['package-lock.json']).groups].toSorted()).toEqual(
       Object.keys(GROUPS).toSorted(),
     );
   });

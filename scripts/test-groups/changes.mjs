@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { SERIES, SQLITE_SERIES } from '../../libs/engine/series.mjs';
 import { groupOf, matches, TEST_FILE, testFiles } from '../test-groups.mjs';
-import { GROUPS, SHARED } from './groups.mjs';
+import { DEFAULT_GROUPS, GROUPS, SHARED } from './groups.mjs';
 
 /**
  * The paths that differ between the working tree and the commit at which it branched from `revision`. A renamed file
@@ -35,11 +35,12 @@ export function patchTests() {
 
 /**
  * @param {readonly string[]} paths
- * @returns {{files: string[], groups: string[]}} the test files to run first, and the affected groups, shortest first
+ * @returns {{files: string[], groups: string[]}} the test files to run first, and the affected groups that do not run by
+ *   default, shortest first
  */
 export function testsFor(paths) {
   const all = testFiles();
-  // A changed test needs only itself, and a design note only the tests of every Markdown file.
+  // A changed test affects no group, and a design note only the tests of every Markdown file.
   const sources = paths
     .filter((path) => !all.includes(path))
     .map((path) => path.replace(/.*\/(?=DESIGN\.md$)/, ''));
@@ -54,7 +55,7 @@ export function testsFor(paths) {
   return {
     files: all.filter((file) => paths.includes(file) || ofPatches.includes(file)),
     groups: Object.keys(GROUPS)
-      .filter(isAffected)
+      .filter((name) => !DEFAULT_GROUPS.includes(name) && isAffected(name))
       .toSorted((one, other) => GROUPS[one].minutes - GROUPS[other].minutes),
   };
 }

@@ -1,5 +1,6 @@
 /** The groups of tests: which files they run, which changes they cover, how long they take, and their shards. */
-import { SLOW_UNIT_TESTS } from './slow-unit-tests.mjs';
+import { DATABASE_SAFETY_TESTS } from './critical-tests.mjs';
+import { LOW_RISK_UNIT_TESTS, SLOW_UNIT_TESTS } from './slow-unit-tests.mjs';
 
 /**
  * A string in `files` or `covers` matches the beginning of a path.
@@ -14,13 +15,12 @@ import { SLOW_UNIT_TESTS } from './slow-unit-tests.mjs';
  * @property {readonly string[]} [tools] the entries of `ci-tools/tools.mjs` that its tests need
  */
 
-const UNIT_TEST = /(?<!\.integration|\.fuzz)\.spec\.ts$/;
-const ANYTHING = /./;
+export const UNIT_TEST = /(?<!\.integration|\.fuzz)\.spec\.ts$/;
 const MANIFEST = /^libs\/[^/]+\/package\.json$/;
-const SERVICES = ['libs/services/', 'libs/testing/'];
-const isOfServices = (file) => SERVICES.some((folder) => file.startsWith(folder));
-const isOfDqlite = (file) => file.startsWith('libs/dqlite/');
 const nest = (...folders) => folders.map((folder) => `libs/microcluster/src/${folder}`);
+
+/** Every change needs these groups. They have the tests of `critical-tests.mjs`. */
+export const DEFAULT_GROUPS = ['quick', 'core'];
 
 /** A change to one of these needs every group. */
 export const SHARED = [
@@ -36,10 +36,12 @@ export const SHARED = [
 /** @type {Readonly<Record<string, Group>>} */
 export const GROUPS = {
   core: {
-    about: 'Slow unit tests, fuzz tests, conformance, and the data and programs of all releases',
-    minutes: 5,
+    about:
+      "Slow unit tests, transactions, Raft's safety, fuzz tests, conformance, and all releases' data and programs",
+    minutes: 7,
     files: [
-      ...SLOW_UNIT_TESTS.filter((file) => !isOfServices(file) && !isOfDqlite(file)),
+      ...SLOW_UNIT_TESTS,
+      ...DATABASE_SAFETY_TESTS,
       /\.fuzz\.spec\.ts$/,
       'libs/microcluster/test/simulation/',
       'test/conformance/',
@@ -50,14 +52,13 @@ export const GROUPS = {
       'test/releases/',
       'test/tour/upgrade.',
     ],
-    covers: [ANYTHING],
+    covers: [],
     tools: ['chromium'],
   },
   contract: {
-    about: "The TypeORM contract, Raft's safety and liveness, and the database's slow unit tests",
-    minutes: 3,
+    about: "The rest of the TypeORM contract, Raft's liveness, and shared commits under faults",
+    minutes: 2,
     files: [
-      ...SLOW_UNIT_TESTS.filter(isOfDqlite),
       'libs/dqlite/test/disk/log-check.',
       'libs/dqlite/test/faults/',
       'libs/dqlite/test/typeorm-contract/',
@@ -66,24 +67,35 @@ export const GROUPS = {
   },
   services: {
     about: 'The services and the test helpers on real clusters',
-    minutes: 14,
+    minutes: 13,
     files: [
-      ...SLOW_UNIT_TESTS.filter(isOfServices),
+      ...LOW_RISK_UNIT_TESTS,
       /^libs\/(?:services|testing)\/.*\.integration\.spec\.ts$/,
       'test/example/',
       'test/services/',
     ],
     covers: [
-      ...SERVICES,
+      'libs/services/',
+      'libs/testing/',
+      'libs/dqlite/src/client/',
       'src/',
       ...nest('cluster/bus/', 'database/application/', 'entry/', 'extension-api/', 'test-support/'),
     ],
   },
+  harness: {
+    about: 'The unit tests of the fault harness, the benchmark and the reports of test runs',
+    minutes: 1,
+    files: [
+      /^(?:scripts\/bench|test\/faults)\/.*(?<!\.integration)\.spec\.ts$/,
+      'scripts/test-times.spec.',
+    ],
+    covers: ['scripts/bench/', 'scripts/test-groups', 'scripts/test-times.', 'test/faults/'],
+  },
   quick: {
-    about: '`npm test`: the fast unit tests, and a tour of real daemons',
+    about: '`npm test`: the fast unit tests, the access checks, and a tour of real daemons',
     minutes: 2,
     files: [UNIT_TEST, 'test/tour/'],
-    covers: [ANYTHING],
+    covers: [],
   },
   engine: {
     about:
@@ -143,6 +155,7 @@ export const GROUPS = {
     ],
     covers: [
       'libs/dqlite/src/app/',
+      'libs/dqlite/src/client/',
       ...nest('async/', 'client/', 'cluster/', 'core-api/cluster/', 'operations/virtual-address/'),
     ],
     tools: ['keepalived'],
@@ -347,7 +360,7 @@ export const GROUPS = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const SHARDS = {
-  base: ['quick', 'core', 'contract', 'database', 'libraries', 'newest'],
+  base: ['quick', 'core', 'contract', 'database', 'harness', 'libraries', 'newest'],
   storage: ['engine', 'limits', 'ported', 'years', 'interop'],
   cluster: ['membership', 'upgrades', 'operations'],
   features: ['http', 'services', 'console', 'guides', 'site'],

@@ -1,4 +1,9 @@
-/** Unit tests that take more than about two seconds, which `npm test` leaves to a slower group. */
+/**
+ * The unit tests that `npm test` leaves to another group. Choose by risk first, and by duration second: ask what a user
+ * would lose if the tested rule broke. `critical-tests.mjs` names the files that must not move.
+ */
+
+/** The group `core` runs these, so `.ci/run` still does. */
 export const SLOW_UNIT_TESTS = [
   'libs/cli/src/command-timeout.spec.ts',
   'libs/cli/src/commands.spec.ts',
@@ -29,7 +34,6 @@ export const SLOW_UNIT_TESTS = [
   'libs/dqlite/src/typeorm/compat/check.spec.ts',
   'libs/dqlite/src/typeorm/failover.spec.ts',
   'libs/microcluster/src/auth/audit/audit-trail.spec.ts',
-  'libs/microcluster/src/auth/users/passwords.spec.ts',
   'libs/microcluster/src/client/microcluster-client.spec.ts',
   'libs/microcluster/src/cluster/bus/outbound-link.spec.ts',
   'libs/microcluster/src/cluster/formation/simulation.spec.ts',
@@ -52,8 +56,6 @@ export const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/http/listeners/listener-limits.spec.ts',
   'libs/microcluster/src/http/listeners/listener-set.spec.ts',
   'libs/microcluster/src/http/listeners/tunnel.spec.ts',
-  'libs/microcluster/src/http/routing/guard-table.spec.ts',
-  'libs/microcluster/src/http/routing/guards.spec.ts',
   'libs/microcluster/src/http/routing/rejections.spec.ts',
   'libs/microcluster/src/http/routing/user-routes.spec.ts',
   'libs/microcluster/src/http/routing/user-streams.spec.ts',
@@ -61,7 +63,6 @@ export const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/module/draining.spec.ts',
   'libs/microcluster/src/module/exception-filters.spec.ts',
   'libs/microcluster/src/module/lifecycle.spec.ts',
-  'libs/microcluster/src/module/microcluster.module.spec.ts',
   'libs/microcluster/src/module/plain-nest.spec.ts',
   'libs/microcluster/src/module/public-server.spec.ts',
   'libs/microcluster/src/module/try-updates.spec.ts',
@@ -81,15 +82,9 @@ export const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/state/certificates/certificates.spec.ts',
   'libs/microcluster/src/state/certificates/uploaded-files.spec.ts',
   'libs/microcluster/src/state/state-directory.spec.ts',
-  'libs/microcluster/src/state/trust/trust-store.spec.ts',
-  'libs/services/src/cache/keyv-suite.spec.ts',
   'libs/services/src/changes/change-feed.spec.ts',
   'libs/services/src/changes/handlers.spec.ts',
-  'libs/services/src/common/decorated-methods.spec.ts',
-  'libs/services/src/files/file-usage.spec.ts',
-  'libs/services/src/files/files-http.spec.ts',
   'libs/services/src/files/files.spec.ts',
-  'libs/services/src/idle.spec.ts',
   'libs/services/src/leases/leases.spec.ts',
   'libs/services/src/locks/locks.spec.ts',
   'libs/services/src/queue/interruptions.spec.ts',
@@ -97,16 +92,25 @@ export const SLOW_UNIT_TESTS = [
   'libs/services/src/queue/keys.spec.ts',
   'libs/services/src/queue/long-operations.spec.ts',
   'libs/services/src/queue/queue.spec.ts',
-  'libs/services/src/schedule/nest-parity.spec.ts',
   'libs/services/src/schedule/schedule-table.spec.ts',
   'libs/services/src/schedule/schedule.spec.ts',
-  'libs/services/src/schedule/timetable.spec.ts',
   'libs/services/src/throttler/throttler-storage.spec.ts',
+  'scripts/reference.spec.ts',
+  'scripts/test-plan.spec.ts',
+  'scripts/version.spec.ts',
+];
+
+/** The group `services` runs these, so `.ci/run` omits them. List no test of access or data safety here. */
+export const LOW_RISK_UNIT_TESTS = [
+  'libs/services/src/cache/keyv-suite.spec.ts',
+  'libs/services/src/common/decorated-methods.spec.ts',
+  'libs/services/src/files/file-usage.spec.ts',
+  'libs/services/src/files/files-http.spec.ts',
+  'libs/services/src/idle.spec.ts',
+  'libs/services/src/schedule/nest-parity.spec.ts',
+  'libs/services/src/schedule/timetable.spec.ts',
   'libs/testing/src/cluster/test-cluster.spec.ts',
   'libs/testing/src/extensions/extensions.spec.ts',
   'libs/testing/src/module/public-application.spec.ts',
   'libs/testing/src/module/test.spec.ts',
-  'scripts/reference.spec.ts',
-  'scripts/test-plan.spec.ts',
-  'scripts/version.spec.ts',
 ];
