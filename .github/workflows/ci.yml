@@ -13,13 +13,15 @@ permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  # Give each push its own group, because a run tests only its own changes, and GitHub drops a group's older waiting runs.
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}-${{ github.event_name == 'push' && github.sha }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    # A change to the dependencies affects every group, which takes about four hours.
+    timeout-minutes: 330
     # The setup downloads the engine's source and the other builds of libdqlite from Debian 12's archive.
     container: &container
       image: debian:12
@@ -52,17 +54,28 @@ jobs:
         with:
           node-version: 20
 
-      - run: .ci/run
-        timeout-minutes: 30
+      - &micromamba
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+          post-cleanup: none
 
-      - run: .ci/run contract
-        timeout-minutes: 15
-
-      - name: Run the tests of the patches if the engine has changed
-        if: github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch')
+      # Each of the three commands includes the default checks.
+      - name: Run the default checks, and the tests that the changes affect
         env:
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-        run: git diff --quiet "$BASE" -- libs/engine || .ci/run --patches
+          # Empty at night, on request and for a tag, when the job `shards` runs every test.
+          BASE: ${{ github.event.pull_request.base.sha || (github.ref_type == 'branch' && github.event.before) || '' }}
+        run: |
+          if [ -z "$BASE" ]; then
+            .ci/run
+          elif git merge-base "$BASE" HEAD >/dev/null 2>&1; then
+            .ci/run --since "$BASE"
+          else
+            echo "The clone has no history of $BASE, as after a first push or a force push. Running every test."
+            .ci/run --full
+          fi
 
   # Every test runs at night, on request, and for the tag of a release.
   shards:
@@ -81,13 +94,7 @@ jobs:
       - *install-programs
       - *checkout
       - *node
-
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-          generate-run-shell: false
-          post-cleanup: none
+      - *micromamba
 
       - run: .ci/run --shard ${{ matrix.shard }}
 
