@@ -87,6 +87,7 @@ export {
   type MemberRequest,
 } from './extension-api/decorators.js';
 export { StaleStateError } from './errors/stale-state-error.js';
+export { withAsyncOptions, type AsyncModuleOptions } from './extension-api/async-options.js';
 export { NeedsProvider } from './extension-api/needs-provider.js';
 export type { Actor, IdentifiedActor } from './http/access/actor.js';
 export {

@@ -1,5 +1,5 @@
 /** The types of the public API, as applications rely on them. `npm run typecheck` checks these tests. */
-import type { INestApplication, Type } from '@nestjs/common';
+import type { FactoryProvider, INestApplication, ModuleMetadata, Type } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { describe, expectTypeOf, it } from 'vitest';
 import type { MicroclusterClient } from './client/microcluster-client.js';
@@ -21,6 +21,7 @@ import type { ServeOpenApiOptions } from './core-api/openapi/serve-openapi.js';
 import type { MicroclusterErrorCode } from './errors/catalog.js';
 import type {
   AccessHandler,
+  AsyncModuleOptions,
   ClusterEvents,
   EngineName,
   MicroclusterModuleOptions,
@@ -79,7 +80,9 @@ describe('decorators', () => {
 describe('the module', () => {
   it('accepts options, or a factory for the dynamic options', () => {
     expectTypeOf(MicroclusterModule.forRoot).parameter(0).toEqualTypeOf<DaemonArgs>();
-    expectTypeOf(MicroclusterModule.forRootAsync).parameter(0).toEqualTypeOf<DaemonArgsAsync>();
+    expectTypeOf<Parameters<typeof MicroclusterModule.forRootAsync>>().toEqualTypeOf<
+      [options: DaemonArgsAsync]
+    >();
     expectTypeOf<MicroclusterModuleOptions>().toEqualTypeOf<DaemonArgs>();
     expectTypeOf<DynamicDaemonArgs>().toHaveProperty('stateDir');
     expectTypeOf<DynamicDaemonArgs>().not.toHaveProperty('entities');
@@ -87,6 +90,41 @@ describe('the module', () => {
       useFactory: (port: number) => { version: string };
     }>().toExtend<DaemonArgsAsync>();
     expectTypeOf<{ useFactory: () => { version: number } }>().not.toExtend<DaemonArgsAsync>();
+  });
+
+  it("accepts Nest's imports and injection tokens, and keeps the released type of inject", () => {
+    abstract class Settings {
+      abstract readonly version: string;
+      abstract createDaemonArgs(): DynamicDaemonArgs;
+    }
+    const configure = (
+      nest: Required<Pick<ModuleMetadata, 'imports'> & Pick<FactoryProvider, 'inject'>>,
+      released: DaemonArgsAsync,
+    ): void => {
+      const useFactory = ({ version }: Settings): DynamicDaemonArgs => ({ version });
+      MicroclusterModule.forRootAsync({ ...nest, useFactory });
+      MicroclusterModule.forRootAsync({
+        inject: [Settings, { token: 'zone', optional: true }],
+        useFactory,
+      });
+      MicroclusterModule.forRootAsync({ useExisting: Settings });
+      MicroclusterModule.forRootAsync(released);
+      MicroclusterModule.forManagementAsync({
+        ...nest,
+        useFactory: async (users: boolean) => ({ users }),
+      });
+      // @ts-expect-error the class has no createDaemonArgs()
+      MicroclusterModule.forRootAsync({ useExisting: Date });
+      // @ts-expect-error a number is not a token
+      MicroclusterModule.forRootAsync({ inject: [1], useFactory });
+    };
+    expectTypeOf(configure).toBeFunction();
+    expectTypeOf<DaemonArgsAsync['inject']>().toEqualTypeOf<
+      readonly (string | symbol | Type)[] | undefined
+    >();
+    expectTypeOf<{ useFactory: () => undefined }>().not.toExtend<
+      AsyncModuleOptions<{ users?: boolean }>
+    >();
   });
 
   it('is run by a function that takes the module class and returns nothing', () => {

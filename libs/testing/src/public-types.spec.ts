@@ -1,5 +1,5 @@
 /** The public types, checked by `npm run typecheck`. */
-import type { INestApplication } from '@nestjs/common';
+import type { INestApplication, InjectionToken } from '@nestjs/common';
 import type { TestingModule } from '@nestjs/testing';
 import type { LightMyRequestResponse } from 'fastify';
 import { describe, expectTypeOf, it } from 'vitest';
@@ -43,6 +43,10 @@ describe('a cluster', () => {
     expectTypeOf<TestCluster['leader']>().returns.resolves.toEqualTypeOf<TestMember>();
     expectTypeOf<TestCluster['member']>().returns.toEqualTypeOf<TestMember>();
     expectTypeOf<MemberState>().toEqualTypeOf<'running' | 'paused' | 'stopped' | 'killed'>();
+  });
+
+  it("accepts Nest's injection tokens in get()", () => {
+    expectTypeOf<InjectionToken>().toExtend<Parameters<TestMember['get']>[0]>();
   });
 
   it('has process members if the module is given as a file', () => {

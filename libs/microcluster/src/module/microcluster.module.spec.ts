@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   Controller,
+  forwardRef,
   Get,
   Inject,
   Injectable,
@@ -153,6 +154,20 @@ describe('MicroclusterModule', () => {
         }),
     ],
     [
+      'forRootAsync with a forward reference, a promised module and an optional dependency',
+      () =>
+        MicroclusterModule.forRootAsync({
+          imports: [
+            forwardRef(() => ConfigurationModule),
+            Promise.resolve({ module: ConfigurationModule }),
+          ],
+          inject: [{ token: 'absent', optional: true }, Configuration],
+          useFactory: (absent: undefined, configuration: Configuration) =>
+            absent ?? configuration.settings,
+          entities: [Note],
+        }),
+    ],
+    [
       'forRootAsync with useClass',
       () =>
         MicroclusterModule.forRootAsync({
@@ -282,5 +297,14 @@ describe('MicroclusterModule', () => {
       entities: [Note],
     });
     await expect(start(wrong)).rejects.toThrow("version must be the application's version");
+  });
+
+  it('explains that a factory has returned nothing', async () => {
+    const module = MicroclusterModule.forRootAsync({
+      useFactory: () => undefined,
+      entities: [Note],
+    });
+
+    await expect(start(module)).rejects.toThrow('forRootAsync() returned undefined');
   });
 });

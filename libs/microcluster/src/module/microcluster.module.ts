@@ -1,7 +1,14 @@
 /** The module that an application imports to become a member of a cluster. */
-import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/common';
+import {
+  Module,
+  type Abstract,
+  type DynamicModule,
+  type Provider,
+  type Type,
+} from '@nestjs/common';
 import { checkDependencyVersions } from '../compat/dependency-versions.js';
 import { ConfigurationError } from '../errors/expected-failure.js';
+import { requireOptions, type AsyncModuleOptions } from '../extension-api/async-options.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
 import { loadDaemonArgs } from '../settings/load-daemon-args.js';
@@ -39,6 +46,14 @@ export interface DaemonArgsAsync extends StaticDaemonArgs {
   readonly useFactory?: (...args: never[]) => DynamicDaemonArgs | Promise<DynamicDaemonArgs>;
   readonly useClass?: Type<DaemonArgsFactory>;
   readonly useExisting?: Type<DaemonArgsFactory>;
+}
+
+/** {@link DaemonArgsAsync} with every injection token that Nest accepts. That type stays narrow, because programs read it. */
+interface DaemonArgsAsyncInput
+  extends
+    Omit<DaemonArgsAsync, 'inject' | 'useExisting'>,
+    Pick<AsyncModuleOptions<unknown>, 'inject'> {
+  readonly useExisting?: string | symbol | Type<DaemonArgsFactory> | Abstract<DaemonArgsFactory>;
 }
 
 /**
@@ -83,7 +98,11 @@ export class MicroclusterModule {
   }
 
   /** Like {@link forRoot}, but a factory creates the options when the application starts. */
-  static forRootAsync(options: DaemonArgsAsync): DynamicModule {
+  static forRootAsync(options: DaemonArgsAsyncInput): DynamicModule;
+  // Keep this overload last, because `Parameters<>` reads the last one.
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: DaemonArgsAsync): DynamicModule;
+  static forRootAsync(options: DaemonArgsAsyncInput): DynamicModule {
     return MicroclusterModule.register(options.imports ?? [], providersOf(options));
   }
 
@@ -109,6 +128,14 @@ export class MicroclusterModule {
     return MicroclusterManagementModule.with(options);
   }
 
+  /**
+   * Like {@link forManagement}, but a factory creates the options when the application starts. Only one module of an
+   * application can call it, and `ConsoleModule.forRootAsync()` does.
+   */
+  static forManagementAsync(options: AsyncModuleOptions<ManagementOptions>): DynamicModule {
+    return MicroclusterManagementModule.withFactory(options);
+  }
+
   private static register(
     imports: NonNullable<DynamicModule['imports']>,
     providers: readonly Provider[],
@@ -122,7 +149,7 @@ export class MicroclusterModule {
   }
 }
 
-function providersOf(options: DaemonArgsAsync): Provider[] {
+function providersOf(options: DaemonArgsAsyncInput): Provider[] {
   const { entities, migrations, extensionsSchema, apiExtensions, servers } = options;
   const fixed: StaticDaemonArgs = {
     ...(entities === undefined ? {} : { entities }),
@@ -133,15 +160,17 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   };
   const combine = async (
     adjust: DaemonArgsAdjustment,
-    dynamic: DynamicDaemonArgs,
-  ): Promise<ParsedDaemonArgs> =>
-    loadDaemonArgs(
+    result: DynamicDaemonArgs,
+  ): Promise<ParsedDaemonArgs> => {
+    const dynamic = requireOptions(result, 'MicroclusterModule.forRootAsync()');
+    return loadDaemonArgs(
       await adjust({
         ...dynamic,
         ...fixed,
         servers: mergeServers(fixed.servers ?? {}, dynamic.servers ?? {}),
       }),
     );
+  };
   const { useFactory, useClass, useExisting } = options;
   if (useFactory !== undefined) {
     return [
@@ -163,9 +192,12 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   return [
     DEFAULT_ADJUSTMENT,
     ...(useClass === undefined ? [] : [useClass]),
-    provide(DAEMON_ARGS, { adjust: DAEMON_ARGS_ADJUSTMENT, factory }, async ({ adjust, factory }) =>
-      combine(adjust, await factory.createDaemonArgs()),
-    ),
+    {
+      provide: DAEMON_ARGS,
+      inject: [DAEMON_ARGS_ADJUSTMENT, factory],
+      useFactory: async (adjust: DaemonArgsAdjustment, instance: DaemonArgsFactory) =>
+        combine(adjust, await instance.createDaemonArgs()),
+    },
   ];
 }
 

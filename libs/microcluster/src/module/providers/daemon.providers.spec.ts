@@ -7,12 +7,28 @@ import { EventLoopMonitor } from '../../operations/health/event-loop-monitor.js'
 import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
 import { TestApplication } from '../application.fixture.js';
 import { DaemonLifetime } from '../daemon-lifetime.js';
+import { MicroclusterModule } from '../microcluster.module.js';
 
 afterEach(() => {
   vi.restoreAllMocks();
 });
 
-it("runs the lifecycle hooks of the daemon's providers in a fixed order", async () => {
+/** Nest orders hooks by the depth of a provider's dependencies, so the factory is at the end of a long chain. */
+const chain = Array.from({ length: 30 }, (_, depth) => ({
+  provide: `link ${depth}`,
+  inject: depth === 0 ? [] : [`link ${depth - 1}`],
+  useFactory: () => depth,
+}));
+const withFactory = MicroclusterModule.forManagementAsync({
+  imports: [{ module: class ChainModule {}, providers: chain, exports: chain }],
+  inject: ['link 29'],
+  useFactory: () => ({}),
+});
+
+it.each([
+  ['by default', []],
+  ['with a factory of management options', [withFactory]],
+])("runs the lifecycle hooks of the daemon's providers in a fixed order %s", async (_, imports) => {
   const expected = [
     vi.spyOn(EventLoopMonitor.prototype, 'onModuleInit'),
     vi.spyOn(MetricsListener.prototype, 'onModuleInit'),
@@ -32,7 +48,7 @@ it("runs the lifecycle hooks of the daemon's providers in a fixed order", async 
   ];
 
   {
-    await using _application = await TestApplication.start();
+    await using _application = await TestApplication.start({}, { imports });
   }
 
   const order = expected.flatMap((hook) => hook.mock.invocationCallOrder);

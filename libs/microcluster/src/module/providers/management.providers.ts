@@ -21,21 +21,24 @@ import { StateDirectory } from '../../state/state-directory.js';
 import { declaredClasses } from '../application-classes.js';
 import { declaredManagement } from '../management.module.js';
 import { provide } from './provide.js';
-import { ACCEPTS_CREDENTIALS, LOGGER } from './tokens.js';
+import { ACCEPTS_CREDENTIALS, CREATED_MANAGEMENT, DECLARED_MANAGEMENT, LOGGER } from './tokens.js';
 
 export const MANAGEMENT_PROVIDERS: Provider[] = [
   provide(
+    DECLARED_MANAGEMENT,
+    { modules: ModulesContainer, created: { token: CREATED_MANAGEMENT, optional: true } },
+    ({ modules, created }) => declaredManagement(modules, created),
+  ),
+  provide(
     ScopeCatalog,
-    { modules: ModulesContainer },
-    ({ modules }) => new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
+    { declared: DECLARED_MANAGEMENT },
+    ({ declared }) => new ScopeCatalog(...declared.map(({ scopes }) => scopes)),
   ),
   provide(
     TrustedProxies,
-    { args: DAEMON_ARGS, modules: ModulesContainer },
-    ({ args, modules }) =>
-      new TrustedProxies(
-        resolveManagement(args.management, declaredManagement(modules)).trustedProxies ?? [],
-      ),
+    { args: DAEMON_ARGS, declared: DECLARED_MANAGEMENT },
+    ({ args, declared }) =>
+      new TrustedProxies(resolveManagement(args.management, declared).trustedProxies ?? []),
   ),
   provide(Authorizer, {
     proxies: TrustedProxies,
@@ -47,11 +50,11 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
   }),
   provide(
     ApplicationUsers,
-    { args: DAEMON_ARGS, modules: ModulesContainer, methods: ExtensionMethods },
-    ({ args, modules, methods }) =>
+    { args: DAEMON_ARGS, declared: DECLARED_MANAGEMENT, methods: ExtensionMethods },
+    ({ args, declared, methods }) =>
       new ApplicationUsers({
         authenticators: () => methods.of('authenticator').map(({ call }) => call),
-        publicUrl: resolveManagement(args.management, declaredManagement(modules)).url,
+        publicUrl: resolveManagement(args.management, declared).url,
         logger: args.logger,
       }),
   ),
@@ -59,14 +62,14 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     ManagementServer,
     {
       args: DAEMON_ARGS,
-      modules: ModulesContainer,
+      declared: DECLARED_MANAGEMENT,
       state: StateDirectory,
       identity: MemberIdentity,
       listeners: ListenerSet,
       lifecycle: DaemonState,
     },
-    ({ args: { management, virtualAddress, logger }, modules, lifecycle, ...deps }) => {
-      const settings = resolveManagement(management, declaredManagement(modules));
+    ({ args: { management, virtualAddress, logger }, declared, lifecycle, ...deps }) => {
+      const settings = resolveManagement(management, declared);
       const server = new ManagementServer({ ...deps, settings, virtualAddress, logger });
       // Refresh the certificate, because a bootstrap, a join and a reset change the member's address and `certificates/`.
       lifecycle.onTransition(({ name }) => {
