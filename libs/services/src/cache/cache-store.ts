@@ -19,7 +19,7 @@ export interface ClusterCacheOptions {
   readonly maxBytes?: number;
 }
 
-export const CACHE_SETTINGS = Symbol('cache settings');
+export const CACHE_SETTINGS = 'the options of ClusterCacheModule';
 
 const TOPIC = 'services.cache-changed';
 /** The assumed memory overhead of an entry. */

@@ -1,8 +1,9 @@
-import { RunsOnWitness } from '@microcluster/nest';
+import { RunsOnWitness, type AsyncModuleOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { z } from 'zod';
 import { ServicesCommonModule } from '../common/common.module.js';
-import { integer, parse } from '../common/validation.js';
+import { ServiceModule } from '../common/service-module.js';
+import { integer } from '../common/validation.js';
 import { CACHE_SETTINGS, ClusterCacheStore, type ClusterCacheOptions } from './cache-store.js';
 
 const settingsSchema = z.strictObject({
@@ -15,13 +16,24 @@ const settingsSchema = z.strictObject({
 @Module({})
 export class ClusterCacheModule {
   static forRoot(options: ClusterCacheOptions = {}): DynamicModule {
-    const settings = parse(settingsSchema, options, 'options of ClusterCacheModule');
-    return {
-      module: ClusterCacheModule,
-      global: true,
-      imports: [ServicesCommonModule],
-      providers: [{ provide: CACHE_SETTINGS, useValue: settings }, ClusterCacheStore],
-      exports: [ClusterCacheStore],
-    };
+    return MODULE.forRoot(options);
+  }
+
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: AsyncModuleOptions<ClusterCacheOptions>): DynamicModule {
+    return MODULE.forRootAsync(options);
   }
 }
+
+const MODULE = new ServiceModule<ClusterCacheOptions>({
+  name: 'ClusterCacheModule',
+  token: CACHE_SETTINGS,
+  schema: settingsSchema,
+  create: () => ({
+    module: ClusterCacheModule,
+    global: true,
+    imports: [ServicesCommonModule],
+    providers: [ClusterCacheStore],
+    exports: [ClusterCacheStore],
+  }),
+});

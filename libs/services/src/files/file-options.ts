@@ -45,7 +45,7 @@ export interface ListFilesOptions {
 }
 
 export type FilesSettings = Required<ClusterFilesOptions>;
-export const FILES_SETTINGS = Symbol('files settings');
+export const FILES_SETTINGS = 'the options of ClusterFilesModule';
 
 const MIB = 1024 * 1024;
 const MAX_KEY_LENGTH = 1_024;

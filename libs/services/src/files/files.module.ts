@@ -1,7 +1,12 @@
-import { expand, MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
+import {
+  expand,
+  MicroclusterModule,
+  RunsOnWitness,
+  type AsyncModuleOptions,
+} from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { ServicesCommonModule } from '../common/common.module.js';
-import { parse } from '../common/validation.js';
+import { ServiceModule } from '../common/service-module.js';
 import { FILES_SETTINGS, filesSettingsSchema, type ClusterFilesOptions } from './file-options.js';
 import { FileStore } from './file-store.js';
 import { createFiles, createFileUsage, FileTable } from './file-table.js';
@@ -12,26 +17,32 @@ import { FilesOperations } from './files.operations.js';
 @Module({})
 export class ClusterFilesModule {
   static forRoot(options: ClusterFilesOptions = {}): DynamicModule {
-    const settings = parse(filesSettingsSchema, options, 'options of ClusterFilesModule');
-    return {
-      module: ClusterFilesModule,
-      global: true,
-      imports: [
-        ServicesCommonModule,
-        MicroclusterModule.forFeature({ name: 'files', migrations: [createFiles] }),
-        // Use a feature of its own. A second migration of `files` would make an upgraded member wait for version 0.1.
-        MicroclusterModule.forFeature({
-          name: 'files-usage',
-          migrations: [expand(createFileUsage)],
-        }),
-      ],
-      providers: [
-        { provide: FILES_SETTINGS, useValue: settings },
-        FileTable,
-        FileStore,
-        FilesOperations,
-      ],
-      exports: [FileStore],
-    };
+    return MODULE.forRoot(options);
+  }
+
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: AsyncModuleOptions<ClusterFilesOptions>): DynamicModule {
+    return MODULE.forRootAsync(options);
   }
 }
+
+const MODULE = new ServiceModule<ClusterFilesOptions>({
+  name: 'ClusterFilesModule',
+  token: FILES_SETTINGS,
+  schema: filesSettingsSchema,
+  create: () => ({
+    module: ClusterFilesModule,
+    global: true,
+    imports: [
+      ServicesCommonModule,
+      MicroclusterModule.forFeature({ name: 'files', migrations: [createFiles] }),
+      // Use a feature of its own. A second migration of `files` would make an upgraded member wait for version 0.1.
+      MicroclusterModule.forFeature({
+        name: 'files-usage',
+        migrations: [expand(createFileUsage)],
+      }),
+    ],
+    providers: [FileTable, FileStore, FilesOperations],
+    exports: [FileStore],
+  }),
+});

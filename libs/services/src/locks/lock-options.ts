@@ -30,7 +30,7 @@ export interface LockOptions {
 }
 
 export type LocksSettings = Required<ClusterLocksOptions>;
-export const LOCKS_SETTINGS = Symbol('locks settings');
+export const LOCKS_SETTINGS = 'the options of ClusterLocksModule';
 
 /** The prefix of a lock's key in the lease table. */
 export const LOCK_PREFIX = 'lock:';

@@ -1,6 +1,6 @@
-import { RunsOnWitness } from '@microcluster/nest';
+import { RunsOnWitness, type AsyncModuleOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
-import { parse } from '../common/validation.js';
+import { ServiceModule } from '../common/service-module.js';
 import { LeasesModule } from '../leases/leases.module.js';
 import { LOCKS_SETTINGS, locksSettingsSchema, type ClusterLocksOptions } from './lock-options.js';
 import { ClusterLockStore } from './lock-store.js';
@@ -13,20 +13,30 @@ import { SINGLETONS, Singletons } from './singletons.js';
 @Module({})
 export class ClusterLocksModule {
   static forRoot(options: ClusterLocksOptions = {}): DynamicModule {
-    const settings = parse(locksSettingsSchema, options, 'options of ClusterLocksModule');
-    return {
-      module: ClusterLocksModule,
-      global: true,
-      imports: [LeasesModule],
-      providers: [
-        { provide: LOCKS_SETTINGS, useValue: settings },
-        { provide: SINGLETONS.token, useValue: true },
-        Locks,
-        ClusterLockStore,
-        Singletons,
-        LocksOperations,
-      ],
-      exports: [Locks, ClusterLockStore, SINGLETONS.token],
-    };
+    return MODULE.forRoot(options);
+  }
+
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: AsyncModuleOptions<ClusterLocksOptions>): DynamicModule {
+    return MODULE.forRootAsync(options);
   }
 }
+
+const MODULE = new ServiceModule<ClusterLocksOptions>({
+  name: 'ClusterLocksModule',
+  token: LOCKS_SETTINGS,
+  schema: locksSettingsSchema,
+  create: () => ({
+    module: ClusterLocksModule,
+    global: true,
+    imports: [LeasesModule],
+    providers: [
+      { provide: SINGLETONS.token, useValue: true },
+      Locks,
+      ClusterLockStore,
+      Singletons,
+      LocksOperations,
+    ],
+    exports: [Locks, ClusterLockStore, SINGLETONS.token],
+  }),
+});

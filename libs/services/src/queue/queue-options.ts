@@ -93,7 +93,7 @@ export interface ListJobsOptions {
 }
 
 export type QueueSettings = Required<ClusterQueueOptions>;
-export const QUEUE_SETTINGS = Symbol('queue settings');
+export const QUEUE_SETTINGS = 'the settings of the job queue';
 
 const TEN_YEARS_MS = 10 * 366 * 24 * 3_600_000;
 const attemptsSchema = integer(1, 1_000_000);

@@ -1,8 +1,8 @@
-import { MicroclusterModule, RunsOnWitness } from '@microcluster/nest';
+import { MicroclusterModule, RunsOnWitness, type AsyncModuleOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { ServiceError } from '../common/service-error.js';
-import { parse } from '../common/validation.js';
+import { ServiceModule } from '../common/service-module.js';
 import { LeasesModule } from '../leases/leases.module.js';
 import { JobBacklog } from './job-backlog.js';
 import { JobClaims } from './job-claims.js';
@@ -30,15 +30,19 @@ import { QueueOperations } from './queue.operations.js';
 import { RunningJobs } from './running-jobs.js';
 import { WorkerWakeups } from './worker-wakeups.js';
 
-/** Holds the options of `ClusterQueueModule.forRoot()`. */
-const CONFIGURED = Symbol('configured queue settings');
+/** Holds the options of `ClusterQueueModule`, which exports them globally so that `QueueCoreModule` can wait for them. */
+const CONFIGURED = 'the options of ClusterQueueModule';
 
 /** The queue itself. Reconcilers share it, and it has its default options unless the application gives others. */
 @RunsOnWitness()
 @Module({
   imports: [LeasesModule, ...QUEUE_FEATURES.map((it) => MicroclusterModule.forFeature(it))],
   providers: [
-    { provide: QUEUE_SETTINGS, inject: [DiscoveryService], useFactory: findSettings },
+    {
+      provide: QUEUE_SETTINGS,
+      inject: [DiscoveryService, { token: CONFIGURED, optional: true }],
+      useFactory: findSettings,
+    },
     JobTable,
     JobInserts,
     JobBacklog,
@@ -65,25 +69,44 @@ export class QueueCoreModule {}
 @Module({})
 export class ClusterQueueModule {
   static forRoot(options: ClusterQueueOptions = {}): DynamicModule {
-    const settings = parse(queueSettingsSchema, options, 'options of ClusterQueueModule');
-    return {
-      module: ClusterQueueModule,
-      global: true,
-      imports: [QueueCoreModule],
-      providers: [
-        { provide: CONFIGURED, useValue: settings },
-        { provide: JOB_HANDLERS.token, useValue: true },
-      ],
-      exports: [QueueCoreModule, JOB_HANDLERS.token],
-    };
+    return MODULE.forRoot(options);
+  }
+
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: AsyncModuleOptions<ClusterQueueOptions>): DynamicModule {
+    return MODULE.forRootAsync(options);
   }
 }
 
+const MODULE = new ServiceModule<ClusterQueueOptions>({
+  name: 'ClusterQueueModule',
+  token: CONFIGURED,
+  schema: queueSettingsSchema,
+  create: () => ({
+    module: ClusterQueueModule,
+    global: true,
+    imports: [QueueCoreModule],
+    providers: [{ provide: JOB_HANDLERS.token, useValue: true }],
+    exports: [QueueCoreModule, CONFIGURED, JOB_HANDLERS.token],
+  }),
+});
+
+/** Ignores the injected `CONFIGURED`, which only makes Nest wait for a factory. In a test, `useMocker()` may mock it. */
 function findSettings(discovery: DiscoveryService): QueueSettings {
-  const [configured, second] = discovery.getProviders().filter(({ token }) => token === CONFIGURED);
-  if (second === undefined) return configured?.instance ?? queueSettingsSchema.parse({});
+  const [configured, second] = discovery
+    .getProviders({ include: [ClusterQueueModule] })
+    .filter(({ token }) => token === CONFIGURED);
+  if (configured === undefined) return queueSettingsSchema.parse({});
+  if (second !== undefined) {
+    throw new ServiceError(
+      'MISUSE',
+      'ClusterQueueModule is imported twice. Call forRoot() of its module only once',
+    );
+  }
+  if (configured.instance) return configured.instance;
+  // Nest skips an optional dependency that closes a cycle, instead of reporting the cycle.
   throw new ServiceError(
     'MISUSE',
-    'ClusterQueueModule is imported twice. Call forRoot() of its module only once',
+    'The factory of ClusterQueueModule.forRootAsync() has a circular dependency. Inject no provider that uses the queue',
   );
 }

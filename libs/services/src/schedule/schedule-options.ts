@@ -12,7 +12,7 @@ export interface ClusterScheduleOptions {
 }
 
 export type ScheduleSettings = Required<ClusterScheduleOptions>;
-export const SCHEDULE_SETTINGS = Symbol('schedule settings');
+export const SCHEDULE_SETTINGS = 'the options of ClusterScheduleModule';
 
 export const scheduleSettingsSchema = z.strictObject({
   leaseTtlMs: ttlSchema,

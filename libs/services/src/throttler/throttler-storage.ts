@@ -15,7 +15,7 @@ export interface ClusterThrottlerOptions {
   readonly maxKeys?: number;
 }
 
-export const THROTTLER_SETTINGS = Symbol('throttler settings');
+export const THROTTLER_SETTINGS = 'the options of ClusterThrottlerModule';
 
 const HITS = 'services.throttler-hits';
 /** Rejected requests that have started a period. Version 0.1 would count them if they were among the hits. */

@@ -1,8 +1,9 @@
-import { RunsOnWitness } from '@microcluster/nest';
+import { RunsOnWitness, type AsyncModuleOptions } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { z } from 'zod';
 import { ServicesCommonModule } from '../common/common.module.js';
-import { integer, parse } from '../common/validation.js';
+import { ServiceModule } from '../common/service-module.js';
+import { integer } from '../common/validation.js';
 import {
   ClusterThrottlerStorage,
   THROTTLER_SETTINGS,
@@ -16,13 +17,24 @@ const settingsSchema = z.strictObject({ maxKeys: integer(1, 10_000_000).default(
 @Module({})
 export class ClusterThrottlerModule {
   static forRoot(options: ClusterThrottlerOptions = {}): DynamicModule {
-    const settings = parse(settingsSchema, options, 'options of ClusterThrottlerModule');
-    return {
-      module: ClusterThrottlerModule,
-      global: true,
-      imports: [ServicesCommonModule],
-      providers: [{ provide: THROTTLER_SETTINGS, useValue: settings }, ClusterThrottlerStorage],
-      exports: [ClusterThrottlerStorage],
-    };
+    return MODULE.forRoot(options);
+  }
+
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
+  static forRootAsync(options: AsyncModuleOptions<ClusterThrottlerOptions>): DynamicModule {
+    return MODULE.forRootAsync(options);
   }
 }
+
+const MODULE = new ServiceModule<ClusterThrottlerOptions>({
+  name: 'ClusterThrottlerModule',
+  token: THROTTLER_SETTINGS,
+  schema: settingsSchema,
+  create: () => ({
+    module: ClusterThrottlerModule,
+    global: true,
+    imports: [ServicesCommonModule],
+    providers: [ClusterThrottlerStorage],
+    exports: [ClusterThrottlerStorage],
+  }),
+});
