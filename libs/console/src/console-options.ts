@@ -1,4 +1,4 @@
-/** The options of `ConsoleModule.forRoot()`. */
+/** The options of `ConsoleModule`. */
 import { ConfigurationError, type ManagementOptions } from '@microcluster/nest';
 import { z } from 'zod';
 
@@ -18,6 +18,11 @@ export interface ConsoleOptions extends ManagementOptions {
 
 /** How the console presents the product. */
 export type Branding = z.output<typeof brandingSchema>;
+
+export interface ParsedConsoleOptions {
+  readonly branding: Branding;
+  readonly management: ManagementOptions;
+}
 
 export const BRANDING = Symbol('BRANDING');
 
@@ -55,10 +60,7 @@ const optionsSchema = z.strictObject({
 });
 
 /** @throws ConfigurationError that lists every invalid option */
-export function parseConsoleOptions(options: ConsoleOptions): {
-  readonly branding: Branding;
-  readonly management: ManagementOptions;
-} {
+export function parseConsoleOptions(options: ConsoleOptions): ParsedConsoleOptions {
   const result = optionsSchema.safeParse(options);
   if (!result.success) {
     const problems = result.error.issues.map(({ path, message }) => [...path, message].join(' '));
