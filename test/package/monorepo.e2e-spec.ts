@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { codeBlocks } from '../docs/document.js';
+import { expectCopyToServe } from './copied-project.js';
 import { Dev, groups, READY } from './dev-run.js';
 import { GeneratedProject } from './generated-project.js';
 
@@ -84,6 +85,22 @@ it('builds a bundle that contains no path of the workspace', async () => {
 
   expect(output).toMatch(/^0\.1\.0$/m);
   expect(output).not.toContain('Warning');
+});
+
+it("copies a workspace's package without its test keys, and then runs elsewhere", async () => {
+  const output = await run(`
+    mkdir --parents packages/shared/test node_modules/@acme
+    echo '{ "name": "@acme/shared", "version": "1.0.0" }' > packages/shared/package.json
+    openssl genpkey -algorithm ed25519 -out packages/shared/test/key.pem
+    ln --symbolic ../../packages/shared node_modules/@acme
+    cd ${MONOREPO}
+    npm pkg set dependencies.@acme/shared=1.0.0
+    npm run bundle -- --out "$PROJECT/../bundle"
+    find "$PROJECT/../bundle/node_modules/@acme" -type f -printf 'shipped %P\\n'`);
+
+  expect(output).toMatch(/^Warning: Left out .*test\/key\.pem: it contains a private key/m);
+  expect(output.match(/^shipped .*/gm)).toEqual(['shipped shared/package.json']);
+  await expectCopyToServe(workspace, output);
 });
 
 it('loads the database package although Rspack has bundled it, and warns about a bundle of that output', async () => {

@@ -1,5 +1,6 @@
-/** Uses a generated project with pnpm. The second test continues where the first one ended. */
+/** Uses a generated project with pnpm. Each test continues where the previous one ended. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectCopyToServe } from './copied-project.js';
 import { GeneratedProject } from './generated-project.js';
 import { PNPM } from './npm-versions.js';
 
@@ -36,5 +37,15 @@ describe.runIf(PNPM)('with pnpm, a generated project', () => {
     expect(code, output).toBe(0);
     expect(output).toMatch(/migrations match.*^0\.1\.0$/ms);
     expect(output).not.toContain('Warning');
+  });
+
+  it('is copied once it has another package, and then runs elsewhere', async () => {
+    const { code, output } = await project.run(
+      'pnpm add @nestjs/mapped-types@12 class-validator@0.15; pnpm bundle --out ../bundle',
+      PNPM,
+    );
+
+    expect(code, output).toBe(0);
+    await expectCopyToServe(project, output);
   });
 });

@@ -155,8 +155,24 @@ const OVERRIDES = {
     'An upgrade restores the previous state of the service, even if it is not enabled.',
 };
 
+/** What lintian finds in the usual npm packages of a copied project. */
+const NPM_PACKAGE_TAGS = [
+  'embedded-javascript-library',
+  'executable-not-elf-or-script',
+  'library-not-linked-against-libc',
+  'package-contains-eslint-config-file',
+  'package-contains-npm-ignore-file',
+  'package-contains-vcs-control-file',
+  'privacy-breach-generic',
+  'script-not-executable',
+  'unusual-interpreter',
+  'wrong-path-for-interpreter',
+];
+
 export function lintianOverrides(name: string): string {
-  return Object.entries(OVERRIDES)
-    .map(([tag, reason]) => `# ${reason}\n${name}: ${tag}\n`)
-    .join('\n');
+  const ofPackages = NPM_PACKAGE_TAGS.map((tag) => `${name}: ${tag} *[*/node_modules/*]\n`);
+  return [
+    ...Object.entries(OVERRIDES).map(([tag, reason]) => `# ${reason}\n${name}: ${tag}\n`),
+    `# npm packages are shipped as their authors published them.\n${ofPackages.join('')}`,
+  ].join('\n');
 }
