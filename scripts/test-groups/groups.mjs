@@ -44,6 +44,7 @@ export const GROUPS = {
       ...DATABASE_SAFETY_TESTS,
       /\.fuzz\.spec\.ts$/,
       'libs/microcluster/test/simulation/',
+      'test/bundle/command.',
       'test/conformance/',
       'test/console/smoke.',
       'test/golden/golden.',

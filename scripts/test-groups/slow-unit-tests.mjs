@@ -102,6 +102,7 @@ export const SLOW_UNIT_TESTS = [
 
 /** The group `services` runs these, so `.ci/run` omits them. List no test of access or data safety here. */
 export const LOW_RISK_UNIT_TESTS = [
+  'libs/services/src/async-options.spec.ts',
   'libs/services/src/cache/keyv-suite.spec.ts',
   'libs/services/src/common/decorated-methods.spec.ts',
   'libs/services/src/files/file-usage.spec.ts',
