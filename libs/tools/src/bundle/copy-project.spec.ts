@@ -74,7 +74,8 @@ it('ships what a package imports without declaring it, also beside files that on
     ),
     'app/node_modules/client/addon.node': '\x7fELF\0',
     'app/node_modules/client/other-runtime.js': 'not JavaScript',
-    'app/node_modules/.generated/client/index.js': "module.exports = 'generated';",
+    'app/node_modules/.generated/client/index.js': loader('./model.json'),
+    'app/node_modules/.generated/client/model.json': '"generated"',
     ...packageAt('app/node_modules/undeclared'),
   });
 
@@ -194,8 +195,8 @@ it('keeps the relative positions of folders that import from each other by path'
     'common/index.js': "module.exports = require('util-a');",
     'common/unused.js': '',
     ...packageAt('node_modules/util-a'),
-    'node_modules/shared': '-> ../libs/shared',
-    ...packageAt('libs/shared', {}, "module.exports = require('../../common/index.js');"),
+    'node_modules/shared': '-> ../shared',
+    ...packageAt('shared', {}, "module.exports = require('../common/index.js');"),
   });
 
   expect(printed).toBe('util-a@1 util-a@1');
