@@ -123,11 +123,10 @@ describe.each([
     }
   });
 
-  if (external.length === 0)
-    it('the bundle has only the binary of koffi that it needs', async () => {
-      const files = await readdir(bundle, { recursive: true });
-      expect(files.filter((file) => file.endsWith('.node'))).toHaveLength(1);
-    });
+  it('only a copy has more binaries than the one of koffi that it needs', async () => {
+    const files = await readdir(bundle, { recursive: true });
+    expect(files.filter((file) => file.endsWith('.node')).length > 1).toBe(form === 'Copying');
+  });
 
   it('every user can read the bundle, whatever the umask of the build', async () => {
     const files = ['.', ...(await readdir(bundle, { recursive: true }))];

@@ -23,11 +23,13 @@ export interface CodeOptions {
   readonly entries: Readonly<Record<string, string>>;
   /** The name that replaces `microctl` in the framework's messages. */
   readonly cliName: string;
+  /** Selects the imports that stay in the output. Default: none */
+  readonly isExternal?: (specifier: string, importer?: string) => boolean;
 }
 
 /** @throws {ToolError} if the project imports a module that cannot be bundled */
 export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
-  const { project, entries, cliName } = options;
+  const { project, entries, cliName, isExternal = () => false } = options;
   try {
     await using build = await rolldown({
       cwd: project,
@@ -35,7 +37,8 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       platform: 'node',
       // Use no tsconfig, because the input is compiled already.
       tsconfig: false,
-      external: (id) => NEVER_BUNDLED.some((name) => id === name || id.startsWith(`${name}/`)),
+      external: (id, importer) =>
+        isExternal(id, importer) || NEVER_BUNDLED.some((name) => `${id}/`.startsWith(`${name}/`)),
       plugins: [keepModulePaths(project), renameCli(cliName)],
       // Omit these comments, which would contain paths of the build machine.
       experimental: { attachDebugInfo: 'none' },
@@ -60,13 +63,13 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     throw new ToolError(
-      `Cannot bundle the project. To copy it instead, set "microcluster.external" in package.json to ["@microcluster/nest"].\n${stripVTControlCharacters(error.message)}`,
+      `Cannot bundle the project. If a package contains native code, add it to "microcluster.external" in package.json.\n${stripVTControlCharacters(error.message)}`,
       { cause: error },
     );
   }
 }
 
-function isOwn(file: string, project: string): boolean {
+export function isOwn(file: string, project: string): boolean {
   return file.startsWith(`${project}/`) && !relative(project, file).includes('node_modules/');
 }
 

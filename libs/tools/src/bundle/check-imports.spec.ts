@@ -10,7 +10,7 @@ async function check(code) {
     'second.js': code,
     ...packageAt('node_modules/library', {}, "require('absent'); require('./absent.node');"),
   });
-  await assertImportsResolve(await readModuleGraph(project, [join(project, 'main.js')], []), []);
+  await assertImportsResolve(await readModuleGraph(project, [join(project, 'main.js')]), []);
 }
 
 it.each([

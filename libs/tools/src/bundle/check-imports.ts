@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { rolldown, type Plugin } from 'rolldown';
 import { ToolError } from '../tool-error.js';
-import { NEVER_BUNDLED } from './bundle-code.js';
+import { isOwn, NEVER_BUNDLED } from './bundle-code.js';
 import type { ModuleGraph } from './module-graph.js';
 
 /** Leaves only the imports that do not resolve to Rolldown, which accepts those inside a `try` block. */
@@ -26,7 +26,7 @@ export async function assertImportsResolve(
   const { project } = graph;
   const input = graph
     .modulesOf(undefined)
-    .filter((file) => file.startsWith(`${project}/`) && /\.[cm]?js$/.test(file));
+    .filter((file) => isOwn(file, project) && /\.[cm]?js$/.test(file));
   if (input.length === 0) return;
   const problems: string[] = [];
   await using build = await rolldown({

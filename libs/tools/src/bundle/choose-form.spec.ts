@@ -18,7 +18,7 @@ const INSTALLED = {
 
 async function reasonFor({ code = '', external = [], ...manifest }) {
   const project = folderWith({ ...INSTALLED, 'main.js': `import '@nestjs/common';\n${code}` });
-  const graph = await readModuleGraph(project, [join(project, 'main.js')], external);
+  const graph = await readModuleGraph(project, [join(project, 'main.js')]);
   return reasonToCopy(graph, dependenciesSchema.parse(manifest), external);
 }
 
@@ -39,7 +39,6 @@ it.each([
   ],
   ['has an optional dependency', { optionalDependencies: { sqlite3: '1' } }, /: sqlite3$/],
   ["imports a tested package's dependency", { code: "import 'uid';" }, /: uid$/],
-  ['imports a package by its path', { code: "import './node_modules/uid/index.js';" }, /: uid$/],
   ['imports an alias', { code: "import 'rxjs';" }, /: another-library$/],
   [
     'has a development dependency that Nest loads',
@@ -53,6 +52,7 @@ it.each([
     { code: "import { createRequire } from 'module';" },
     /^main\.js may load/,
   ],
+  ['forks from CommonJS', { code: "(0, child_process_1.fork)('child.js');" }, /^main\.js may load/],
   ['starts a worker', { code: "import 'node:worker_threads';" }, /^main\.js may load/],
 ])('copies a project that %s', async (_, project, reason) => {
   expect(await reasonFor(project)).toMatch(reason);

@@ -28,8 +28,10 @@ const TESTED_PACKAGES = new Set([
 ]);
 
 /** Matches the usual ways to load a module that no import names. A false match only costs memory. */
-const LOADS_AT_RUN_TIME =
-  /\bcreateRequire\b|\bworker_threads\b|(?<![\w$.])(?:fork\(|(?:import|require)\((?!\s*(?:'[^']*'|"[^"]*")\s*[,)]))/;
+const LOADS_AT_RUN_TIME = [
+  /\bcreateRequire\b|\bworker_threads\b|\bfork\)?\(|\b(?:require|import\.meta)\.resolve\(/,
+  /(?<![\w$.])(?:import|require)\((?!\s*(?:'[^']*'|"[^"]*")\s*[,)])/,
+];
 const MAX_LISTED_NAMES = 5;
 
 /** The production dependencies. Our own are shipped only if they are imported, because some are development tools. */
@@ -51,9 +53,10 @@ export function reasonToCopy(
     return `the project uses packages that are not tested in a bundle: ${listOf(untested)}`;
   }
   if (external.length > 0) return `"microcluster.external" lists ${listOf(external)}`;
-  const loader = graph
-    .modulesOf(undefined)
-    .find((file) => !file.endsWith('.json') && LOADS_AT_RUN_TIME.test(readFileSync(file, 'utf8')));
+  const loader = graph.modulesOf(undefined).find((file) => {
+    const code = file.endsWith('.json') ? '' : readFileSync(file, 'utf8');
+    return LOADS_AT_RUN_TIME.some((pattern) => pattern.test(code));
+  });
   return loader && `${relative(graph.project, loader)} may load modules at run time`;
 }
 

@@ -17,6 +17,7 @@ const manifestSchema = dependenciesSchema.extend({
   name: z.string(),
   version: z.string().catch(''),
   license: z.string().optional().catch(undefined),
+  exports: z.unknown().optional(),
   files: z.array(z.string()).optional().catch(undefined),
 });
 
@@ -51,6 +52,11 @@ export function packageOf(file: string): InstalledPackage | undefined {
 export function productionNames(manifest: Dependencies): string[] {
   const { dependencies, optionalDependencies, peerDependencies } = manifest;
   return Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
+}
+
+/** A linked package, such as one of a workspace, is a working folder and not a published archive. */
+export function isLinked({ directory }: InstalledPackage): boolean {
+  return !directory.includes('/node_modules/');
 }
 
 export function isFrameworkPackage(name: string): boolean {

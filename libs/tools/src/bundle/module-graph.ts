@@ -1,24 +1,28 @@
 /** Finds the modules and the packages that the project's programs import. */
 import { isBuiltin } from 'node:module';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute } from 'node:path';
 import type { Plugin } from 'rolldown';
 import { scan } from 'rolldown/experimental';
-import { findPackage, type InstalledPackage } from './installed-package.js';
+import { findPackage, packageOf, type InstalledPackage } from './installed-package.js';
 
 /** Captures the package's name in a specifier that is neither a path, a URL nor a subpath import. */
 const PACKAGE_SPECIFIER = /^(?!\.\.?(?:\/|$))((?:@[^/]+\/)?[^/#:@]+)(?:\/|$)/;
-const PATH_TO_PACKAGES = /^(?:\.\.?\/)+node_modules\//;
 
-export interface PackageImport {
+export interface Import {
   readonly importer: string;
+  readonly specifier: string;
+  readonly isRequire: boolean;
+}
+
+export interface PackageImport extends Import {
   /** The name in the import, which differs from the package's own name if it is an alias. */
   readonly name: string;
   readonly found: InstalledPackage;
 }
 
 /**
- * All paths are real paths. The modules and the imports are sorted, so that a build is reproducible. In place of a
- * package, `undefined` stands for the project's own code, which includes the files that it imports from other folders.
+ * All paths are real paths. The lists are sorted, so that a build is reproducible. In place of a package, `undefined`
+ * stands for the project's own code, which includes the files that it imports from other folders.
  */
 export class ModuleGraph {
   /** The package of each path that has been looked up. */
@@ -28,8 +32,7 @@ export class ModuleGraph {
     readonly project: string,
     readonly modules: readonly string[],
     readonly imports: readonly PackageImport[],
-    /** The imports that begin with `../`, as pairs of the importer and the imported path. */
-    readonly parentImports: readonly (readonly [string, string])[],
+    readonly relativeImports: readonly Import[],
   ) {
     this.owners = new Map(imports.map(({ found }) => [found.directory, found]));
     this.owners.set(project, undefined).set('/', undefined);
@@ -51,28 +54,25 @@ export class ModuleGraph {
   }
 }
 
-/** @param external the packages whose modules are not read */
 export async function readModuleGraph(
   project: string,
   entries: readonly string[],
-  external: readonly string[],
 ): Promise<ModuleGraph> {
   const modules = new Set<string>();
   const imports: PackageImport[] = [];
-  const parentImports: [string, string][] = [];
+  const relativeImports: Import[] = [];
   const recorder: Plugin = {
     name: 'record-modules',
-    resolveId(specifier, importer) {
-      if (importer === undefined || !isAbsolute(importer) || isBuiltin(specifier)) return undefined;
-      const name = PACKAGE_SPECIFIER.exec(specifier.replace(PATH_TO_PACKAGES, ''))?.[1];
-      if (name === undefined) {
-        if (specifier.startsWith('../'))
-          parentImports.push([importer, join(dirname(importer), specifier)]);
-        return undefined;
-      }
-      const found = findPackage(name, dirname(importer));
-      if (found !== undefined) imports.push({ importer, name, found });
-      return external.includes(name) ? false : undefined;
+    async resolveId(specifier, importer, { kind }) {
+      if (importer === undefined || !isAbsolute(importer) || isBuiltin(specifier)) return;
+      const given = { importer, specifier, isRequire: kind === 'require-call' };
+      if (/^\.\.?(?:\/|$)/.test(specifier)) relativeImports.push(given);
+      // The manifest may map a subpath import to a package.
+      const mapped =
+        specifier.startsWith('#') && (await this.resolve(specifier, importer, { kind }));
+      const name = mapped ? packageOf(mapped.id)?.name : PACKAGE_SPECIFIER.exec(specifier)?.[1];
+      const found = name === undefined ? undefined : findPackage(name, dirname(importer));
+      if (name !== undefined && found !== undefined) imports.push({ ...given, name, found });
     },
     load(id) {
       // Node ignores the query of an import, and a virtual module has no path.
@@ -89,7 +89,18 @@ export async function readModuleGraph(
     // Ignore the modules that Rolldown cannot read, such as native addons. The scan has still read all others.
     if (error.errors === undefined) throw error;
   });
-  const keyOf = ({ importer, name }: PackageImport): string => `${importer}\0${name}`;
-  imports.sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
-  return new ModuleGraph(project, [...modules].toSorted(), imports, parentImports);
+  return new ModuleGraph(
+    project,
+    [...modules].toSorted(),
+    sorted(imports),
+    sorted(relativeImports),
+  );
+}
+
+export function importKey({ importer, specifier }: Pick<Import, 'importer' | 'specifier'>): string {
+  return `${importer}\0${specifier}`;
+}
+
+function sorted<Kind extends Import>(imports: readonly Kind[]): Kind[] {
+  return imports.toSorted((one, other) => (importKey(one) < importKey(other) ? -1 : 1));
 }

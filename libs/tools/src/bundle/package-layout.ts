@@ -6,22 +6,13 @@ import {
   productionNames,
   type InstalledPackage,
 } from './installed-package.js';
+import type { ModuleGraph } from './module-graph.js';
 
 /** A package that the modules in a folder of the bundle must find by a name. */
 export interface Requirement {
   readonly folder: string;
   readonly name: string;
   readonly found: InstalledPackage;
-}
-
-export interface LayoutOptions {
-  /** The real path that corresponds to the root of the bundle. */
-  readonly base: string;
-  readonly requirements: readonly Requirement[];
-  /** The paths in the bundle of the packages that must stay outside `node_modules`, by their real paths. */
-  readonly fixed: ReadonlyMap<string, string>;
-  /** The names that a package imports, which its manifest may omit. */
-  importsOf(dependent: InstalledPackage): Iterable<string>;
 }
 
 /** All paths are relative to the bundle. */
@@ -33,13 +24,13 @@ export interface Layout {
 }
 
 /** Includes the installed optional peers, because a library enables features if it finds them. */
-export function layOutPackages(options: LayoutOptions): Layout {
-  const { base, fixed } = options;
+export function layOutPackages(graph: ModuleGraph, requirements: readonly Requirement[]): Layout {
   const copies = new Map<string, InstalledPackage>();
   const links = new Map<string, string>();
-  const copyOf = new Map<string, string>();
+  // A workspace may let a package import the project by its name.
+  const copyOf = new Map([[graph.project, '.']]);
   const directoryAt = new Map<string, string>();
-  const queue = [...options.requirements];
+  const queue = [...requirements];
   // The loop also visits the entries that it adds.
   for (const { folder, name, found } of queue) {
     const { directory } = found;
@@ -48,15 +39,17 @@ export function layOutPackages(options: LayoutOptions): Layout {
       .find((candidate) => candidate !== undefined);
     if (visible === directory) continue;
     // Reserve the top folder for the version that is there in the project.
-    const isHoisted = (visible ?? findPackage(name, base)?.directory ?? directory) === directory;
+    const isHoisted =
+      (visible ?? findPackage(name, graph.project)?.directory ?? directory) === directory;
     const path = join(isHoisted ? '.' : folder, 'node_modules', name);
-    const copy = copyOf.get(directory) ?? fixed.get(directory) ?? path;
+    const copy = copyOf.get(directory) ?? path;
     directoryAt.set(path, directory);
     if (copy !== path) links.set(path, copy);
     if (copyOf.has(directory)) continue;
     copyOf.set(directory, copy);
     copies.set(copy, found);
-    const names = [...productionNames(found), ...options.importsOf(found)];
+    // A package may import more than its manifest declares.
+    const names = [...productionNames(found), ...graph.importsOf(found).map((it) => it.name)];
     queue.push(...requirementsOf(names, directory, copy));
   }
   return { copies, links };

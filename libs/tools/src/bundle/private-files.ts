@@ -11,7 +11,7 @@ const STATE_FILES = ['node.lock', 'control.socket', 'cluster.key', 'database/inf
 /** Larger files are data, and are not read. */
 const MAX_SECRET_BYTES = 1024 * 1024;
 
-/** @returns the kind of secret that a file holds, if any */
+/** Like {@link secretIn}, for a file's name and content. */
 export function secretKind(name: string, content: Uint8Array): string | undefined {
   if (/^\.npmrc$|^\.env(\.(?!example$|sample$).+)?$/.test(name)) return 'private settings';
   // Dropping NUL makes the ASCII characters of UTF-16 readable. The byte order marks are outside ASCII.
@@ -26,34 +26,30 @@ export function secretKind(name: string, content: Uint8Array): string | undefine
   return isHexadecimal && !name.endsWith('.sha256') ? 'a cluster secret' : undefined;
 }
 
-/** @returns why a file or a folder must not be shipped, and how to remove it from the assets */
-export async function privateContent(
-  source: string,
-  isDirectory: boolean,
-): Promise<{ reason: string; advice: string } | undefined> {
-  const real = await realpath(source);
-  const state = ancestors(isDirectory ? real : dirname(real)).find((folder) =>
-    STATE_FILES.some((file) => existsSync(join(folder, file))),
-  );
-  if (state !== undefined) {
-    return {
-      reason: `${state} is a state directory, and each member needs its own keys and data`,
-      advice: 'Move the state directory, or list other assets in package.json',
-    };
-  }
-  if (isDirectory || (await stat(source)).size > MAX_SECRET_BYTES) return undefined;
-  const kind = secretKind(basename(source), await readFile(source));
-  if (kind === undefined) return undefined;
-  return {
-    reason: `it contains ${kind}`,
-    advice:
-      'Move it out of the folders that are bundled, and install it on each machine separately',
-  };
+/** @returns the kind of secret that a file holds, if any */
+export async function secretIn(file: string): Promise<string | undefined> {
+  if ((await stat(file)).size > MAX_SECRET_BYTES) return undefined;
+  return secretKind(basename(file), await readFile(file));
+}
+
+export function isStateDirectory(folder: string): boolean {
+  return STATE_FILES.some((file) => existsSync(join(folder, file)));
 }
 
 /** Accepts every file, or throws. */
 export const rejectPrivateFiles: CopyFilter = async (source, isDirectory) => {
-  const found = await privateContent(source, isDirectory);
-  if (found === undefined) return true;
-  throw new ToolError(`Cannot include ${source}: ${found.reason}. ${found.advice}.`);
+  const real = await realpath(source);
+  const state = ancestors(isDirectory ? real : dirname(real)).find(isStateDirectory);
+  if (state !== undefined) {
+    throw new ToolError(
+      `Cannot include ${source}: ${state} is a state directory, and each member needs its own keys and data. ` +
+        'Move the state directory, or list other assets in package.json.',
+    );
+  }
+  const kind = isDirectory ? undefined : await secretIn(source);
+  if (kind === undefined) return true;
+  throw new ToolError(
+    `Cannot include ${source}: it contains ${kind}. ` +
+      'Move it out of the folders that are bundled, and install it on each machine separately.',
+  );
 };

@@ -1,27 +1,28 @@
 /** Selects the files of a package, or of the project's compiled code, that a copied project ships. */
 import { existsSync } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
-import { basename, join, normalize, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import type { CopyFilter } from './file-tree.js';
-import type { InstalledPackage } from './installed-package.js';
+import { isFrameworkPackage, isLinked, type InstalledPackage } from './installed-package.js';
 import { FILE_LIST } from './output-folder.js';
-import { privateContent } from './private-files.js';
+import { isStateDirectory, secretIn } from './private-files.js';
 
 /** What the compiler writes for other tools, and the output of `microcluster deb`. Source maps may contain the source. */
 const BUILD_PRODUCT = /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb)$/;
+/** The secrets, credentials and backups that a generated project keeps out of Git. */
+const PRIVATE_NAME =
+  /^(?:secret|s3-credentials|backup-key\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;
+/** Yarn 1 installs a local package with these, although npm would not publish them. */
+const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc|\.env(?:\..*)?)$/;
 
-/** A linked package, such as one of a workspace, is a working folder and not a published archive. */
-export function isLinked({ directory }: InstalledPackage): boolean {
-  return !directory.includes('/node_modules/');
-}
-
-/** The files in a folder of the compiler's output, except the `imported` ones. */
-export function compiledFiles(folder: string, imported: ReadonlySet<string>): Promise<string[]> {
+/** The files in a folder of the compiler's output, except those that are `selected` already. */
+export function compiledFiles(folder: string, selected: ReadonlySet<string>): Promise<string[]> {
   return filesIn(
     folder,
     async (source, isDirectory) =>
-      !imported.has(source) &&
+      !selected.has(source) &&
       !BUILD_PRODUCT.test(source) &&
+      !isHidden(source) &&
       isShippedWorkingFile(source, isDirectory),
   );
 }
@@ -30,7 +31,7 @@ export interface PackageSelection {
   readonly project: string;
   /** The modules that the programs import. They are always shipped. */
   readonly imported: ReadonlySet<string>;
-  /** Whether to ignore the list `files` of a linked package. */
+  /** Whether to ship the hidden files of a linked package, and those that its list `files` omits. */
   readonly isWhole: boolean;
 }
 
@@ -38,36 +39,63 @@ export async function packageFiles(
   found: InstalledPackage,
   { project, imported, isWhole }: PackageSelection,
 ): Promise<string[]> {
-  const published = isWhole ? undefined : publishedEntries(found);
-  const others = await filesIn(found.directory, async (source, isDirectory) => {
-    const [entry = ''] = relative(found.directory, source).split('/');
-    if (imported.has(source) || source === project) return false;
+  const { name, directory, files } = found;
+  const required = new Set([join(directory, 'package.json'), ...imported]);
+  if (isLinked(found) && !isFrameworkPackage(name) && !isWhole && files === undefined) {
+    console.log(`Copying all of ${directory}. To ship less, list "files" in its package.json.`);
+  }
+  const others = await filesIn(directory, async (source, isDirectory) => {
+    const path = relative(directory, source);
+    if (required.has(source) || source === project || UNPUBLISHED_ENTRY.test(path)) return false;
     // A published package holds no secret of the project, but may contain the keys of its tests.
-    if (!isLinked(found)) return entry !== 'node_modules' && entry !== '.git';
-    return published?.includes(entry) !== false && isShippedWorkingFile(source, isDirectory);
+    if (!isLinked(found)) return true;
+    const isListed = isDirectory || files === undefined || isSelectedBy(files, path);
+    return (
+      (isWhole || (isListed && !isHidden(source))) && isShippedWorkingFile(source, isDirectory)
+    );
   });
-  return [...imported, ...others];
+  return [...[...required].filter((file) => existsSync(file)), ...others];
 }
 
-/** @returns the top entries that the list `files` selects, or undefined if it may select any */
-function publishedEntries({ files }: InstalledPackage): string[] | undefined {
-  const entries = files
-    ?.filter((pattern) => !pattern.startsWith('!'))
-    .map((pattern) => normalize(`./${pattern}`).split('/')[0] ?? '');
-  if (entries === undefined || entries.some((entry) => /[*?[{(]|^\.$/.test(entry)))
-    return undefined;
-  return [...entries, 'package.json'];
+/** Applies a manifest's list `files`: a pattern selects a file or its folder, and the last match decides. */
+function isSelectedBy(patterns: readonly string[], path: string): boolean {
+  const decisive = patterns.findLast((pattern) => {
+    const glob = pattern.replace(/^!?(?:\.?\/)?/, '').replace(/\/$/, '');
+    const source = glob
+      .replaceAll(/[.+^$()|[\]\\]/g, '\\$&')
+      .replaceAll(/\{([^}]*)\}/g, (_, choices: string) => `(${choices.replaceAll(',', '|')})`)
+      .replaceAll(/\*\*\/?|[*?]/g, (wildcard) => WILDCARDS[wildcard] ?? '.*');
+    // An exclusion without a folder applies in every folder.
+    const start = /^![^/]*$/.test(pattern) ? '(^|/)' : '^';
+    return glob === '.' || new RegExp(`${start}${source}(/|$)`).test(path);
+  });
+  return decisive?.startsWith('!') === false;
+}
+
+const WILDCARDS: Readonly<Record<string, string>> = { '**/': '(.*/)?', '*': '[^/]*', '?': '[^/]' };
+
+function isHidden(source: string): boolean {
+  return basename(source).startsWith('.') || basename(source) === 'node_modules';
 }
 
 /** Leaves out a private file instead of failing, because the project has not asked to ship it. */
 const isShippedWorkingFile: CopyFilter = async (source, isDirectory) => {
-  const name = basename(source);
-  if (name.startsWith('.') || name === 'node_modules') return false;
   if (isDirectory && existsSync(join(source, FILE_LIST))) return false;
-  const found = await privateContent(source, isDirectory);
-  if (found !== undefined) console.warn(`Warning: Left out ${source}: ${found.reason}.`);
-  return found === undefined;
+  const reason = await privateReason(source, isDirectory);
+  if (reason !== undefined) console.warn(`Warning: Left out ${source}: ${reason}.`);
+  return reason === undefined;
 };
+
+async function privateReason(source: string, isDirectory: boolean): Promise<string | undefined> {
+  const state = [source, dirname(source)].find((folder) => isStateDirectory(folder));
+  if (state !== undefined) return `${state} is a state directory`;
+  if (isDirectory) return undefined;
+  const kind = await secretIn(source);
+  if (kind !== undefined) return `it contains ${kind}`;
+  return PRIVATE_NAME.test(basename(source))
+    ? 'its name is that of a secret or a backup'
+    : undefined;
+}
 
 /** Follows links. Skips broken and circular ones, sockets and devices. */
 async function filesIn(

@@ -1,7 +1,7 @@
 /** Runs Debian's packaging programs. None of them needs root. */
 import { execFile, spawnSync, type ExecFileOptions } from 'node:child_process';
 import { open, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { FileTree } from '../bundle/file-tree.js';
 import { ToolError } from '../tool-error.js';
@@ -79,7 +79,13 @@ function findsLibraries(binary: string): boolean {
   const env = { ...process.env, LC_ALL: 'C' };
   const result = spawnSync('ldd', [binary], { encoding: 'utf8', env, timeout: TIMEOUT_MS });
   if (result.error) throw new ToolError(`Cannot run ldd: ${result.error.message}`);
-  return result.status === 0 && !result.stdout.includes('not found');
+  const missing = [...result.stdout.matchAll(/(\S+) => not found/g)].map(([, library]) => library);
+  if (missing.length > 0 && !result.stdout.includes('musl')) {
+    console.warn(
+      `Warning: This machine lacks ${missing.join(', ')}, so the package does not depend on the libraries of ${basename(binary)}. If the application loads that file, install them and build again.`,
+    );
+  }
+  return result.status === 0 && missing.length === 0;
 }
 
 async function isElf(path: string): Promise<boolean> {
