@@ -1,16 +1,27 @@
-/** Starts work outside the async context of the request that happens to trigger it. */
+/**
+ * Separates the async context of new work from that of the code that starts it.
+ *
+ * Before Node 24, `enterWith()` stores its value in the async resource that is running. Each call therefore gets a new
+ * resource, and no other code ever runs in `root`.
+ */
 import { AsyncResource } from 'node:async_hooks';
 
-/** Holds the context in which this module was loaded, before any request existed. */
+/** Holds the context in which this module was loaded, before the application has started. */
 const root = new AsyncResource('MicroclusterRoot');
 
 /**
- * Calls `start` without the caller's `AsyncLocalStorage` values. Use it to create anything that outlives its caller,
- * such as a listener, a pooled connection or a loop. Node would otherwise run all of its callbacks in the caller's
- * trace, and keep the caller's request in memory.
+ * Calls `start` in a new context, without the caller's `AsyncLocalStorage` values. Use it to create anything that outlives
+ * its caller, such as a listener, a pooled connection or a loop. Node would otherwise run all of its callbacks in the
+ * caller's trace, and keep the caller's request in memory.
  *
- * A caller that awaits the result continues in its own context.
+ * A value that `start` sets with `enterWith()` reaches only its own work. A caller that awaits the result continues in its
+ * own context.
  */
 export function inRootContext<T>(start: () => T): T {
-  return root.runInAsyncScope(start);
+  return root.runInAsyncScope(inCopiedContext<T>, undefined, start);
+}
+
+/** Calls `callback` with the caller's `AsyncLocalStorage` values, but keeps those that it sets from the caller. */
+export function inCopiedContext<T>(callback: () => T): T {
+  return new AsyncResource('MicroclusterCall').runInAsyncScope(callback);
 }

@@ -1,4 +1,5 @@
 /** Runs the doctor checks and readiness checks of libraries. A check that fails or hangs affects only its own result. */
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { Injectable } from '@nestjs/common';
@@ -70,7 +71,7 @@ export class ExtensionChecks {
 
 async function run({ call }: Pick<ExtensionMethod<'doctor'>, 'call'>): Promise<unknown> {
   const signal = timeLimit(TIMEOUT_MS);
-  const result = call({ signal });
+  const result = inRootContext(() => call({ signal }));
   if (await untilAbort(result, signal)) return result;
   throw new Error(`no result within ${TIMEOUT_MS} ms`);
 }

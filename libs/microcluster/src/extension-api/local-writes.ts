@@ -1,4 +1,5 @@
 /** Tells a library when this member has written to the database, and lets it name the writer. */
+import { inCopiedContext } from '@microcluster/dqlite/internal/root-context';
 import { Injectable } from '@nestjs/common';
 import { WriteLabels } from '../database/application/write-labels.js';
 import { EngineSlot } from '../database/engine/engine-slot.js';
@@ -16,12 +17,12 @@ export class LocalWrites {
    * Calls `listener` after each write of this member that may have committed. That includes failed writes, because
    * their outcome can be unknown. Read the database to learn what has changed.
    *
-   * @param listener delays the writer, so it must be fast and must not throw
+   * @param listener sees the writer's async context. It delays the writer, so it must be fast and must not throw
    * @returns a function that unsubscribes
    */
   onWrite(listener: () => void): () => void {
     return this.slot.observe(({ writes, outcome }) => {
-      if (writes && outcome !== 'rolled-back') listener();
+      if (writes && outcome !== 'rolled-back') inCopiedContext(listener);
     });
   }
 

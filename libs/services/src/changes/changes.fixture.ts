@@ -1,9 +1,9 @@
 /** An application with a watched table `devices`, and an unwatched table `log`. */
 import { DqliteDataSource } from '@microcluster/dqlite';
-import { ClusterState, expand } from '@microcluster/nest';
+import { ClusterState, expand, type SchemaUpdate } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { TestCluster } from '@microcluster/testing';
-import { Inject, Injectable } from '@nestjs/common';
+import { Inject, Injectable, type Provider } from '@nestjs/common';
 import { EntitySchema } from 'typeorm';
 import { onTestFinished, vi } from 'vitest';
 import { JobQueue } from '../queue/index.js';
@@ -53,10 +53,10 @@ export function provider(decorator, run, name = 'Handler') {
 
 /** The arguments of `appModule()`. */
 export function release({
-  providers = [],
+  providers = [] as Provider[],
   imports = [ClusterChangesModule.forRoot()],
   watched = {},
-  later = [],
+  later = [] as SchemaUpdate[],
   ...daemon
 } = {}) {
   const migrations = [CREATE_DEVICES, expand(watchTable('devices', watched)), ...later];

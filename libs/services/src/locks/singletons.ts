@@ -1,6 +1,6 @@
 /** Long tasks that run on one member at a time. */
 import { ClusterEvents, ClusterState, LocalWrites } from '@microcluster/nest';
-import { performance } from '@microcluster/nest/timers';
+import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { z } from 'zod';
@@ -103,7 +103,7 @@ export class Singletons implements OnModuleInit {
   private async run(name: string, call: Task['call'], lock: HeldLock): Promise<number | undefined> {
     const startedAt = performance.now();
     try {
-      await this.writes.label(`the singleton "${name}"`, () => call(lock));
+      await inRootContext(() => this.writes.label(`the singleton "${name}"`, () => call(lock)));
       await aborted(lock.signal);
     } catch (error) {
       if (lock.signal.aborted) return undefined;

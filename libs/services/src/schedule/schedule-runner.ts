@@ -154,14 +154,14 @@ export class ScheduleRunner {
   ): Promise<[RunOutcome, string | null]> {
     try {
       signal.throwIfAborted();
-      await this.writes.label(`the scheduled job "${name}"`, () =>
+      const run = (): Promise<unknown> =>
         call({
           scheduledFor: new Date(time),
           signal,
           fencingToken: lease.token,
           assertHeld: (manager) => this.leases.assertHeld(lease, manager),
-        }),
-      );
+        });
+      await inRootContext(() => this.writes.label(`the scheduled job "${name}"`, run));
       // A run whose lease was lost is counted by the member that finds it.
       if (lease.isHeld) this.runs.inc({ name, outcome: 'finished' });
       return ['finished', null];

@@ -27,11 +27,11 @@ function startSpan(message: unknown): void {
 }
 
 class HookSpans {
-  static bootstrap: Span | undefined;
+  static bootstrap: (Span | undefined)[] = [];
   static readonly heartbeats: (Span | undefined)[] = [];
 
   @OnPostBootstrap() bootstrapped(): void {
-    HookSpans.bootstrap = tracer.getStore();
+    HookSpans.bootstrap = [tracer.getStore()];
   }
 
   @OnHeartbeat() heartbeat(): void {
@@ -90,5 +90,5 @@ it.each([
 
   expect([...leaks]).toEqual([]);
   expect(new Set(HookSpans.heartbeats)).toEqual(new Set([undefined]));
-  expect(HookSpans.bootstrap).toEqual({ request: 'POST /core/control' });
+  expect(HookSpans.bootstrap).toEqual([undefined]);
 });

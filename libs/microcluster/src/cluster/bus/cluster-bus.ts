@@ -128,7 +128,7 @@ export class ClusterBus {
 
   private async call(message: ClusterMessageInfo, listener: () => unknown): Promise<void> {
     try {
-      await listener();
+      await inRootContext(listener);
     } catch (error) {
       this.deps.logger.error({ event: 'cluster-message-listener-failed', ...message, error });
     }

@@ -1,5 +1,6 @@
 /** Finds an application's hooks, both decorated methods and functions, and runs them in order. */
 import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
 import { providerInstances } from '../../compat/nest/container.js';
@@ -27,7 +28,7 @@ export class HookRunner {
   ) {}
 
   /**
-   * Runs every hook of this name, one at a time. Stops at the first failure and throws its error.
+   * Runs every hook of this name, one at a time and each in a new async context. Stops at the first failure and throws its error.
    *
    * @param context its `signal` aborts when the operation that runs the hook is aborted
    * @param details the hook's arguments after the context
@@ -43,7 +44,9 @@ export class HookRunner {
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
       const call = (): Promise<void> => hook({ signal: context.signal, state }, ...details);
-      await this.running.track(name, () => this.hookGate.runWithPriority(call));
+      await inRootContext(() =>
+        this.running.track(name, () => this.hookGate.runWithPriority(call)),
+      );
     }
   }
 

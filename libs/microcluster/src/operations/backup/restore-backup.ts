@@ -1,4 +1,5 @@
 /** Replaces the application's tables with those in a backup, in one transaction. */
+import { inCopiedContext } from '@microcluster/dqlite/internal/root-context';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
@@ -85,7 +86,7 @@ export async function restoreBackup(
     const plan = await planRestore(connection, backup, versions, options);
     const afterward: (() => Promise<void>)[] = [];
     for (const { beforeRestore } of declared) {
-      if (beforeRestore) afterward.unshift(await beforeRestore(executor));
+      if (beforeRestore) afterward.unshift(await inCopiedContext(() => beforeRestore(executor)));
     }
     const migrateFrom = async (version: number): Promise<void> => {
       await setApplicationVersion(executor, version);
@@ -109,7 +110,7 @@ export async function restoreBackup(
     await migrateFrom(header.schema.external);
     await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
-    for (const hook of afterward) await hook();
+    for (const hook of afterward) await inCopiedContext(hook);
     await requireIntegrity(connection, options);
     await onRead?.();
     return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };

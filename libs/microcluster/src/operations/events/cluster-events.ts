@@ -1,4 +1,5 @@
 /** Cluster events for an application's providers. */
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { filter, Observable, Subject } from 'rxjs';
@@ -49,7 +50,12 @@ export class ClusterEvents {
    * Emits every event after the subscription, without replaying earlier ones. Completes when the application shuts
    * down. As usual in RxJS, an error thrown by a subscriber becomes an uncaught exception.
    */
-  readonly stream: Observable<ClusterEvent> = this.subject.asObservable();
+  readonly stream: Observable<ClusterEvent> = new Observable((subscriber) =>
+    this.subject.subscribe({
+      next: (event) => inRootContext(() => subscriber.next(event)),
+      complete: () => inRootContext(() => subscriber.complete()),
+    }),
+  );
   private readonly logger: Pick<EventLogger, 'error'>;
 
   constructor(

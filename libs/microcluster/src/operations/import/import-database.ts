@@ -1,4 +1,5 @@
 /** Imports a SQLite database file into the cluster, in one transaction. */
+import { inCopiedContext } from '@microcluster/dqlite/internal/root-context';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
 import { parseSql } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
@@ -116,7 +117,7 @@ class DatabaseImport {
     await this.advanceEpoch(plan, hasReplacedKeys);
     const names = plan.tables.map(({ source, target }) => (target ?? source).name);
     for (const { afterImport } of this.run.features ?? [])
-      await afterImport?.(executorOn(cluster, limits), names);
+      await inCopiedContext(() => afterImport?.(executorOn(cluster, limits), names));
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
 

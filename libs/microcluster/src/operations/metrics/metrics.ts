@@ -1,5 +1,6 @@
 /** The daemon's metrics. Two histograms are updated as events happen, and everything else is read at scrape time. */
 import type { TransactionObserver } from '@microcluster/dqlite/internal';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { createInstruments } from './instruments.js';
 import { requestObserver, transactionObserver } from './observers.js';
@@ -57,7 +58,7 @@ export class Metrics {
 
   /** All metrics in the Prometheus text format. Concurrent calls share one collection. */
   text(): Promise<string> {
-    this.running ??= this.collect().finally(() => {
+    this.running ??= inRootContext(() => this.collect()).finally(() => {
       this.running = undefined;
     });
     return this.running;
@@ -69,7 +70,7 @@ export class Metrics {
     const names = this.registry.getMetricsAsArray().map(({ name }) => name);
     const texts = names
       .filter(isSelected)
-      .map((name) => this.registry.getSingleMetricAsString(name));
+      .map((name) => inRootContext(() => this.registry.getSingleMetricAsString(name)));
     return (await Promise.all(texts)).join('\n');
   }
 
@@ -100,7 +101,7 @@ export class Metrics {
 
 function callSafely(listener: (durationMs: number) => void, durationMs: number): void {
   try {
-    listener(durationMs);
+    inRootContext(() => listener(durationMs));
   } catch {
     // Ignore the error, because the write is committed, and its caller must not be told otherwise.
   }

@@ -1,4 +1,5 @@
 /** Runs the features' option `beforeMigrations` around the migrations of one transaction. */
+import { inCopiedContext } from '@microcluster/dqlite/internal/root-context';
 import type { Feature } from '../../../settings/features.js';
 import type { SqlExecutor } from '../../../settings/schema-update.js';
 
@@ -16,11 +17,12 @@ export class MigrationHooks {
     if (this.afterward !== undefined) return;
     this.afterward = [];
     for (const { beforeMigrations } of this.features) {
-      if (beforeMigrations) this.afterward.unshift(await beforeMigrations(this.executor));
+      if (beforeMigrations)
+        this.afterward.unshift(await inCopiedContext(() => beforeMigrations(this.executor)));
     }
   }
 
   async end(): Promise<void> {
-    for (const hook of this.afterward ?? []) await hook();
+    for (const hook of this.afterward ?? []) await inCopiedContext(hook);
   }
 }
