@@ -3,6 +3,7 @@ import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
 import { IdleTimeoutConnection } from './idle-timeout-connection.js';
 import { consistencyOf, currentOptions } from './query-options.js';
+import { TracedEngine } from './traced-engine.js';
 import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 
 /** The default deadline in a migration. Rebuilding a large table takes longer than an ordinary query is allowed to. */
@@ -75,7 +76,10 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
   }
 
   private async acquire(write: boolean): Promise<SqlConnection> {
-    const connection = await this.driver.engine.acquire({ ...this.callOptions(), write });
+    const connection = await new TracedEngine(this.driver.engine).acquire({
+      ...this.callOptions(),
+      write,
+    });
     return this.mode === 'slave' ? connection : new IdleTimeoutConnection(connection);
   }
 }

@@ -18,6 +18,7 @@ import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { portedFrom } from './ported/ported-from.js';
 import { outlivedTransaction } from './transaction-scope.js';
+import { TracedEngine } from './traced-engine.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { convertRows, parameterizedSql } from './compat/display-sql.js';
@@ -132,7 +133,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     onError?: (error: Error) => unknown,
   ): Promise<RowStream> {
     this.assertNotReleased();
-    const executor = this.dedicated ?? this.driver.engine;
+    const executor = this.dedicated ?? new TracedEngine(this.driver.engine);
     const createdIn = this.levelOfRead();
     // Read the option now, because a handler's scope has ended by the time that its response reads the stream.
     const consistency = consistencyOf(currentOptions());
@@ -288,7 +289,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!this.dedicated && statement.taints) this.isPinned = true;
     const executor = this.isPinned
       ? await this.dedicatedConnection(false)
-      : (this.dedicated ?? this.driver.engine);
+      : (this.dedicated ?? new TracedEngine(this.driver.engine));
     const readOptions = this.readOptions();
     const options = others ? { ...readOptions, ...others } : readOptions;
     if (!usesCachedSchema(statement)) {
@@ -298,7 +299,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
         if (!isDqliteError(error, 'SQL') || !STALE_SCHEMA.test(error.message)) throw error;
       }
     }
-    const connection = this.dedicated ?? (await this.driver.engine.acquire(readOptions));
+    const connection =
+      this.dedicated ?? (await new TracedEngine(this.driver.engine).acquire(readOptions));
     try {
       // Refresh the connection's cached schema with a read first, because SQLite runs such a statement against that cache.
       await connection.run(REFRESH_SCHEMA, [], readOptions);
