@@ -1,5 +1,5 @@
 /** One `@OnChange()` method on this member: when it runs, and how far it has applied the log. */
-import { clearTimeout, inRootContext, performance, setTimeout } from '@microcluster/nest/timers';
+import { clearTimeout, performance, setTimeout } from '@microcluster/nest/timers';
 import { POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { describeFailure, ServiceError } from '../common/service-error.js';
 import { retryDelayMs } from '../queue/job-handler.js';
@@ -25,6 +25,7 @@ export interface ChangeHandlerDeps {
   readonly options: OnChangeSettings;
   /** Reads whether the log has entries for the method after the position. */
   readonly read: (after: Position | undefined) => Promise<LogPage>;
+  /** Calls the method in a new async context, which frees it from the deadline of the step. */
   readonly call: (signal: AbortSignal) => Promise<unknown>;
   readonly isStopping: () => boolean;
   readonly onSuccess: () => void;
@@ -104,9 +105,7 @@ export class ChangeHandler {
       this.hasNewChange = true;
       this.staleSince ??= performance.now();
     }
-    // The root context frees the method from the deadline of this step.
-    if (this.untilDueMs() <= 0 && !this.deps.isStopping())
-      await inRootContext(() => this.runOnce());
+    if (this.untilDueMs() <= 0 && !this.deps.isStopping()) await this.runOnce();
     if (this.deps.isStopping()) return POLL_INTERVAL_MS;
     if (!this.hasNewChange) this.handled = head;
     this.deps.onProgress();

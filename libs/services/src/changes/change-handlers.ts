@@ -11,6 +11,7 @@ import { describeFailure, stackOf } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { pause } from '../common/signals.js';
+import { inNewTrace } from '../common/traces.js';
 import { SHUTDOWN_GRACE_MS } from '../common/validation.js';
 import { ChangeHandler } from './change-handler.js';
 import { ChangeLog, type Position } from './change-log.js';
@@ -124,9 +125,11 @@ export class ChangeHandlers implements OnModuleInit {
       },
       call: (timeout) =>
         this.tasks.run([timeout], (signal) =>
-          // Give the method priority, because the member's readiness depends on it. It runs one call at a time.
-          this.dataSource.withOptions({ maxStalenessMs: 0, priority: true }, () =>
-            this.writes.label(`${label}()`, () => call({ signal })),
+          inNewTrace(`change ${label}`, {}, () =>
+            // Give the method priority, because the member's readiness depends on it. It runs one call at a time.
+            this.dataSource.withOptions({ maxStalenessMs: 0, priority: true }, () =>
+              this.writes.label(`${label}()`, () => call({ signal })),
+            ),
           ),
         ),
       isStopping: () => this.runtime.session === undefined,

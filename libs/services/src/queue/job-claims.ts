@@ -38,6 +38,8 @@ export interface ActiveJob {
 export interface ClaimedJob extends ActiveJob {
   readonly data: string | null;
   readonly concurrencyKey: string | null;
+  /** The span that has added the job. */
+  readonly traceparent: string | null;
 }
 
 export interface AbandonedJob extends ActiveJob {
@@ -128,7 +130,7 @@ const CLAIM_SUSPECT = claimOf(
   `SELECT number FROM ${inStartOrder('suspect', '?9', `number = ?10 AND NOT ${IS_KEY_BUSY}`)}`,
 );
 
-const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey FROM cluster_jobs AS job
+const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey, traceparent FROM cluster_jobs AS job
   WHERE state = 'active' AND lease = ? AND ${IS_OF_EPOCH} AND id NOT IN (SELECT value FROM json_each(?))
   ORDER BY priority DESC, number`;
 

@@ -2,6 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { checkedNow, ServiceDatabase, type Statement } from '../common/service-database.js';
+import { currentTraceparent } from '../common/traces.js';
 import { IS_RECONCILER_JOB, jsonRows, nextKey, READY_STATE } from './job-schema.js';
 import { MemberIdentities } from './member-identities.js';
 import type { JobSettings } from './queue-options.js';
@@ -14,12 +15,12 @@ export interface NewJob extends JobSettings {
 }
 
 const COLUMNS =
-  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, delayed_at, state';
+  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, delayed_at, state, traceparent';
 
 const NOW = checkedNow('?1');
 
 const INSERT_ONE = `INSERT INTO cluster_jobs (${COLUMNS})
-  VALUES (?2, ?3, ?4, ?5, ?6, ?7, ${NOW}, ${NOW} + ?8, ${NOW}, ?9)`;
+  VALUES (?2, ?3, ?4, ?5, ?6, ?7, ${NOW}, ${NOW} + ?8, ${NOW}, ?9, ?10)`;
 
 const NEXT_KEY = nextKey('added.name', 'added.uniqueKey');
 /** The job that has the unique key, and the job that waits for it. */
@@ -34,7 +35,7 @@ const UPSERT = `WITH placed AS MATERIALIZED (
       FROM ${jsonRows('?2', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
   INSERT INTO cluster_jobs AS job (${COLUMNS}, unique_key, next_key)
     SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs, ${NOW},
-        CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END,
+        CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END, ?4,
         iif(nextKey IS NULL, uniqueKey, NULL), nextKey
       FROM placed WHERE true
   ON CONFLICT DO UPDATE
@@ -43,7 +44,7 @@ const UPSERT = `WITH placed AS MATERIALIZED (
         delayed_at = excluded.delayed_at, fallback_at = NULL,
         state = iif(excluded.state = 'waiting', ${READY_STATE}, excluded.state),
         attempts = iif(${IS_RECONCILER_JOB}, attempts, 0), error = iif(${IS_RECONCILER_JOB}, error, NULL),
-        stack = NULL, progress = NULL
+        stack = NULL, progress = NULL, traceparent = excluded.traceparent
     WHERE excluded.id IN (SELECT value FROM json_each(?3))`;
 
 const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER})) AS other
@@ -51,9 +52,16 @@ const DUPLICATES = `SELECT added.id AS id, coalesce((${SUCCESSOR}), (${HOLDER}))
   WHERE NOT EXISTS (SELECT 1 FROM cluster_jobs WHERE id = added.id)`;
 
 /** The statement that adds `jobs`. Its sender must then announce them. @param now `ServiceDatabase.latest` */
-export function upsertOf(jobs: readonly NewJob[], now: number | null): Statement {
+export function upsertOf(
+  jobs: readonly NewJob[],
+  now: number | null,
+  traceparent: string | null = null,
+): Statement {
   const replacing = jobs.filter(({ onDuplicate }) => onDuplicate === 'replace');
-  return [UPSERT, [now, JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id))]];
+  return [
+    UPSERT,
+    [now, JSON.stringify(jobs), JSON.stringify(replacing.map(({ id }) => id)), traceparent],
+  ];
 }
 
 @Injectable()
@@ -100,7 +108,18 @@ export class JobInserts {
     const state = delayMs > 0 ? 'delayed' : 'waiting';
     await this.database.execute(
       INSERT_ONE,
-      [this.database.latest, id, name, priority, attempts, concurrencyKey, data, delayMs, state],
+      [
+        this.database.latest,
+        id,
+        name,
+        priority,
+        attempts,
+        concurrencyKey,
+        data,
+        delayMs,
+        state,
+        currentTraceparent(),
+      ],
       manager,
     );
   }
@@ -111,7 +130,7 @@ export class JobInserts {
   ): Promise<Map<string, string>> {
     const keyed = jobs.filter(({ uniqueKey }) => uniqueKey !== undefined);
     const rows = await this.database.executeAndRead<{ id: string; other: string }>(
-      upsertOf(jobs, this.database.latest),
+      upsertOf(jobs, this.database.latest, currentTraceparent()),
       [DUPLICATES, [JSON.stringify(keyed, ['id', 'name', 'uniqueKey'])]],
       manager,
     );

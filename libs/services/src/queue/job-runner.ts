@@ -3,6 +3,7 @@ import { ClusterState, LocalWrites } from '@microcluster/nest';
 import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { Inject, Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
+import { SpanKind, type SpanOptions } from '@opentelemetry/api';
 import type { EntityManager } from 'typeorm';
 import type { DecoratedMethod } from '../common/decorated-methods.js';
 import {
@@ -13,9 +14,10 @@ import {
   storableText,
 } from '../common/service-error.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
+import { inNewTrace, linksTo } from '../common/traces.js';
 import { Leases } from '../leases/leases.js';
 import type { Attempt } from './attempt.js';
-import { COMPLETED, JobClaims, type Outcome } from './job-claims.js';
+import { COMPLETED, JobClaims, type ClaimedJob, type Outcome } from './job-claims.js';
 import { parseData, serialize } from './job-data.js';
 import {
   CANCELED,
@@ -86,7 +88,9 @@ export class JobRunner implements OnModuleInit {
     attempt: Attempt,
     onReturn: () => void,
   ): Promise<Outcome | 'interrupted'> {
-    const outcome = await this.call(handler, attempt, onReturn).then(
+    const { job } = attempt;
+    const call = (): Promise<unknown> => this.call(handler, attempt, onReturn);
+    const outcome = await inNewTrace(`process ${job.name}`, spanOptionsOf(job), call).then(
       (value) => this.completion(handler, value),
       (thrown: unknown) => this.failure(handler, attempt, thrown),
     );
@@ -209,4 +213,20 @@ export class JobRunner implements OnModuleInit {
         }
       : { kind: 'failed', ...details };
   }
+}
+
+/** Links to the request instead of continuing its trace, because a job can start days later, and many times. */
+function spanOptionsOf({ id, name, attempt, traceparent }: ClaimedJob): SpanOptions {
+  return {
+    kind: SpanKind.CONSUMER,
+    links: linksTo(traceparent),
+    attributes: {
+      'messaging.system': 'microcluster',
+      'messaging.operation.name': 'process',
+      'messaging.operation.type': 'process',
+      'messaging.destination.name': name,
+      'messaging.message.id': id,
+      'microcluster.job.attempt': attempt,
+    },
+  };
 }

@@ -70,6 +70,10 @@ const addDelayStart: SchemaUpdate = async (sql) => {
   );
 };
 
+const addTraceparent: SchemaUpdate = async (sql) => {
+  await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN traceparent TEXT');
+};
+
 /**
  * Jobs are restored, because they were committed together with the application's rows.
  *
@@ -80,7 +84,7 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
   { name: 'queue', migrations: [createJobs] },
   {
     name: 'queue-operations',
-    migrations: [expand(addLongOperations), expand(addDelayStart)],
+    migrations: [expand(addLongOperations), expand(addDelayStart), expand(addTraceparent)],
     excludeFromBackup: ['cluster_job_waiters'],
     exemptFromMemoryLimit: ['cluster_job_waiters'],
   },

@@ -9,6 +9,7 @@ import { ServiceDatabase } from '../common/service-database.js';
 import { describeFailure, ServiceError, stackOf } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import type { Session } from '../common/service-runtime.js';
+import { inNewTrace } from '../common/traces.js';
 import type { Lease } from '../leases/lease.js';
 import { Leases } from '../leases/leases.js';
 import { describeMissed, type TickDecision } from './decide-tick.js';
@@ -161,7 +162,9 @@ export class ScheduleRunner {
           fencingToken: lease.token,
           assertHeld: (manager) => this.leases.assertHeld(lease, manager),
         });
-      await inRootContext(() => this.writes.label(`the scheduled job "${name}"`, run));
+      await inNewTrace(`schedule ${name}`, {}, () =>
+        this.writes.label(`the scheduled job "${name}"`, run),
+      );
       // A run whose lease was lost is counted by the member that finds it.
       if (lease.isHeld) this.runs.inc({ name, outcome: 'finished' });
       return ['finished', null];
