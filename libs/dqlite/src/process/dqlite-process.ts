@@ -14,6 +14,7 @@ import type {
   NodeStatus,
   TunnelTrust,
 } from '../node-host.js';
+import { connectUntraced } from '../compat/opentelemetry/untraced.js';
 import { inRootContext } from '../root-context.js';
 import { timeLimit } from '../time-limit.js';
 import { performance, sleep } from '../timers.js';
@@ -196,7 +197,7 @@ export class DqliteProcess implements NodeHost {
     }
     // Over TCP, dial libdqlite's listener, which is the shortest path.
     return run.options.transport.kind === 'tcp'
-      ? dialTcp(run.options.address, signal)
+      ? connectUntraced(() => dialTcp(run.options.address, signal))
       : run.child.dial(signal);
   }
 

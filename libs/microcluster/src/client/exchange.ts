@@ -8,7 +8,7 @@ import { isClientError, MicroclusterClientError } from '../errors/client-error.j
 import { stringifyJson } from '../protocol/json.js';
 import type { Endpoint } from './endpoint.js';
 import { currentHookCall, HOOK_CALL_HEADER } from './hook-call.js';
-import { HttpConnection, type KeepAliveConnection } from './http-connection.js';
+import { HttpConnection, USER_AGENT, type KeepAliveConnection } from './http-connection.js';
 
 /** Marks a request as already fanned out (protocol.md, "Notifications"). */
 export const NOTIFIER_USER_AGENT = 'lxd-cluster-notifier';
@@ -213,13 +213,13 @@ export function pathOf({ pathPrefix = '' }: Endpoint, { path, query, target }: E
 
 /** The value of `User-Agent`, which identifies a notification. */
 export function userAgentOf({ notification }: RequestOptions): string {
-  return notification === true ? NOTIFIER_USER_AGENT : 'microcluster';
+  return notification === true ? NOTIFIER_USER_AGENT : USER_AGENT;
 }
 
 function bodyOf(
   exchange: Exchange,
   endpoint: Endpoint,
-): Pick<Dispatcher.RequestOptions, 'headers' | 'body'> {
+): Pick<Dispatcher.RequestOptions, 'body'> & { headers: Record<string, string> } {
   const { body, headers } = exchange;
   const sent: Record<string, string> = {
     ...endpoint.headers,

@@ -1,10 +1,13 @@
-/** An HTTP connection to a daemon that carries one request at a time. undici is loaded on first use. */
+/** An HTTP connection to a daemon that carries one request at a time. undici and OpenTelemetry's API are loaded on first use. */
 import type { Socket } from 'node:net';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { Client, Dispatcher } from 'undici';
 import { toError } from '../errors/causes.js';
 import type { Endpoint } from './endpoint.js';
+import type { traceRequest } from './request-tracing.js';
+
+export const USER_AGENT = 'microcluster';
 
 /** An idle connection is closed after this many milliseconds. Heartbeats are more frequent, so they keep it open. */
 const IDLE_MS = 30_000;
@@ -16,7 +19,10 @@ export interface HttpConnectionOptions {
   readonly staysOpen: boolean;
 }
 
-type ConnectionRequest = Dispatcher.RequestOptions & { readonly signal: AbortSignal };
+type ConnectionRequest = Dispatcher.RequestOptions & {
+  readonly signal: AbortSignal;
+  readonly headers?: Readonly<Record<string, string>>;
+};
 
 /** Connects on the first request, and reconnects on a later one if the server has closed the socket. */
 export class HttpConnection {
@@ -28,20 +34,30 @@ export class HttpConnection {
   private constructor(
     private readonly client: Client,
     private readonly current: { signal: AbortSignal },
+    private readonly origin: URL,
+    private readonly trace: typeof traceRequest,
   ) {}
 
   static async to(endpoint: Endpoint, options: HttpConnectionOptions): Promise<HttpConnection> {
     const { Client } = await loadOnDemand(() => import('undici'));
+    const { connectUntraced, traceRequest } = await loadOnDemand(
+      () => import('./request-tracing.js'),
+    );
+    const origin = originOf(endpoint);
     const current = { signal: AbortSignal.abort() };
-    const client = new Client('http://daemon', {
+    const client = new Client(origin, {
       connect: (_options, callback) => {
         connection.isFresh = true;
         // A keep-alive connection serves later requests too, so it must not inherit this request's async context.
         void inRootContext(() =>
-          connectSocket(endpoint, current.signal, (...outcome) => {
-            connection.hasConnected ||= outcome[0] === null;
-            callback(...outcome);
-          }),
+          connectSocket(
+            { connect: (signal) => connectUntraced(() => endpoint.connect(signal)) },
+            current.signal,
+            (...outcome) => {
+              connection.hasConnected ||= outcome[0] === null;
+              callback(...outcome);
+            },
+          ),
         );
       },
       pipelining: options.staysOpen ? 1 : 0,
@@ -52,14 +68,16 @@ export class HttpConnection {
       bodyTimeout: 0,
       maxResponseSize: options.maxReplyBytes,
     });
-    const connection: HttpConnection = new HttpConnection(client, current);
+    const connection: HttpConnection = new HttpConnection(client, current, origin, traceRequest);
     return connection;
   }
 
   async request(request: ConnectionRequest): Promise<Dispatcher.ResponseData> {
     this.isFresh = false;
     this.current.signal = request.signal;
-    return this.client.request(request);
+    return this.trace(this.origin, request, (headers) =>
+      this.client.request({ ...request, headers: { 'user-agent': USER_AGENT, ...headers } }),
+    );
   }
 
   /** Closes the connection and aborts any request in progress. */
@@ -96,9 +114,14 @@ export class KeepAliveConnection {
   }
 }
 
+/** Only traces and metrics show this, because the endpoint opens the socket. A URL cannot hold the zone of an IP. */
+export function originOf({ origin }: Endpoint): URL {
+  return new URL(URL.canParse(origin) ? origin : 'http://daemon');
+}
+
 /** Connects to `endpoint`, and passes the socket or the error to undici's callback. */
 export async function connectSocket(
-  endpoint: Endpoint,
+  endpoint: Pick<Endpoint, 'connect'>,
   signal: AbortSignal,
   callback: (...outcome: [error: Error, socket: null] | [error: null, socket: Socket]) => void,
 ): Promise<void> {

@@ -15,7 +15,7 @@ import {
   type Exchange,
   type RequestOptions,
 } from './exchange.js';
-import { connectSocket } from './http-connection.js';
+import { connectSocket, originOf } from './http-connection.js';
 import { readEnvelope } from './read-envelope.js';
 
 /** Options for opening a WebSocket. */
@@ -42,7 +42,7 @@ export async function openWebSocket(
   const undici = await loadOnDemand(() => import('undici'));
 
   let connection: Socket | undefined;
-  const client = new undici.Client('http://daemon', {
+  const client = new undici.Client(originOf(endpoint), {
     connect: (_options, callback) =>
       void connectSocket(endpoint, signal, (...outcome) => {
         connection = outcome[1] ?? undefined;

@@ -1,6 +1,7 @@
 /** A connection to one node. It serves cluster requests, and SQL once a database is open. */
 import { performance } from 'node:perf_hooks';
 import { DqliteError, errorMessage, isDqliteError } from '../../errors/index.js';
+import { connectUntraced } from '../../compat/opentelemetry/untraced.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
 import {
@@ -80,7 +81,9 @@ export class DqliteConnection {
     deadline.check(what);
     const timeout = deadline.toSignal();
     try {
-      const stream = await inRootContext(() => dial(address, timeout.signal));
+      const stream = await inRootContext(() =>
+        connectUntraced(() => dial(address, timeout.signal)),
+      );
       return new DqliteConnection(new Channel(stream, address), options);
     } catch (error) {
       if (deadline.isOver || timeout.signal.aborted) throw deadline.error(what);

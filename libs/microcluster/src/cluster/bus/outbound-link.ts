@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isSmallCluster, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
+import { untraced } from '@microcluster/dqlite/internal/untraced';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -170,11 +171,12 @@ export class OutboundLink {
     let status: number | undefined;
     try {
       const connection = await this.deps.connect(signal);
-      socket = new WebSocket(`ws://${this.deps.address}${BUS_PATH}`, {
+      const options = {
         createConnection: () => connection,
         perMessageDeflate: false,
         maxPayload: 1024,
-      });
+      };
+      socket = untraced(() => new WebSocket(`ws://${this.deps.address}${BUS_PATH}`, options));
       // Ignore errors, because each is followed by `close`.
       socket.on('error', () => undefined);
       socket.on('unexpected-response', (_request, response) => {

@@ -2,6 +2,7 @@
 import type { KeyObject } from 'node:crypto';
 import type tls from 'node:tls';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { connectUntraced } from '@microcluster/dqlite/internal/untraced';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { tlsConnector } from '../../client/endpoint.js';
 import { HttpConnection } from '../../client/http-connection.js';
@@ -38,7 +39,7 @@ export async function sendHello(
   const connect = tlsConnector({ address }, { minVersion: 'TLSv1.3', rejectUnauthorized: false });
   let socket: tls.TLSSocket | undefined;
   try {
-    socket = await connect(either);
+    socket = await connectUntraced(() => connect(either));
     const binding = channelBindingOf(socket);
     const sealed = secrets.map((secret) => new Seal(secret, binding, 'hello').close(hello));
     const { status, text } = await post(socket, target, JSON.stringify({ sealed }), either);

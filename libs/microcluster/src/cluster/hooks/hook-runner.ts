@@ -3,6 +3,7 @@ import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
+import { context as tracing, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { providerInstances } from '../../compat/nest/container.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { ActiveProviders } from './active-providers.js';
@@ -13,6 +14,9 @@ import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 import { RunningHooks } from './running-hooks.js';
 
 const keepAlive = (): void => undefined;
+
+/** These hooks start work that never ends, so they do not continue the trace of a bootstrap or join. */
+const STARTS_BACKGROUND_WORK = new Set<HookName>(['start', 'databaseOpen']);
 
 /** Runs cluster hooks: first the function in the `hooks` option, then decorated methods in module order. */
 @Injectable()
@@ -28,7 +32,8 @@ export class HookRunner {
   ) {}
 
   /**
-   * Runs every hook of this name, one at a time and each in a new async context. Stops at the first failure and throws its error.
+   * Runs every hook of this name, one at a time and each in a new async context that continues only the caller's trace.
+   * Stops at the first failure and throws its error.
    *
    * @param context its `signal` aborts when the operation that runs the hook is aborted
    * @param details the hook's arguments after the context
@@ -41,12 +46,14 @@ export class HookRunner {
     const state = this.modules.get(ClusterState);
     // Keep the signal alive until it aborts. A hook may pass it to `AbortSignal.any()`, which refers to it weakly.
     addAbortHandler(context.signal, keepAlive);
+    const span = STARTS_BACKGROUND_WORK.has(name) ? undefined : trace.getSpan(tracing.active());
+    const inTrace = span && trace.setSpan(ROOT_CONTEXT, span);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
       const call = (): Promise<void> => hook({ signal: context.signal, state }, ...details);
-      await inRootContext(() =>
-        this.running.track(name, () => this.hookGate.runWithPriority(call)),
-      );
+      const run = (): Promise<void> =>
+        this.running.track(name, () => this.hookGate.runWithPriority(call));
+      await inRootContext(inTrace ? () => tracing.with(inTrace, run) : run);
     }
   }
 

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { OnApplicationShutdown } from '@nestjs/common';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
+import { connectUntraced } from '@microcluster/dqlite/internal/untraced';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberEndpoint, type Endpoint, type MemberTarget } from '../../client/endpoint.js';
 import {
@@ -77,7 +78,8 @@ export class Peers implements OnApplicationShutdown {
   /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
     const timeout = timeLimit(this.args.timeouts.request);
-    return this.endpoint(this.target(address)).connect(anySignal(signal, timeout));
+    const endpoint = this.endpoint(this.target(address));
+    return connectUntraced(() => endpoint.connect(anySignal(signal, timeout)));
   }
 
   /** Like {@link readClock}, for the member at `address`. */

@@ -6,7 +6,9 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { currentDate, nextTurn } from '@microcluster/dqlite/internal/timers';
+import { USER_AGENT } from '../../client/http-connection.js';
 import { hasResponse } from '../../compat/node/detached-response.js';
+import { skipTracing } from '../../compat/opentelemetry/server-events.js';
 import type { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { isValidAt } from '../access/decide-trust.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
@@ -20,6 +22,7 @@ import type { ListenerLimits } from './listener-limits.js';
 import { createPublicHttpServer } from './public-http-server.js';
 import { TlsTerminator, type ListenerKeyPair, type TlsHandlers } from './tls-terminator.js';
 import type { RoutedRequest } from './request-observer.js';
+import { isCorePath } from './request-target.js';
 import { UntrustedConnections } from './untrusted-connections.js';
 
 /** Without the initial delay, the system would send the first keep-alive probe only after two hours. */
@@ -88,6 +91,7 @@ export class Listener {
             isManagement ? { ...limits, requestTimeoutMs: 0 } : limits,
           ),
     );
+    if (servesMembers && keyPair !== undefined) skipTracing(this.http, (it) => this.isRoutine(it));
     this.tls =
       keyPair === undefined
         ? undefined
@@ -230,6 +234,14 @@ export class Listener {
         next.dispatchUpgrade(request, socket, head);
       },
     };
+  }
+
+  /** Whether a request may be a heartbeat or a poll. Members also probe without a certificate, and before they have joined. */
+  private isRoutine({ url = '', headers, socket }: IncomingMessage): boolean {
+    if (!isCorePath(url)) return false;
+    if (headers['user-agent'] === USER_AGENT) return true;
+    const certificate = peerCertificateOf(socket);
+    return certificate !== undefined && this.settings.isMember(certificate.fingerprint);
   }
 
   private exempt(request: IncomingMessage, until: AbortSignal): void {

@@ -1,6 +1,7 @@
 /** The path of every request, from its listener to its handler. The steps are numbered in the order in which they run. */
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
 import { respondDetached } from '../../compat/node/detached-response.js';
+import { emitRequest } from '../../compat/opentelemetry/server-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { witnessRejection } from '../../errors/witness-rejection.js';
 import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
@@ -128,7 +129,7 @@ export class RequestDispatch {
     if (gateway !== undefined) {
       this.recordHandshake(request, listener);
       const rejection = gateways.accessError(request, views.application);
-      if (rejection === undefined) applicationServer.emit('request', request, response);
+      if (rejection === undefined) emitRequest(applicationServer, request, response);
       else respondWithError(response, rejection);
       return;
     }
@@ -150,10 +151,10 @@ export class RequestDispatch {
     else if (listener.isSimulated === true || gateways.isOnOtherListener(request, listener)) {
       this.route(request, response, listener);
     } else if (gateways.findSocketIo(request, listener) === undefined) {
-      applicationServer.emit('request', request, response);
+      emitRequest(applicationServer, request, response);
     } else if (gate.isOpenTo(listener.name)) {
       this.recordHandshake(request, listener);
-      applicationServer.emit('request', request, response);
+      emitRequest(applicationServer, request, response);
     } else sendUnavailable(response);
   }
 
