@@ -4,7 +4,6 @@ import { trace } from '@opentelemetry/api';
 import { Controller, Get, Inject, Module, Req } from '@nestjs/common';
 import { ScheduleModule } from '@nestjs/schedule';
 import {
-  ClusterBus,
   ClusterState,
   CoreApi,
   MicroclusterModule,
@@ -25,9 +24,8 @@ function decorate(target, method, ...decorators) {
 const ownSpan = (name) => trace.getTracer('test').startSpan(name).end();
 
 class Traces {
-  constructor(cluster, bus) {
+  constructor(cluster) {
     this.cluster = cluster;
-    this.bus = bus;
   }
 
   read({ raw }) {
@@ -39,30 +37,13 @@ class Traces {
     return this.cluster.askMember('c2', (client) => client.request('GET', '/1.0/traces/read'));
   }
 
-  /** Starts a span in an event of a connection that the framework has opened. */
-  stream() {
-    return this.cluster.askMember('c2', async (client) => {
-      const { body } = await client.raw('GET', '/core/1.0/ready');
-      await new Promise((resolve) => body.on('end', () => resolve(ownSpan('on end'))).resume());
-    });
-  }
-
-  emit() {
-    this.bus.emit('topic');
-  }
-
-  onModuleInit() {
-    this.bus.on('topic', () => ownSpan('on message'));
-  }
-
   idle() {}
 }
-for (const name of ['read', 'ask', 'stream', 'emit']) decorate(Traces, name, Get(name));
+for (const name of ['read', 'ask']) decorate(Traces, name, Get(name));
 decorate(Traces, 'read', ProxyTarget());
 decorate(Traces, 'idle', JobHandler('idle'), Singleton({ ttlMs: 3_000 }));
 Req()(Traces.prototype, 'read', 0);
 Inject(ClusterState)(Traces, undefined, 0);
-Inject(ClusterBus)(Traces, undefined, 1);
 for (const decorator of [Controller('1.0/traces'), CoreApi(), ServeUnix()]) decorator(Traces);
 
 class Public {

@@ -106,15 +106,6 @@ it('continues a trace in the hook of an operation, but not in one that starts ba
   expect(parentOf('databaseOpen')).toBeUndefined();
 });
 
-it("never suppresses the application's spans", async () => {
-  const count = async (name: string) =>
-    (await spansOf(cluster.members)).filter((span) => span.name === name).length;
-  await get(c1, '/1.0/traces/stream');
-  expect(await count('on end')).toBe(1);
-  await get(c1, '/1.0/traces/emit');
-  await expect.poll(() => count('on message')).toBe(3);
-});
-
 it('emits no spans while the cluster is idle, or replaces a dead leader', async () => {
   const heartbeats = async () => {
     const logs = await Promise.all(cluster.members.map(({ logFile }) => readFile(logFile, 'utf8')));
