@@ -48,7 +48,7 @@ Libraries add commands such as [\`jobs\`](services/schedule.md#operate), [\`queu
 
 \`microd\` and every daemon with [the standard flags](reference/api.md#standard-flags) accept these flags, which override their environment variables. \`microd\` adds the examples \`--services\` and \`--console-address\`.
 
-${flagList(flagsOf(commandOf({}, { argv: [] })))}
+${flagList(flagsOf(commandOf({}, { argv: [], environment: {} })))}
 
 On slow disks, raise both \`--ready-timeout\` and the \`--timeout\` of \`microctl init\`.
 

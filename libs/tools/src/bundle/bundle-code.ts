@@ -23,13 +23,13 @@ export interface CodeOptions {
   readonly entries: Readonly<Record<string, string>>;
   /** The name that replaces `microctl` in the framework's messages. */
   readonly cliName: string;
-  /** Selects the imports that stay in the output. Default: none */
-  readonly isExternal?: (specifier: string, importer?: string) => boolean;
+  /** The specifier of an import that stays in the output. Default: none stays */
+  readonly externalId?: (specifier: string, importer: string) => string | undefined;
 }
 
 /** @throws {ToolError} if the project imports a module that cannot be bundled */
 export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
-  const { project, entries, cliName, isExternal = () => false } = options;
+  const { project, entries, cliName, externalId } = options;
   try {
     await using build = await rolldown({
       cwd: project,
@@ -37,9 +37,12 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       platform: 'node',
       // Use no tsconfig, because the input is compiled already.
       tsconfig: false,
-      external: (id, importer) =>
-        isExternal(id, importer) || NEVER_BUNDLED.some((name) => `${id}/`.startsWith(`${name}/`)),
-      plugins: [keepModulePaths(project), renameCli(cliName)],
+      external: (id) => NEVER_BUNDLED.some((name) => `${id}/`.startsWith(`${name}/`)),
+      plugins: [
+        keepModulePaths(project),
+        renameCli(cliName),
+        externalId && keepImports(externalId),
+      ],
       // Omit these comments, which would contain paths of the build machine.
       experimental: { attachDebugInfo: 'none' },
       // Ignore the warnings about Nest's and TypeORM's optional packages, which need not be installed.
@@ -67,6 +70,16 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       { cause: error },
     );
   }
+}
+
+function keepImports(externalId: NonNullable<CodeOptions['externalId']>): Plugin {
+  return {
+    name: 'keep-imports',
+    resolveId(specifier, importer = '') {
+      const id = externalId(specifier, importer);
+      return id === undefined ? undefined : { id, external: true };
+    },
+  };
 }
 
 export function isOwn(file: string, project: string): boolean {

@@ -75,7 +75,7 @@ function isSelectedBy(patterns: readonly string[], path: string): boolean {
 const WILDCARDS: Readonly<Record<string, string>> = { '**/': '(.*/)?', '*': '[^/]*', '?': '[^/]' };
 
 function isHidden(source: string): boolean {
-  return basename(source).startsWith('.') || basename(source) === 'node_modules';
+  return /^(?:\.(?!well-known$)|node_modules$)/.test(basename(source));
 }
 
 /** Leaves out a private file instead of failing, because the project has not asked to ship it. */

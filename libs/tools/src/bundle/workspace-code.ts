@@ -3,7 +3,8 @@
  * a bundler's resolution. The build then bundles that code with the linked packages, and copies the installed ones.
  */
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { createRequire } from 'node:module';
+import { dirname, join, relative, resolve } from 'node:path';
 import { isInside } from '../source-folders.js';
 import { isFrameworkPackage, isLinked, type InstalledPackage } from './installed-package.js';
 import { importKey, type Import, type ModuleGraph, type PackageImport } from './module-graph.js';
@@ -43,24 +44,24 @@ export class WorkspaceCode {
    */
   externals(): {
     packages: ReadonlyMap<string, InstalledPackage>;
-    isExternal(specifier: string, importer?: string): boolean;
+    externalId(specifier: string, importer: string): string | undefined;
   } {
     const loadable = this.graph.imports.filter(
-      (it) => !this.includes(it.found) && !it.specifier.startsWith('#') && !lacksExtension(it),
+      (it) => !this.includes(it.found) && !it.specifier.startsWith('#'),
     );
     const packages = new Map<string, InstalledPackage>();
     const own = loadable.filter(({ importer }) => this.graph.packageOf(importer) === undefined);
     for (const { importer, name, found } of [...own, ...loadable]) {
       if (this.contains(importer) && !packages.has(name)) packages.set(name, found);
     }
-    const keys = new Set(
+    const ids = new Map(
       loadable
         .filter((it) => packages.get(it.name)?.directory === it.found.directory)
-        .map(importKey),
+        .map((it) => [importKey(it), lacksExtension(it) ? withExtension(it) : it.specifier]),
     );
     return {
       packages,
-      isExternal: (specifier, importer = '') => keys.has(importKey({ importer, specifier })),
+      externalId: (specifier, importer) => ids.get(importKey({ importer, specifier })),
     };
   }
 
@@ -77,14 +78,20 @@ export class WorkspaceCode {
 
   /** Whether Node finds the file by its path alone, inside the importer's package. An optional file may be missing. */
   private staysInPackage({ importer, specifier, isRequire }: Import): boolean {
-    const path = join(dirname(importer), specifier.replace(/\?.*/, ''));
+    const path = resolve(dirname(importer), specifier.replace(/\?.*/, ''));
     const folder = this.graph.packageOf(importer)?.directory ?? this.graph.project;
     const existing = existsSync(path) ? path : dirname(path);
     if (!existsSync(existing)) return true;
     const isMoved = realpathSync(existing) !== existing;
     const isInSamePackage =
       isInside(folder, path) && this.graph.packageOf(path) === this.graph.packageOf(importer);
-    return isInSamePackage && !isMoved && (isRequire || isFile(path));
+    return isInSamePackage && !isMoved && (isRequire || isFile(path) || !this.isCompleted(path));
+  }
+
+  /** Whether the bundler has found a module by adding or changing an extension. */
+  private isCompleted(path: string): boolean {
+    const starts = [`${path.replace(/\.[cm]?js$/, '')}.`, `${path}/`];
+    return this.graph.modules.some((file) => starts.some((start) => file.startsWith(start)));
   }
 }
 
@@ -92,6 +99,16 @@ export class WorkspaceCode {
 function lacksExtension({ specifier, name, found, isRequire }: PackageImport): boolean {
   if (isRequire || found.exports !== undefined || !specifier.startsWith(`${name}/`)) return false;
   return !isFile(join(found.directory, specifier.slice(name.length)));
+}
+
+/** @returns undefined if Node cannot import the file, which must then be bundled */
+function withExtension({ importer, specifier, name, found }: PackageImport): string | undefined {
+  try {
+    const file = createRequire(importer).resolve(specifier);
+    return file.endsWith('js') ? join(name, relative(found.directory, file)) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function isFile(path: string): boolean {

@@ -27,7 +27,7 @@ async function copy(
     ...files,
   });
   const project = join(root, 'app');
-  const expected = runs ? run(join(project, main)) : expect.any(String);
+  const original = runs ? run(join(project, main)) : undefined;
   const [warn, log] = ['warn', 'log'].map((name) =>
     vi.spyOn(console, name).mockImplementation(() => {}),
   );
@@ -45,7 +45,7 @@ async function copy(
 
   rmSync(root, { recursive: true });
   const printed = run(join(bundle.root, written.main));
-  expect(printed).toEqual(expected);
+  expect(printed).toBe(original ?? printed);
   const [warnings, notes] = [warn, log].map(({ mock }) =>
     mock.calls.map(([text]) => text.replaceAll(`${root}/`, '')),
   );
@@ -135,9 +135,14 @@ it("runs the project's modules unchanged and in their order, with the files besi
     'app/dist/main.js': `
       import '#first';
       import 'library';
+      import './folder.cjs';
+      try { await import('./local.js'); } catch {}
       import { readFileSync } from 'node:fs';
       console.log(readFileSync(new URL('mail/welcome.txt', import.meta.url), 'utf8'));`,
     'app/generated/first.js': "console.log('first');",
+    'app/dist/folder.cjs': "require('./mail/');",
+    'app/dist/mail/index.json': {},
+    'app/dist/.well-known/security.txt': '',
     'app/dist/mail/welcome.txt': 'Welcome',
     'app/dist/main.js.map': '{}',
     'app/dist/earlier/.bundle-files': '',
@@ -149,6 +154,9 @@ it("runs the project's modules unchanged and in their order, with the files besi
   expect(printed).toBe('first\nlibrary\nWelcome');
   expect(notes).toEqual([]);
   expect(files.filter((file) => !file.startsWith('node_modules/'))).toEqual([
+    'dist/.well-known/security.txt',
+    'dist/folder.cjs',
+    'dist/mail/index.json',
     'dist/mail/welcome.txt',
     'dist/main.js',
     'generated/first.js',
@@ -279,10 +287,10 @@ const LIBRARY = {
   ...packageAt(
     'node_modules/library',
     {},
-    "globalThis.loads = (globalThis.loads ?? 0) + 1; exports.read = () => [loads, require(['./data', 'json'].join('.'))].join();",
+    "require('./extra.js'); exports.read = () => [loads, require(['./data', 'json'].join('.'))].join();",
   ),
   'node_modules/library/data.json': '"data"',
-  'node_modules/library/extra.js': "module.exports = require('library');",
+  'node_modules/library/extra.js': 'globalThis.loads = (globalThis.loads ?? 0) + 1;',
 };
 const PRINT = "import { read } from 'library'; console.log(read());";
 const SHARED = { 'app/node_modules/shared': '-> ../../shared' };

@@ -85,7 +85,7 @@ export async function writeCopied(bundle: FileTree, programs: Programs): Promise
   if (externals !== undefined) {
     console.log(`Bundling your own code, which would not run from a copy, because ${reason}.`);
     packages.push(
-      ...(await writeChunks(bundle, programs, { entries, isExternal: externals.isExternal })),
+      ...(await writeChunks(bundle, programs, { entries, externalId: externals.externalId })),
     );
   }
 
@@ -119,7 +119,7 @@ function declaredRequirements({ graph, dqlite, cli, project, settings }: Program
 async function writeChunks(
   bundle: FileTree,
   { graph: { project }, settings }: Programs,
-  input: Pick<CodeOptions, 'entries' | 'isExternal'>,
+  input: Pick<CodeOptions, 'entries' | 'externalId'>,
 ): Promise<InstalledPackage[]> {
   const chunks = await bundleCode({ ...input, project, cliName: `${settings.name}ctl` });
   for (const { fileName, code } of chunks) {
