@@ -13,9 +13,21 @@ export function recordSpans() {
   const exporter = new InMemorySpanExporter();
   const started: ReadableSpan[] = [];
   const starts = new SimpleSpanProcessor(exporter);
-  starts.onStart = (span) => void started.push(span);
+  /** The callback in which the processor throws for the framework's spans. */
+  let failing: string | undefined;
+  const call = (callback: string, span: ReadableSpan) => {
+    if (callback === failing && span.name !== 'request') throw new Error('The processor failed');
+  };
+  starts.onStart = (span) => {
+    call('onStart', span);
+    started.push(span);
+  };
+  starts.onEnd = (span) => call('onEnd', span);
   beforeAll(() => new NodeTracerProvider({ spanProcessors: [starts] }).register());
-  beforeEach(() => void started.splice(0));
+  beforeEach(() => {
+    started.splice(0);
+    failing = undefined;
+  });
   afterAll(() => {
     for (const api of [trace, context, propagation]) api.disable();
   });
@@ -29,6 +41,7 @@ export function recordSpans() {
       ...linesOf(span, `${indent}  `),
     ]);
   return {
+    failIn: (callback: string): void => void (failing = callback),
     named: (name: string): ReadableSpan[] => started.filter((span) => span.name === name),
     /** One indented line for each span, with its name and the type of its error. */
     tree: (): string[] => linesOf(undefined, ''),

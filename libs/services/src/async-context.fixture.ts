@@ -185,9 +185,9 @@ async function start() {
     get(Metrics).onWrite(() => void invoked('listener of Metrics.onWrite()'));
   }
   const collect = () => invoked('metric collector');
-  get(Metrics).registry.registerMetric(
-    new Gauge({ name: 'test', help: 'Test', registers: [], collect }),
-  );
+  for (const name of ['first', 'second']) {
+    get(Metrics).registry.registerMetric(new Gauge({ name, help: 'Test', registers: [], collect }));
+  }
   return app;
 }
 

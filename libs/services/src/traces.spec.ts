@@ -32,6 +32,15 @@ describe('the span of a job', () => {
         ),
       );
 
+  it.each(['onStart', 'onEnd'])(
+    'does not fail the job if a processor throws in %s',
+    async (callback) => {
+      const { queue } = await startQueue(() => 'sent');
+      spans.failIn(callback);
+      expect(await queue.waitFor((await queue.add('mail')).id)).toBe('sent');
+    },
+  );
+
   it('starts a trace, links to its request, and contains its statements', async () => {
     const { queue } = await startQueue();
     const { id } = await inSpan('request', () => queue.add('mail'));

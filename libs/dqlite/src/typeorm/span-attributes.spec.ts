@@ -6,6 +6,7 @@ describe('statementAttributes()', () => {
     ["SELECT 'it''s', x'AB', 1.5e3, 0xFF, .5, 1_000, true", 'SELECT ?, ?, ?, ?, ?, ?, ?'],
     ['select a1 from t2 where b = ?1 and c = :c or d = $2 or e is null', undefined],
     ['SELECT a -- secret\n  FROM /* secret */ t', 'SELECT a FROM t'],
+    ["SELECT 'O'Brien secret', 1", 'SELECT ?'],
     ["SELECT 'unterminated secret", 'SELECT ?'],
     ['SELECT "t"."a" AS "b" FROM "t" WHERE "t"."a" = "u"."a" AND "c" IS NULL', undefined],
     ['UPDATE "t" SET "a" = ?, "b" = `c`', undefined],

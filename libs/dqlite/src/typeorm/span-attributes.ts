@@ -72,7 +72,9 @@ function sanitize(sql: string, all: readonly Token[]): string {
   let text = '';
   let expectsValue = false;
   for (const [at, token] of all.entries()) {
-    if (text.length >= MAX_TEXT_LENGTH) break;
+    // A word directly after a string is the rest of a value whose quote was not escaped.
+    const isInValue = all[at - 1]?.kind === 'string' && all[at - 1]?.end === token.start;
+    if (text.length >= MAX_TEXT_LENGTH || (isInValue && token.kind === 'word')) break;
     const isName = ['.', '='].some((it) => isPunctuation(all[at + 1], it));
     const mayBeString = expectsValue && sql[token.start] === '"' && !isName;
     if (token.start > (all[at - 1]?.end ?? Infinity)) text += ' ';

@@ -24,6 +24,7 @@ import type {
 } from '../engine/engine.js';
 import { ForwardingConnection, ForwardingEngine } from '../engine/forwarding-engine.js';
 import { isDqliteError, toError } from '../errors/index.js';
+import { endSpan, startSpan } from '../spans.js';
 import {
   operationAttributes,
   statementAttributes,
@@ -54,7 +55,7 @@ export class TracedEngine extends ForwardingEngine {
     try {
       return new TracedConnection(await super.acquire(options), transaction);
     } catch (error) {
-      if (transaction) fail(transaction.span, error).end();
+      if (transaction) endSpan(fail(transaction.span, error));
       throw error;
     }
   }
@@ -107,7 +108,7 @@ class TracedConnection extends ForwardingConnection {
   ): Promise<void> {
     const parent = this.transaction?.span;
     if (parent === undefined) return run();
-    return inSpan(startSpan(parent, statementAttributes([operation])), run)
+    return inSpan(startChild(parent, statementAttributes([operation])), run)
       .catch((error: unknown) => {
         fail(parent, error);
         throw error;
@@ -118,7 +119,7 @@ class TracedConnection extends ForwardingConnection {
   }
 
   private endTransaction(): void {
-    this.transaction?.span.end();
+    if (this.transaction) endSpan(this.transaction.span);
     this.transaction = undefined;
   }
 }
@@ -129,20 +130,18 @@ function sampledSpan(): Span | undefined {
   return span && span.spanContext().traceFlags & TraceFlags.SAMPLED ? span : undefined;
 }
 
-function startSpan(parent: Span, attributes: OperationAttributes): Span {
-  // Keep no tracer, because one that is created before the SDK starts never sees the SDK of another copy of the API.
-  return trace
-    .getTracer('@microcluster/dqlite')
-    .startSpan(
-      attributes['db.query.summary'],
-      { kind: SpanKind.CLIENT, attributes },
-      trace.setSpan(context.active(), parent),
-    );
+function startChild(parent: Span, attributes: OperationAttributes): Span {
+  return startSpan(
+    '@microcluster/dqlite',
+    attributes['db.query.summary'],
+    { kind: SpanKind.CLIENT, attributes },
+    trace.setSpan(context.active(), parent),
+  );
 }
 
 function startTransaction(): Transaction | undefined {
   const caller = sampledSpan();
-  return caller && { caller, span: startSpan(caller, operationAttributes('TRANSACTION')) };
+  return caller && { caller, span: startChild(caller, operationAttributes('TRANSACTION')) };
 }
 
 /** The reads that complete a write's entities are part of that write. */
@@ -150,7 +149,7 @@ function traceRun(parent: Span | undefined, inner: SqlExecutor, call: RunCall): 
   if (parent === undefined) return inner.run(...call);
   const [sql, , options] = call;
   const batch = options?.batch?.filter((it) => it.isContinuation !== true).map((it) => it.sql);
-  return inSpan(startSpan(parent, statementAttributes(batch ?? [sql])), () => inner.run(...call));
+  return inSpan(startChild(parent, statementAttributes(batch ?? [sql])), () => inner.run(...call));
 }
 
 function traceStream(
@@ -167,14 +166,14 @@ async function* tracedRows(
   sql: string,
   rows: AsyncIterable<SqlRow>,
 ): AsyncGenerator<SqlRow, void, undefined> {
-  const span = startSpan(parent, statementAttributes([sql]));
+  const span = startChild(parent, statementAttributes([sql]));
   try {
     yield* rows;
   } catch (error) {
     fail(span, error);
     throw error;
   } finally {
-    span.end();
+    endSpan(span);
   }
 }
 
@@ -185,7 +184,7 @@ async function inSpan<T>(span: Span, run: () => Promise<T>): Promise<T> {
     fail(span, error);
     throw error;
   } finally {
-    span.end();
+    endSpan(span);
   }
 }
 

@@ -27,6 +27,22 @@ describe.each(ENGINES)('the spans on $name', (engine) => {
     expect(spans.tree()).toEqual([]);
   });
 
+  it.each(['onStart', 'onEnd'])(
+    'do not affect the work if a processor throws in %s',
+    async (callback) => {
+      spans.failIn(callback);
+      await request(async () => {
+        await add('a');
+        await source.transaction(() => add('b'));
+        await expect(source.transaction(() => Promise.reject(new Error('own')))).rejects.toThrow(
+          'own',
+        );
+        await add('c');
+      });
+      expect(await source.manager.count(Order)).toBe(3);
+    },
+  );
+
   it('describe a statement', async () => {
     await request(() => add('a'));
     expect(spans.tree()).toEqual(['request', '  INSERT orders']);

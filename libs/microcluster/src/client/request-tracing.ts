@@ -2,6 +2,7 @@
  * Traces the requests to a daemon, in place of undici's instrumentation. That would trace every heartbeat, and add a second
  * `traceparent` to a forwarded request. The application may also not have installed it.
  */
+import { endSpan, startSpan } from '@microcluster/dqlite/internal/spans';
 import { untraced } from '@microcluster/dqlite/internal/untraced';
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { toError } from '../errors/causes.js';
@@ -24,15 +25,19 @@ export async function traceRequest<Response extends { readonly statusCode: numbe
   const isInTrace = parent !== undefined && trace.isSpanContextValid(parent);
   if (!isInTrace && (path.startsWith('/core/') || Object.keys(headers).some(isPropagated)))
     return untraced(() => send(headers));
-  const span = trace.getTracer('@microcluster/nest').startSpan(method, {
-    kind: SpanKind.CLIENT,
-    attributes: {
-      'http.request.method': method,
-      'url.full': origin.origin + path,
-      'server.address': origin.hostname,
-      'server.port': Number(origin.port || (origin.protocol === 'https:' ? 443 : 80)),
-    },
-  });
+  const attributes = {
+    'http.request.method': method,
+    // Omit the query, because that of a forwarded request may hold a credential.
+    'url.full': origin.origin + path.replace(/\?.*/s, ''),
+    'server.address': origin.hostname,
+    'server.port': Number(origin.port || (origin.protocol === 'https:' ? 443 : 80)),
+  };
+  const span = startSpan(
+    '@microcluster/nest',
+    method,
+    { kind: SpanKind.CLIENT, attributes },
+    context.active(),
+  );
   const fail = (type: string): void =>
     void span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR });
   try {
@@ -48,7 +53,7 @@ export async function traceRequest<Response extends { readonly statusCode: numbe
     fail(toError(error).name);
     throw error;
   } finally {
-    span.end();
+    endSpan(span);
   }
 }
 

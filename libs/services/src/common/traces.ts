@@ -1,6 +1,13 @@
 /** The OpenTelemetry spans of the application's background work. */
 import { inRootContext } from '@microcluster/nest/timers';
-import { context, SpanStatusCode, trace, type Link, type SpanOptions } from '@opentelemetry/api';
+import {
+  context,
+  diag,
+  SpanStatusCode,
+  trace,
+  type Link,
+  type SpanOptions,
+} from '@opentelemetry/api';
 import { isServiceError } from './service-error.js';
 
 const TRACEPARENT = /^00-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})$/;
@@ -11,21 +18,30 @@ export function inNewTrace<T>(
   options: SpanOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  return inRootContext(() =>
-    trace
-      .getTracer('@microcluster/services')
-      .startActiveSpan(name, { ...options, root: true }, async (span) => {
-        try {
-          return await work();
-        } catch (error) {
-          // Omit the message, because that of a database error can quote a value.
-          span.setAttribute('error.type', typeOf(error)).setStatus({ code: SpanStatusCode.ERROR });
-          throw error;
-        } finally {
-          span.end();
-        }
-      }),
-  );
+  return inRootContext(async () => {
+    const tracer = trace.getTracer('@microcluster/services');
+    const span = ignoringErrors(() => tracer.startSpan(name, { ...options, root: true }));
+    if (span === undefined) return work();
+    try {
+      return await context.with(trace.setSpan(context.active(), span), work);
+    } catch (error) {
+      // Omit the message, because that of a database error can quote a value.
+      span.setAttribute('error.type', typeOf(error)).setStatus({ code: SpanStatusCode.ERROR });
+      throw error;
+    } finally {
+      ignoringErrors(() => span.end());
+    }
+  });
+}
+
+/** The SDK passes on the errors of the application's span processors, which must not fail the work. */
+function ignoringErrors<T>(call: () => T): T | undefined {
+  try {
+    return call();
+  } catch (error) {
+    diag.error('A span processor has failed', error);
+    return undefined;
+  }
 }
 
 /** The caller's span as a W3C `traceparent`. It ignores the application's propagators, whose baggage must not be stored. */

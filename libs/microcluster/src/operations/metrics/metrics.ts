@@ -1,6 +1,6 @@
 /** The daemon's metrics. Two histograms are updated as events happen, and everything else is read at scrape time. */
 import type { TransactionObserver } from '@microcluster/dqlite/internal';
-import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { inCopiedContext, inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { createInstruments } from './instruments.js';
 import { requestObserver, transactionObserver } from './observers.js';
@@ -77,16 +77,21 @@ export class Metrics {
   private async collect(): Promise<string> {
     await this.update();
     return this.runCollectors(() =>
-      this.omitsFailures ? this.textOfWorking() : this.registry.metrics(),
+      // Only the registry can write OpenMetrics, which an application may have selected.
+      this.omitsFailures || this.contentType === Registry.PROMETHEUS_CONTENT_TYPE
+        ? this.textOfEach()
+        : this.registry.metrics(),
     );
   }
 
-  private async textOfWorking(): Promise<string> {
+  /** Runs each collector in its own async context. */
+  private async textOfEach(): Promise<string> {
     const { registry } = this;
-    const results = await Promise.allSettled(
-      registry.getMetricsAsArray().map(({ name }) => registry.getSingleMetricAsString(name)),
-    );
-    return `${results.flatMap((it) => (it.status === 'fulfilled' ? it.value : [])).join('\n\n')}\n`;
+    const texts = registry.getMetricsAsArray().map(({ name }) => {
+      const text = inCopiedContext(() => registry.getSingleMetricAsString(name));
+      return this.omitsFailures ? text.catch(() => []) : text;
+    });
+    return `${(await Promise.all(texts)).flat().join('\n\n')}\n`;
   }
 
   private async update(): Promise<void> {
