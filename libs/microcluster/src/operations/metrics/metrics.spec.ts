@@ -4,7 +4,7 @@ import { readFile, statfs } from 'node:fs/promises';
 import { createServer, request, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { Controller, Get, Injectable, Param } from '@nestjs/common';
-import { Gauge } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import { DataSource } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { freeAddress } from '@microcluster/dqlite/free-address';
@@ -49,6 +49,16 @@ describe('an uninitialized daemon', () => {
     expect(samples.has('microcluster_heartbeat_age_seconds')).toBe(false);
     expect(samples.has('microcluster_pool_size')).toBe(false);
     expect(samples.get('process_start_time_seconds')).toBeGreaterThan(0);
+  });
+
+  it('exposes a counter that an OpenMetrics registry has renamed', async () => {
+    await using started = await TestApplication.start();
+    const other = new Registry(Registry.OPENMETRICS_CONTENT_TYPE);
+    const registers = [started.app.get(Metrics).registry, other];
+    new Counter({ name: 'orders_total', help: 'Orders', registers }).inc();
+    await other.metrics();
+
+    expect((await scrape(started)).get('orders')).toBe(1);
   });
 });
 

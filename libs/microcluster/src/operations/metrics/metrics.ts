@@ -67,8 +67,7 @@ export class Metrics {
   /** Like {@link text}, but runs only the collectors of the selected metrics. @internal */
   async textOf(isSelected: (name: string) => boolean): Promise<string> {
     await this.update();
-    const names = this.registry.getMetricsAsArray().map(({ name }) => name);
-    const texts = names
+    const texts = registeredNames(this.registry)
       .filter(isSelected)
       .map((name) => inRootContext(() => this.registry.getSingleMetricAsString(name)));
     return (await Promise.all(texts)).join('\n');
@@ -87,7 +86,7 @@ export class Metrics {
   /** Runs each collector in its own async context. */
   private async textOfEach(): Promise<string> {
     const { registry } = this;
-    const texts = registry.getMetricsAsArray().map(({ name }) => {
+    const texts = registeredNames(registry).map((name) => {
       const text = inCopiedContext(() => registry.getSingleMetricAsString(name));
       return this.omitsFailures ? text.catch(() => []) : text;
     });
@@ -102,6 +101,13 @@ export class Metrics {
     }
     updateInstruments(this.instruments, await this.snapshot());
   }
+}
+
+/** An OpenMetrics registry removes `_total` from the name of a counter, which other registries may share. */
+function registeredNames(registry: Registry): string[] {
+  return registry
+    .getMetricsAsArray()
+    .map(({ name }) => (registry.getSingleMetric(name) === undefined ? `${name}_total` : name));
 }
 
 function callSafely(listener: (durationMs: number) => void, durationMs: number): void {
