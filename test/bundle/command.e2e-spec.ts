@@ -1,5 +1,5 @@
 /** `microcluster bundle` on a project that was not generated, and that links to the packages of a clone. */
-import { mkdir, readFile, readdir, stat, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Sandbox } from '../docs/sandbox.js';
@@ -36,9 +36,10 @@ const FILES = {
 };
 
 describe.each([
-  { form: 'Bundling', external: [] },
-  { form: 'Copying', external: ['uqr'] },
-])('$form', ({ form, external }) => {
+  { title: 'a bundled project', form: 'Bundling', external: [] },
+  { title: 'a copied project', form: 'Copying', external: ['uqr'] },
+  { title: 'a copy with bundled code', form: 'Copying', external: ['uqr'], omitsExtension: true },
+])('$title', ({ form, external, omitsExtension }) => {
   let project: Sandbox;
   /** Has the bundle in a folder whose name has a space, and links to the launchers on its `PATH`. */
   let machine: Sandbox;
@@ -50,6 +51,10 @@ describe.each([
     for (const [path, text] of Object.entries({ ...FILES, 'package.json': manifest(external) })) {
       await mkdir(dirname(join(project.directory, path)), { recursive: true });
       await writeFile(join(project.directory, path), text);
+    }
+    if (omitsExtension) {
+      await writeFile(join(project.directory, 'out/app/setup.js'), '');
+      await appendFile(join(project.directory, 'out/app/daemon.js'), "import './setup';");
     }
     bundle = join(machine.directory, 'my shop');
     const built = await project.run(
@@ -66,7 +71,8 @@ describe.each([
   });
 
   it('the build names the form and its reason', () => {
-    expect(printed).toMatch(new RegExp(`^${form} the code.*, because .*\\nWrote .*\\n$`));
+    const ownCode = omitsExtension ? 'Bundling your own code.*\\n' : '';
+    expect(printed).toMatch(new RegExp(`^${form} the code.*, because .*\\n${ownCode}Wrote .*\\n$`));
   });
 
   it('the launchers run a member with its assets and the pinned engine', async () => {

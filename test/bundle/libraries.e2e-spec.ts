@@ -123,3 +123,15 @@ it.runIf(hasDpkg)('the Debian package responds as the project does', async () =>
   expect(responses).toEqual(expected);
   expect(output).toMatch(/^adduser, libc6 /m);
 });
+
+it('the bundle responds as the project does if its own code must be bundled', async () => {
+  const output = await inProject(`
+    touch "$MACHINE/outside.mjs"
+    sed --in-place "1i import '$(realpath --relative-to dist "$MACHINE/outside.mjs")';" dist/main.js
+    npx microcluster bundle --no-build --out "$MACHINE/bundle"
+    rm "$MACHINE/outside.mjs"`);
+  const { responses } = await responsesOf(`'${machine.directory}/bundle/bin/notes'`);
+
+  expect(responses).toEqual(expected);
+  expect(output).toContain('Bundling your own code');
+});

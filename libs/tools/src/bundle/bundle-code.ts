@@ -23,13 +23,13 @@ export interface CodeOptions {
   readonly entries: Readonly<Record<string, string>>;
   /** The name that replaces `microctl` in the framework's messages. */
   readonly cliName: string;
-  /** The specifier of an import that stays in the output. Default: none stays */
-  readonly externalId?: (specifier: string, importer: string) => string | undefined;
+  /** Keeps imports out of the output. Default: all are bundled */
+  readonly externals?: Plugin;
 }
 
 /** @throws {ToolError} if the project imports a module that cannot be bundled */
 export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
-  const { project, entries, cliName, externalId } = options;
+  const { project, entries, cliName, externals } = options;
   try {
     await using build = await rolldown({
       cwd: project,
@@ -38,11 +38,7 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       // Use no tsconfig, because the input is compiled already.
       tsconfig: false,
       external: (id) => NEVER_BUNDLED.some((name) => `${id}/`.startsWith(`${name}/`)),
-      plugins: [
-        keepModulePaths(project),
-        renameCli(cliName),
-        externalId && keepImports(externalId),
-      ],
+      plugins: [keepModulePaths(project), renameCli(cliName), externals],
       // Omit these comments, which would contain paths of the build machine.
       experimental: { attachDebugInfo: 'none' },
       // Ignore the warnings about Nest's and TypeORM's optional packages, which need not be installed.
@@ -70,16 +66,6 @@ export async function bundleCode(options: CodeOptions): Promise<OutputChunk[]> {
       { cause: error },
     );
   }
-}
-
-function keepImports(externalId: NonNullable<CodeOptions['externalId']>): Plugin {
-  return {
-    name: 'keep-imports',
-    resolveId(specifier, importer = '') {
-      const id = externalId(specifier, importer);
-      return id === undefined ? undefined : { id, external: true };
-    },
-  };
 }
 
 export function isOwn(file: string, project: string): boolean {

@@ -1,12 +1,13 @@
 /** Ships the project's compiled files and its production packages as they are installed. */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { isInside } from '../source-folders.js';
 import { withCliName } from './bundle-code.js';
 import type { FileTree } from './file-tree.js';
 import {
   ancestors,
+  directoriesWithDependencies,
   isFrameworkPackage,
   isLinked,
   type InstalledPackage,
@@ -14,6 +15,9 @@ import {
 import type { ModuleGraph } from './module-graph.js';
 import { layOutPackages, type Requirement } from './package-layout.js';
 import { compiledFiles, packageFiles } from './shipped-files.js';
+
+const PACKAGE_MANAGER_FIELD =
+  /[dD]ependencies$|^(?:overrides|resolutions|pnpm|workspaces|repository|publishConfig)$/;
 
 export interface CopyOptions {
   readonly graph: ModuleGraph;
@@ -32,13 +36,14 @@ export async function copyProject(
 ): Promise<InstalledPackage[]> {
   const { graph, external, cliName } = options;
   const { project } = graph;
+  // The compiler copies a manifest that the code imports.
+  const isManifest = (file: string, owner?: InstalledPackage): boolean =>
+    basename(file) === 'package.json' &&
+    (dirname(file) === (owner?.directory ?? project) || graph.modules.includes(file));
   const copy = async (file: string, path: string, owner?: InstalledPackage): Promise<void> => {
     if (owner !== undefined && isFrameworkPackage(owner.name) && file.endsWith('.js')) {
       await bundle.write(path, withCliName(await readFile(file, 'utf8'), cliName));
-    } else if (
-      file === join(owner?.directory ?? project, 'package.json') &&
-      (owner === undefined || isLinked(owner))
-    ) {
+    } else if ((owner === undefined || isLinked(owner)) && isManifest(file, owner)) {
       await bundle.write(path, withoutCredentials(await readFile(file, 'utf8')));
     } else {
       await bundle.copy(file, path);
@@ -55,11 +60,12 @@ export async function copyProject(
       found,
     }));
   const { copies, links } = layOutPackages(graph, [...options.requirements, ...imported]);
+  const whole = directoriesWithDependencies(external, project);
   for (const [folder, found] of copies) {
     const files = await packageFiles(found, {
       project,
       imported: new Set(graph.modulesOf(found)),
-      isWhole: external.includes(found.name),
+      isWhole: whole.has(found.directory) && !isFrameworkPackage(found.name),
     });
     for (const file of files)
       await copy(file, join(folder, relative(found.directory, file)), found);
@@ -82,8 +88,12 @@ async function ownFiles({ graph, entries }: CopyOptions): Promise<string[]> {
   return [...files].filter((file) => isInside(graph.project, file) && existsSync(file));
 }
 
-/** An unpublished manifest may have tokens in its scripts, and in the URLs of its dependencies. */
-function withoutCredentials(manifest: string): string {
-  const withoutScripts = { ...JSON.parse(manifest.replace(/^\uFEFF/, '')), scripts: undefined };
-  return `${JSON.stringify(withoutScripts, undefined, 2).replaceAll(/(?<=:\/\/)[^/@"\s]+@/g, '')}\n`;
+/** An unpublished manifest may have tokens in its scripts, and in the URLs that the package manager reads. */
+function withoutCredentials(text: string): string {
+  const manifest = { ...JSON.parse(text.replace(/^\uFEFF/, '')), scripts: undefined };
+  for (const field of Object.keys(manifest).filter((it) => PACKAGE_MANAGER_FIELD.test(it))) {
+    const value = JSON.stringify(manifest[field]);
+    manifest[field] = JSON.parse(value.replaceAll(/(?<=:\/\/)[^/@"\s]+@/g, ''));
+  }
+  return `${JSON.stringify(manifest, undefined, 2)}\n`;
 }

@@ -54,6 +54,19 @@ export function productionNames(manifest: Dependencies): string[] {
   return Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
 }
 
+/** The directories of the packages `names`, and of all that they may load in production. */
+export function directoriesWithDependencies(names: readonly string[], from: string): Set<string> {
+  const directories = new Set<string>();
+  const queue = names.map((name) => findPackage(name, from));
+  // The loop also visits the entries that it adds.
+  for (const found of queue) {
+    if (found === undefined || directories.has(found.directory)) continue;
+    directories.add(found.directory);
+    queue.push(...productionNames(found).map((name) => findPackage(name, found.directory)));
+  }
+  return directories;
+}
+
 /** A linked package, such as one of a workspace, is a working folder and not a published archive. */
 export function isLinked({ directory }: InstalledPackage): boolean {
   return !directory.includes('/node_modules/');

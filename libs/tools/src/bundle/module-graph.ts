@@ -20,6 +20,12 @@ export interface PackageImport extends Import {
   readonly found: InstalledPackage;
 }
 
+interface ParsedModule {
+  readonly isEsModule: boolean;
+  /** The modules that it loads without `import()`. */
+  readonly importedIds: readonly string[];
+}
+
 /**
  * All paths are real paths. The lists are sorted, so that a build is reproducible. In place of a package, `undefined`
  * stands for the project's own code, which includes the files that it imports from other folders.
@@ -33,6 +39,7 @@ export class ModuleGraph {
     readonly modules: readonly string[],
     readonly imports: readonly PackageImport[],
     readonly relativeImports: readonly Import[],
+    private readonly parsed: ReadonlyMap<string, ParsedModule>,
   ) {
     this.owners = new Map(imports.map(({ found }) => [found.directory, found]));
     this.owners.set(project, undefined).set('/', undefined);
@@ -47,6 +54,20 @@ export class ModuleGraph {
     return this.modules.filter((file) => this.packageOf(file)?.directory === owner?.directory);
   }
 
+  isEsModule(file: string): boolean {
+    return this.parsed.get(file)?.isEsModule === true;
+  }
+
+  /** `entry` and the modules that it reaches without `import()`. */
+  staticModulesOf(entry: string): Set<string> {
+    const files = new Set([entry]);
+    // The loop also visits the entries that it adds.
+    for (const file of files) {
+      for (const id of this.parsed.get(file)?.importedIds ?? []) files.add(id);
+    }
+    return files;
+  }
+
   importsOf(owner: InstalledPackage | undefined): PackageImport[] {
     return this.imports.filter(
       ({ importer }) => this.packageOf(importer)?.directory === owner?.directory,
@@ -59,6 +80,7 @@ export async function readModuleGraph(
   entries: readonly string[],
 ): Promise<ModuleGraph> {
   const modules = new Set<string>();
+  const parsed = new Map<string, ParsedModule>();
   const imports: PackageImport[] = [];
   const relativeImports: Import[] = [];
   const recorder: Plugin = {
@@ -78,6 +100,9 @@ export async function readModuleGraph(
       // Node ignores the query of an import, and a virtual module has no path.
       if (isAbsolute(id)) modules.add(id.replace(/\?[^/]*$/, ''));
     },
+    moduleParsed({ id, inputFormat, importedIds }) {
+      parsed.set(id, { isEsModule: inputFormat === 'es' && !id.endsWith('.json'), importedIds });
+    },
   };
   await scan({
     cwd: project,
@@ -94,6 +119,7 @@ export async function readModuleGraph(
     [...modules].toSorted(),
     sorted(imports),
     sorted(relativeImports),
+    parsed,
   );
 }
 

@@ -1,8 +1,11 @@
 /** Arranges packages in `node_modules` folders, so that each import finds the same package as in the project. */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
+import { isInside } from '../source-folders.js';
 import {
   ancestors,
   findPackage,
+  isFrameworkPackage,
+  isLinked,
   productionNames,
   type InstalledPackage,
 } from './installed-package.js';
@@ -42,7 +45,7 @@ export function layOutPackages(graph: ModuleGraph, requirements: readonly Requir
     const isHoisted =
       (visible ?? findPackage(name, graph.project)?.directory ?? directory) === directory;
     const path = join(isHoisted ? '.' : folder, 'node_modules', name);
-    const copy = copyOf.get(directory) ?? path;
+    const copy = copyOf.get(directory) ?? ownPath(found, graph.project) ?? path;
     directoryAt.set(path, directory);
     if (copy !== path) links.set(path, copy);
     if (copyOf.has(directory)) continue;
@@ -53,6 +56,12 @@ export function layOutPackages(graph: ModuleGraph, requirements: readonly Requir
     queue.push(...requirementsOf(names, directory, copy));
   }
   return { copies, links };
+}
+
+/** A linked package inside the project keeps its path, at which the project's `assets` are copied too. */
+function ownPath(found: InstalledPackage, project: string): string | undefined {
+  const isOwn = isLinked(found) && isInside(project, found.directory);
+  return isOwn && !isFrameworkPackage(found.name) ? relative(project, found.directory) : undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Selects the files of a package, or of the project's compiled code, that a copied project ships. */
 import { existsSync } from 'node:fs';
-import { readdir, realpath, stat } from 'node:fs/promises';
+import { opendir, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import type { CopyFilter } from './file-tree.js';
 import { isFrameworkPackage, isLinked, type InstalledPackage } from './installed-package.js';
@@ -13,7 +13,7 @@ const BUILD_PRODUCT = /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb)$/
 const PRIVATE_NAME =
   /^(?:secret|s3-credentials|backup-key\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;
 /** Yarn 1 installs a local package with these, although npm would not publish them. */
-const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc|\.env(?:\..*)?)$/;
+const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc|\.env(?:\.(?!example$|sample$).*)?)$/;
 
 /** The files in a folder of the compiler's output, except those that are `selected` already. */
 export function compiledFiles(folder: string, selected: ReadonlySet<string>): Promise<string[]> {
@@ -31,7 +31,7 @@ export interface PackageSelection {
   readonly project: string;
   /** The modules that the programs import. They are always shipped. */
   readonly imported: ReadonlySet<string>;
-  /** Whether to ship the hidden files of a linked package, and those that its list `files` omits. */
+  /** Whether to ship the files of a linked package whatever their names are, and whatever its list `files` says. */
   readonly isWhole: boolean;
 }
 
@@ -51,7 +51,8 @@ export async function packageFiles(
     if (!isLinked(found)) return true;
     const isListed = isDirectory || files === undefined || isSelectedBy(files, path);
     return (
-      (isWhole || (isListed && !isHidden(source))) && isShippedWorkingFile(source, isDirectory)
+      (isWhole || (isListed && !isHidden(source))) &&
+      isShippedWorkingFile(source, isDirectory, isWhole)
     );
   });
   return [...[...required].filter((file) => existsSync(file)), ...others];
@@ -79,20 +80,37 @@ function isHidden(source: string): boolean {
 }
 
 /** Leaves out a private file instead of failing, because the project has not asked to ship it. */
-const isShippedWorkingFile: CopyFilter = async (source, isDirectory) => {
+async function isShippedWorkingFile(
+  source: string,
+  isDirectory: boolean,
+  allowsAnyName = false,
+): Promise<boolean> {
   if (isDirectory && existsSync(join(source, FILE_LIST))) return false;
-  const reason = await privateReason(source, isDirectory);
+  const reason = await privateReason(source, isDirectory, allowsAnyName).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EACCES') throw error;
+      return 'it is not readable';
+    },
+  );
   if (reason !== undefined) console.warn(`Warning: Left out ${source}: ${reason}.`);
   return reason === undefined;
-};
+}
 
-async function privateReason(source: string, isDirectory: boolean): Promise<string | undefined> {
+async function privateReason(
+  source: string,
+  isDirectory: boolean,
+  allowsAnyName: boolean,
+): Promise<string | undefined> {
   const state = [source, dirname(source)].find((folder) => isStateDirectory(folder));
   if (state !== undefined) return `${state} is a state directory`;
-  if (isDirectory) return undefined;
+  if (isDirectory) {
+    // Find out whether another user owns the folder, such as a container's volume.
+    await (await opendir(source)).close();
+    return undefined;
+  }
   const kind = await secretIn(source);
   if (kind !== undefined) return `it contains ${kind}`;
-  return PRIVATE_NAME.test(basename(source))
+  return !allowsAnyName && PRIVATE_NAME.test(basename(source))
     ? 'its name is that of a secret or a backup'
     : undefined;
 }

@@ -2,18 +2,29 @@
  * Recognizes a project whose own code would not run from a copy, because it imports files outside its folder or relies on
  * a bundler's resolution. The build then bundles that code with the linked packages, and copies the installed ones.
  */
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { isInside } from '../source-folders.js';
-import { isFrameworkPackage, isLinked, type InstalledPackage } from './installed-package.js';
+import {
+  findPackage,
+  isFrameworkPackage,
+  isLinked,
+  type InstalledPackage,
+} from './installed-package.js';
+import type { ExternalId } from './keep-imports.js';
 import { importKey, type Import, type ModuleGraph, type PackageImport } from './module-graph.js';
 
 export class WorkspaceCode {
+  /** The directories of the packages that are never bundled. */
+  private readonly external: ReadonlySet<string | undefined>;
+
   constructor(
     private readonly graph: ModuleGraph,
-    private readonly external: readonly string[],
-  ) {}
+    external: readonly string[],
+  ) {
+    this.external = new Set(external.map((name) => findPackage(name, graph.project)?.directory));
+  }
 
   /**
    * @param launchers the paths at which the build replaces a file of the project
@@ -24,6 +35,9 @@ export class WorkspaceCode {
     const unsupported = [
       ...relativeImports.filter((it) => this.contains(it.importer) && !this.staysInPackage(it)),
       ...imports.filter((it) => this.contains(it.importer) && lacksExtension(it)),
+      ...[...relativeImports, ...imports].filter(
+        (it) => this.contains(it.importer) && lacksJsonAttribute(it),
+      ),
     ][0];
     if (unsupported !== undefined) {
       return `${relative(project, unsupported.importer)} imports ${unsupported.specifier}`;
@@ -44,7 +58,7 @@ export class WorkspaceCode {
    */
   externals(): {
     packages: ReadonlyMap<string, InstalledPackage>;
-    externalId(specifier: string, importer: string): string | undefined;
+    externalId: ExternalId;
   } {
     const loadable = this.graph.imports.filter(
       (it) => !this.includes(it.found) && !it.specifier.startsWith('#'),
@@ -72,7 +86,7 @@ export class WorkspaceCode {
 
   private includes(found: InstalledPackage): boolean {
     return (
-      isLinked(found) && !isFrameworkPackage(found.name) && !this.external.includes(found.name)
+      isLinked(found) && !isFrameworkPackage(found.name) && !this.external.has(found.directory)
     );
   }
 
@@ -90,8 +104,12 @@ export class WorkspaceCode {
 
   /** Whether the bundler has found a module by adding or changing an extension. */
   private isCompleted(path: string): boolean {
-    const starts = [`${path.replace(/\.[cm]?js$/, '')}.`, `${path}/`];
-    return this.graph.modules.some((file) => starts.some((start) => file.startsWith(start)));
+    return this.graph.modules.some(
+      (file) =>
+        file.startsWith(`${path}/`) ||
+        file.replace(/\.\w+$/, '') === path ||
+        file.replace(/\.([cm]?)tsx?$/, '.$1js') === path,
+    );
   }
 }
 
@@ -99,6 +117,13 @@ export class WorkspaceCode {
 function lacksExtension({ specifier, name, found, isRequire }: PackageImport): boolean {
   if (isRequire || found.exports !== undefined || !specifier.startsWith(`${name}/`)) return false;
   return !isFile(join(found.directory, specifier.slice(name.length)));
+}
+
+/** Node imports JSON only `with { type: 'json' }`. */
+function lacksJsonAttribute({ importer, specifier, isRequire }: Import): boolean {
+  if (isRequire || !specifier.endsWith('.json')) return false;
+  const [, ...after] = readFileSync(importer, 'utf8').split(specifier);
+  return !after.some((code) => /^['"`]\s*(?:with\b|,)/.test(code));
 }
 
 /** @returns undefined if Node cannot import the file, which must then be bundled */

@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FileTree } from './file-tree.js';
 import { folderWith, packageAt } from './folder.fixture.js';
+import { packageOf } from './installed-package.js';
 import { readModuleGraph } from './module-graph.js';
+import { packageFiles } from './shipped-files.js';
 import { writeCopied } from './write-code.js';
 
 const KEY = `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}\n-----END PRIVATE KEY-----\n`;
@@ -18,7 +20,7 @@ const run = (file) => execFileSync(process.execPath, [file], { encoding: 'utf8' 
  */
 async function copy(
   files,
-  { declared = [], external = [], runs = true, main = 'dist/main.js' } = {},
+  { declared = [], external = [], assets = [], runs = true, main = 'dist/main.js' } = {},
 ) {
   const root = folderWith({
     'app/package.json': {},
@@ -33,6 +35,7 @@ async function copy(
   );
   onTestFinished(() => vi.restoreAllMocks());
   const bundle = new FileTree(folderWith());
+  for (const asset of assets) await bundle.copy(join(project, asset), asset);
 
   const written = await writeCopied(bundle, {
     project: {
@@ -136,11 +139,14 @@ it("runs the project's modules unchanged and in their order, with the files besi
       import '#first';
       import 'library';
       import './folder.cjs';
+      import './local.strategy.js';
+      import data from './mail/index.json' with { type: 'json' };
       try { await import('./local.js'); } catch {}
       import { readFileSync } from 'node:fs';
       console.log(readFileSync(new URL('mail/welcome.txt', import.meta.url), 'utf8'));`,
     'app/generated/first.js': "console.log('first');",
     'app/dist/folder.cjs': "require('./mail/');",
+    'app/dist/local.strategy.js': '',
     'app/dist/mail/index.json': {},
     'app/dist/.well-known/security.txt': '',
     'app/dist/mail/welcome.txt': 'Welcome',
@@ -156,6 +162,7 @@ it("runs the project's modules unchanged and in their order, with the files besi
   expect(files.filter((file) => !file.startsWith('node_modules/'))).toEqual([
     'dist/.well-known/security.txt',
     'dist/folder.cjs',
+    'dist/local.strategy.js',
     'dist/mail/index.json',
     'dist/mail/welcome.txt',
     'dist/main.js',
@@ -211,20 +218,25 @@ it('ships a linked package that contains the project', async () => {
   expect(files.filter((file) => file.includes('app/') || file.includes('notes'))).toEqual([]);
 });
 
-it('removes the scripts and the credentials from the manifest', async () => {
+it('removes the scripts and the credentials from the manifest, and from an imported copy of it', async () => {
+  const kept = { version: '1.0.0', sentryDsn: 'https://public@example.org/1' };
+  const manifest = {
+    ...kept,
+    scripts: { deploy: 'TOKEN=secret deploy' },
+    dependencies: { a: 'git+https://user:secret@example.org/a.git' },
+  };
   const { root } = await copy({
-    'app/package.json': `\uFEFF${JSON.stringify({
-      version: '1.0.0',
-      scripts: { deploy: 'TOKEN=secret deploy' },
-      dependencies: { a: 'git+https://user:secret@example.org/a.git' },
-    })}`,
-    'app/dist/main.js': '',
+    'app/package.json': `\uFEFF${JSON.stringify(manifest)}`,
+    'app/dist/package.json': manifest,
+    'app/dist/main.js': "require('./package.json');",
   });
 
-  expect(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))).toEqual({
-    version: '1.0.0',
-    dependencies: { a: 'git+https://example.org/a.git' },
-  });
+  for (const file of ['package.json', 'dist/package.json']) {
+    expect(JSON.parse(readFileSync(join(root, file), 'utf8'))).toEqual({
+      ...kept,
+      dependencies: { a: 'git+https://example.org/a.git' },
+    });
+  }
 });
 
 it.each([
@@ -312,6 +324,11 @@ it.each([
     'dist/main.js imports library/extra',
   ],
   [
+    'imports JSON without an attribute',
+    { 'app/dist/main.js': `import data from './data.json'; ${PRINT}`, 'app/dist/data.json': {} },
+    'dist/main.js imports ./data.json',
+  ],
+  [
     'links a package with TypeScript',
     {
       ...SHARED,
@@ -341,4 +358,172 @@ it.each([
 
   expect(printed).toBe('1,data');
   expect(notes.at(-1)).toContain(`because ${reason}.`);
+});
+
+const OUTSIDE = { 'app/package.json': { type: 'module' }, 'common/empty.mjs': '' };
+const printing = (name, type, code = '') =>
+  packageAt(`node_modules/${name}`, { type, main: 'index.js' }, `console.log('${name}'); ${code}`);
+
+it('loads the packages of bundled code in the order of its imports', async () => {
+  const { printed, notes } = await copy({
+    ...OUTSIDE,
+    'app/dist/main.js': `
+      import './first.js';
+      import 'commonjs';
+      import fallback, * as all from 'modern';
+      import { count, increment } from 'modern';
+      import { value } from 'dual';
+      import './last.js';
+      import '../../common/empty.mjs';
+      increment();
+      console.log(fallback, count, all.count, value, (await import('dual')).value);`,
+    'app/dist/first.js': "console.log('first');",
+    'app/dist/last.js': "console.log('last');",
+    ...printing('commonjs'),
+    ...printing(
+      'modern',
+      'module',
+      `export let count = 0; export const increment = () => count++; export default 'default';
+      export { increment as 'module.exports' };`,
+    ),
+    'node_modules/dual/package.json': {
+      name: 'dual',
+      exports: { import: './index.mjs', require: './index.js' },
+    },
+    'node_modules/dual/index.mjs': "export const value = 'imported';",
+    'node_modules/dual/index.js': "exports.value = 'required';",
+  });
+
+  expect(printed).toBe('first\ncommonjs\nmodern\nlast\ndefault 1 1 imported imported');
+  expect(notes).toEqual([expect.stringContaining('Bundling your own code')]);
+});
+
+it('applies the loader hooks that bundled code registers before it imports the application', async () => {
+  const hooks = `export const load = (url, context, next) => url.endsWith('/modern/index.js')
+    ? { format: 'module', source: 'console.log("hooked")', shortCircuit: true } : next(url, context);`;
+  const { printed } = await copy({
+    ...OUTSIDE,
+    'app/dist/main.js': `
+      import '../../common/empty.mjs';
+      import { register } from 'node:module';
+      register(${JSON.stringify(`data:text/javascript,${encodeURIComponent(hooks)}`)});
+      await import('./daemon.js');`,
+    'app/dist/daemon.js': "import './app.js';",
+    'app/dist/app.js': "import 'modern';",
+    ...printing('modern', 'module'),
+  });
+
+  expect(printed).toBe('hooked');
+});
+
+it('lets bundled code import a package whose dependency uses top-level await', async () => {
+  const { printed } = await copy({
+    ...OUTSIDE,
+    'app/dist/main.js':
+      "import '../../common/empty.mjs'; import { value } from 'outer'; console.log(value);",
+    ...packageAt(
+      'node_modules/outer',
+      { type: 'module', main: 'index.js' },
+      "export * from 'inner';",
+    ),
+    ...packageAt(
+      'node_modules/inner',
+      { type: 'module', main: 'index.js' },
+      "export const value = await 'awaited';",
+    ),
+  });
+
+  expect(printed).toBe('awaited');
+});
+
+it("keeps a bundler's rules for the CommonJS and JSON imports of linked TypeScript", async () => {
+  const { printed } = await copy(
+    {
+      ...SHARED,
+      'app/dist/main.js': "import('shared');",
+      'shared/package.json': { name: 'shared', exports: './index.ts' },
+      'shared/index.ts': `
+        import { chunk } from 'computed';
+        import compiled from 'compiled';
+        import words from 'compiled/en.json';
+        import('computed').then((lazy) => console.log(chunk, compiled, words.yes, lazy.chunk));`,
+      ...packageAt('node_modules/computed', {}, "Object.assign(exports, { chunk: 'named' });"),
+      ...packageAt(
+        'node_modules/compiled',
+        {},
+        "exports.__esModule = true; exports.default = 'default';",
+      ),
+      'node_modules/compiled/en.json': { yes: 'json' },
+    },
+    { runs: false },
+  );
+
+  expect(printed).toBe('named default json named');
+});
+
+it('keeps the location of a linked package inside the project, where its assets are', async () => {
+  const { printed } = await copy(
+    {
+      'app/dist/main.js': "require('mail');",
+      'app/node_modules/mail': '-> ../packages/mail',
+      ...packageAt(
+        'app/packages/mail',
+        { files: [] },
+        "console.log(require('fs').readFileSync(`${__dirname}/welcome.txt`, 'utf8'), require('a'));",
+      ),
+      ...packageAt('app/packages/mail/node_modules/a'),
+      'app/packages/mail/welcome.txt': 'Welcome',
+    },
+    { assets: ['packages/mail/welcome.txt'] },
+  );
+
+  expect(printed).toBe('Welcome a@1');
+});
+
+it('ships an external package whole, also under an alias and with its linked dependencies', async () => {
+  const read = (...files) =>
+    `console.log(${JSON.stringify(files)}.map((it) => require('fs').readFileSync(__dirname + it)).join());`;
+  const { printed, files } = await copy(
+    {
+      ...SHARED,
+      'app/dist/main.js': "require('shared');",
+      ...packageAt(
+        'shared',
+        { name: '@acme/shared', files: [], dependencies: { addon: '*' } },
+        `require('addon'); ${read('/public.key', '/.env.example')}`,
+      ),
+      'shared/public.key': 'public',
+      'shared/.env.example': 'example',
+      'shared/.env': 'PASSWORD=1',
+      'shared/private.key': KEY,
+      'shared/node_modules/addon': '-> ../../addon',
+      ...packageAt('addon', { files: [] }, read('/build/addon.node')),
+      'addon/build/addon.node': 'binary',
+    },
+    { external: ['shared'] },
+  );
+
+  expect(printed).toBe('binary\npublic,example');
+  expect(files.filter((file) => /\.env$|private/.test(file))).toEqual([]);
+});
+
+it('leaves out an unreadable folder of a linked package', async () => {
+  const root = folderWith({ ...packageAt('shared', { files: [] }), 'shared/volume/data': '' });
+  const directory = join(root, 'shared');
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  const user = process.geteuid();
+  chmodSync(root, 0o755);
+  chmodSync(join(directory, 'volume'), 0);
+  // Root can read every folder.
+  if (user === 0) process.seteuid(65_534);
+  onTestFinished(() => {
+    process.seteuid(user);
+    chmodSync(join(directory, 'volume'), 0o755);
+    warn.mockRestore();
+  });
+
+  const files = await packageFiles(packageOf(join(directory, 'index.js')), { imported: [] });
+
+  expect(files).toEqual([join(directory, 'package.json')]);
+  expect(warn.mock.calls).toEqual([[`Warning: Left out ${directory}/volume: it is not readable.`]]);
 });

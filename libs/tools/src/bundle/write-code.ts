@@ -14,6 +14,7 @@ import {
   requirePackage,
   type InstalledPackage,
 } from './installed-package.js';
+import { keepImports } from './keep-imports.js';
 import type { ModuleGraph } from './module-graph.js';
 import { requirementsOf, type Requirement } from './package-layout.js';
 import type { ShippingSettings } from './settings.js';
@@ -84,9 +85,8 @@ export async function writeCopied(bundle: FileTree, programs: Programs): Promise
   const packages = await copyProject(bundle, options);
   if (externals !== undefined) {
     console.log(`Bundling your own code, which would not run from a copy, because ${reason}.`);
-    packages.push(
-      ...(await writeChunks(bundle, programs, { entries, externalId: externals.externalId })),
-    );
+    const plugin = keepImports(graph, main, externals.externalId);
+    packages.push(...(await writeChunks(bundle, programs, { entries, externals: plugin })));
   }
 
   const chunkOf = (program: string): string => join(CODE_FOLDER, `${program}.mjs`);
@@ -119,7 +119,7 @@ function declaredRequirements({ graph, dqlite, cli, project, settings }: Program
 async function writeChunks(
   bundle: FileTree,
   { graph: { project }, settings }: Programs,
-  input: Pick<CodeOptions, 'entries' | 'externalId'>,
+  input: Pick<CodeOptions, 'entries' | 'externals'>,
 ): Promise<InstalledPackage[]> {
   const chunks = await bundleCode({ ...input, project, cliName: `${settings.name}ctl` });
   for (const { fileName, code } of chunks) {
