@@ -12,6 +12,8 @@ const FLAGS = ['--no-async-context-frame'].filter((flag) =>
   process.allowedNodeEnvironmentFlags.has(flag),
 );
 const PROBE = new URL('async-context-probe.mjs', import.meta.url);
+/** A write that takes 500 ms, as it can on a busy machine, enables `WriteLabels` for 60 s. */
+const timeout = 150_000;
 const env = { NODE_OPTIONS: [...FLAGS, `--import=${PROBE.href}`].join(' ') };
 
 /** The state of the promise hooks during a request. Poll it, because background work enables them briefly. */
@@ -37,7 +39,9 @@ it('serves a plain request without promise hooks after each feature that needs t
     'subscriber',
   ]) {
     expect(await member.request('GET', `/${feature}`)).toMatchObject({ status: 200 });
-    await expect.poll(() => promiseHooks(member, '/plain'), { message: feature }).toBe('off');
+    await expect
+      .poll(() => promiseHooks(member, '/plain'), { message: feature, timeout })
+      .toBe('off');
   }
 
   // Proves that the probe works on this version of Node.
@@ -66,6 +70,6 @@ it('serves the example without promise hooks while a job holds a lock and a live
   await expect.poll(() => first.control('locks', 'list')).toContain('stalled.txt');
 
   for (const member of cluster.members) {
-    await expect.poll(() => promiseHooks(member, '/1.0/items')).toBe('off');
+    await expect.poll(() => promiseHooks(member, '/1.0/items'), { timeout }).toBe('off');
   }
 });
