@@ -8,6 +8,7 @@ import type { FileTree } from './file-tree.js';
 import {
   ancestors,
   directoriesWithDependencies,
+  findPackage,
   isFrameworkPackage,
   isLinked,
   type InstalledPackage,
@@ -60,12 +61,18 @@ export async function copyProject(
       found,
     }));
   const { copies, links } = layOutPackages(graph, [...options.requirements, ...imported]);
+  // An asset may contain a package's `node_modules`, which would hide the shared copies of its dependencies.
+  for (const [folder, found] of copies) {
+    if (isLinked(found)) await bundle.remove(join(folder, 'node_modules'));
+  }
+  const listed = new Set(external.map((name) => findPackage(name, project)?.directory));
   const whole = directoriesWithDependencies(external, project);
   for (const [folder, found] of copies) {
     const files = await packageFiles(found, {
       project,
       imported: new Set(graph.modulesOf(found)),
       isWhole: whole.has(found.directory) && !isFrameworkPackage(found.name),
+      allowsAnyName: listed.has(found.directory),
     });
     for (const file of files)
       await copy(file, join(folder, relative(found.directory, file)), found);
@@ -88,12 +95,15 @@ async function ownFiles({ graph, entries }: CopyOptions): Promise<string[]> {
   return [...files].filter((file) => isInside(graph.project, file) && existsSync(file));
 }
 
-/** An unpublished manifest may have tokens in its scripts, and in the URLs that the package manager reads. */
+/**
+ * An unpublished manifest may have tokens in its scripts, and passwords in any URL. In a URL that the package manager
+ * reads, the user name may be a token too.
+ */
 function withoutCredentials(text: string): string {
   const manifest = { ...JSON.parse(text.replace(/^\uFEFF/, '')), scripts: undefined };
   for (const field of Object.keys(manifest).filter((it) => PACKAGE_MANAGER_FIELD.test(it))) {
     const value = JSON.stringify(manifest[field]);
     manifest[field] = JSON.parse(value.replaceAll(/(?<=:\/\/)[^/@"\s]+@/g, ''));
   }
-  return `${JSON.stringify(manifest, undefined, 2)}\n`;
+  return `${JSON.stringify(manifest, undefined, 2).replaceAll(/(?<=:\/\/)[^/@"\s:]*:[^/@"\s]*@/g, '')}\n`;
 }

@@ -1,10 +1,12 @@
 /** Writes the files of a bundle or a package, with modes that depend on neither the umask nor the source. */
+import { existsSync } from 'node:fs';
 import {
   chmod,
   copyFile,
   mkdir,
   readdir,
   realpath,
+  rm,
   stat,
   symlink,
   writeFile,
@@ -35,9 +37,21 @@ export class FileTree {
     await this.copyEntry(source, path, filter, []);
   }
 
-  /** Creates a relative symbolic link, which stays valid when the tree is moved. */
+  /** Creates a relative symbolic link, which stays valid when the tree is moved. Files at `path` move to `target`. */
   async link(target: string, path: string): Promise<void> {
+    if (existsSync(join(this.root, path))) {
+      for (const file of await this.files(path)) {
+        await this.copy(join(this.root, file), join(target, relative(path, file)));
+      }
+      await this.remove(path);
+    }
     await symlink(relative(dirname(path), target), await this.prepare(path));
+  }
+
+  async remove(path: string): Promise<void> {
+    await rm(join(this.root, path), { recursive: true, force: true });
+    this.createdFolders.clear();
+    this.createdFolders.add('.');
   }
 
   /** Creates a folder and its parents. */

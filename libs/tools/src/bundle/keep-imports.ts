@@ -48,10 +48,10 @@ export function keepImports(graph: ModuleGraph, main: string, externalId: Extern
       }
       const namespace = `${requireOf(`./${name}.mjs`)}.namespace`;
       const named = define(`${name}-named.cjs`, `module.exports = ${namespace};`);
-      return define(
-        `${name}.mjs`,
-        `export * from ${JSON.stringify(named)}; export default ${requireOf(named)}.default;`,
-      );
+      const lines = [`export * from ${JSON.stringify(named)};`];
+      if (graph.hasDefaultExport(file.id))
+        lines.push(`export default ${requireOf(named)}.default;`);
+      return define(`${name}.mjs`, lines.join('\n'));
     },
   };
 }

@@ -22,6 +22,7 @@ export interface PackageImport extends Import {
 
 interface ParsedModule {
   readonly isEsModule: boolean;
+  readonly exports: readonly string[];
   /** The modules that it loads without `import()`. */
   readonly importedIds: readonly string[];
 }
@@ -56,6 +57,10 @@ export class ModuleGraph {
 
   isEsModule(file: string): boolean {
     return this.parsed.get(file)?.isEsModule === true;
+  }
+
+  hasDefaultExport(file: string): boolean {
+    return this.parsed.get(file)?.exports.includes('default') === true;
   }
 
   /** `entry` and the modules that it reaches without `import()`. */
@@ -100,8 +105,12 @@ export async function readModuleGraph(
       // Node ignores the query of an import, and a virtual module has no path.
       if (isAbsolute(id)) modules.add(id.replace(/\?[^/]*$/, ''));
     },
-    moduleParsed({ id, inputFormat, importedIds }) {
-      parsed.set(id, { isEsModule: inputFormat === 'es' && !id.endsWith('.json'), importedIds });
+    moduleParsed({ id, inputFormat, exports, importedIds }) {
+      parsed.set(id, {
+        isEsModule: inputFormat === 'es' && !id.endsWith('.json'),
+        exports,
+        importedIds,
+      });
     },
   };
   await scan({

@@ -1,6 +1,6 @@
 /** Selects the files of a package, or of the project's compiled code, that a copied project ships. */
 import { existsSync } from 'node:fs';
-import { opendir, readdir, realpath, stat } from 'node:fs/promises';
+import { open, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import type { CopyFilter } from './file-tree.js';
 import { isFrameworkPackage, isLinked, type InstalledPackage } from './installed-package.js';
@@ -31,13 +31,15 @@ export interface PackageSelection {
   readonly project: string;
   /** The modules that the programs import. They are always shipped. */
   readonly imported: ReadonlySet<string>;
-  /** Whether to ship the files of a linked package whatever their names are, and whatever its list `files` says. */
+  /** Whether to ship the hidden files of a linked package, and those that its list `files` omits. */
   readonly isWhole: boolean;
+  /** Whether to recognize a private file only by its content. */
+  readonly allowsAnyName: boolean;
 }
 
 export async function packageFiles(
   found: InstalledPackage,
-  { project, imported, isWhole }: PackageSelection,
+  { project, imported, isWhole, allowsAnyName }: PackageSelection,
 ): Promise<string[]> {
   const { name, directory, files } = found;
   const required = new Set([join(directory, 'package.json'), ...imported]);
@@ -52,7 +54,7 @@ export async function packageFiles(
     const isListed = isDirectory || files === undefined || isSelectedBy(files, path);
     return (
       (isWhole || (isListed && !isHidden(source))) &&
-      isShippedWorkingFile(source, isDirectory, isWhole)
+      isShippedWorkingFile(source, isDirectory, allowsAnyName)
     );
   });
   return [...[...required].filter((file) => existsSync(file)), ...others];
@@ -103,11 +105,9 @@ async function privateReason(
 ): Promise<string | undefined> {
   const state = [source, dirname(source)].find((folder) => isStateDirectory(folder));
   if (state !== undefined) return `${state} is a state directory`;
-  if (isDirectory) {
-    // Find out whether another user owns the folder, such as a container's volume.
-    await (await opendir(source)).close();
-    return undefined;
-  }
+  // Throws if only another user can read it, as in a container's volume.
+  await (await open(source)).close();
+  if (isDirectory) return undefined;
   const kind = await secretIn(source);
   if (kind !== undefined) return `it contains ${kind}`;
   return !allowsAnyName && PRIVATE_NAME.test(basename(source))

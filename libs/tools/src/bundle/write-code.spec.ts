@@ -223,7 +223,8 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   const manifest = {
     ...kept,
     scripts: { deploy: 'TOKEN=secret deploy' },
-    dependencies: { a: 'git+https://user:secret@example.org/a.git' },
+    config: { db: 'postgres://user:secret@example.org' },
+    dependencies: { a: 'git+https://secret@example.org/a.git' },
   };
   const { root } = await copy({
     'app/package.json': `\uFEFF${JSON.stringify(manifest)}`,
@@ -234,6 +235,7 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   for (const file of ['package.json', 'dist/package.json']) {
     expect(JSON.parse(readFileSync(join(root, file), 'utf8'))).toEqual({
       ...kept,
+      config: { db: 'postgres://example.org' },
       dependencies: { a: 'git+https://example.org/a.git' },
     });
   }
@@ -372,11 +374,11 @@ it('loads the packages of bundled code in the order of its imports', async () =>
       import 'commonjs';
       import fallback, * as all from 'modern';
       import { count, increment } from 'modern';
-      import { value } from 'dual';
+      import * as dual from 'dual';
       import './last.js';
       import '../../common/empty.mjs';
       increment();
-      console.log(fallback, count, all.count, value, (await import('dual')).value);`,
+      console.log(fallback, count, all.count, Object.values(dual).join(), (await import('dual')).value);`,
     'app/dist/first.js': "console.log('first');",
     'app/dist/last.js': "console.log('last');",
     ...printing('commonjs'),
@@ -461,24 +463,31 @@ it("keeps a bundler's rules for the CommonJS and JSON imports of linked TypeScri
   expect(printed).toBe('named default json named');
 });
 
-it('keeps the location of a linked package inside the project, where its assets are', async () => {
-  const { printed } = await copy(
-    {
-      'app/dist/main.js': "require('mail');",
-      'app/node_modules/mail': '-> ../packages/mail',
-      ...packageAt(
-        'app/packages/mail',
-        { files: [] },
-        "console.log(require('fs').readFileSync(`${__dirname}/welcome.txt`, 'utf8'), require('a'));",
-      ),
-      ...packageAt('app/packages/mail/node_modules/a'),
-      'app/packages/mail/welcome.txt': 'Welcome',
-    },
-    { assets: ['packages/mail/welcome.txt'] },
-  );
+it.each(['packages/mail/welcome.txt', 'packages/mail', 'node_modules/mail/welcome.txt'])(
+  'lets a linked package inside the project find the asset %s, and share its dependencies',
+  async (asset) => {
+    const { printed } = await copy(
+      {
+        'app/dist/main.js': "console.log(require('mail') === require('core'));",
+        'app/node_modules/mail': '-> ../packages/mail',
+        ...packageAt(
+          'app/packages/mail',
+          { files: [] },
+          `console.log(require('fs').readFileSync(__dirname + '/welcome.txt', 'utf8'), require('a'));
+          module.exports = require('core');`,
+        ),
+        ...packageAt('app/node_modules/a', { version: '2' }),
+        ...packageAt('app/node_modules/core', {}, ''),
+        ...packageAt('app/packages/mail/node_modules/a'),
+        'app/packages/mail/node_modules/core': '-> ../../../node_modules/core',
+        'app/packages/mail/welcome.txt': 'Welcome',
+      },
+      { assets: [asset] },
+    );
 
-  expect(printed).toBe('Welcome a@1');
-});
+    expect(printed).toBe('Welcome a@1\ntrue');
+  },
+);
 
 it('ships an external package whole, also under an alias and with its linked dependencies', async () => {
   const read = (...files) =>
@@ -498,6 +507,7 @@ it('ships an external package whole, also under an alias and with its linked dep
       'shared/private.key': KEY,
       'shared/node_modules/addon': '-> ../../addon',
       ...packageAt('addon', { files: [] }, read('/build/addon.node')),
+      'addon/production.env': 'PASSWORD=1',
       'addon/build/addon.node': 'binary',
     },
     { external: ['shared'] },
@@ -507,13 +517,17 @@ it('ships an external package whole, also under an alias and with its linked dep
   expect(files.filter((file) => /\.env$|private/.test(file))).toEqual([]);
 });
 
-it('leaves out an unreadable folder of a linked package', async () => {
-  const root = folderWith({ ...packageAt('shared', { files: [] }), 'shared/volume/data': '' });
+it('leaves out the unreadable folders and files of a linked package', async () => {
+  const root = folderWith({
+    ...packageAt('shared', { files: ['dump'] }),
+    'shared/dump': 'x'.repeat(2 ** 21),
+    'shared/volume/data': '',
+  });
   const directory = join(root, 'shared');
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
   const user = process.geteuid();
   chmodSync(root, 0o755);
-  chmodSync(join(directory, 'volume'), 0);
+  for (const name of ['dump', 'volume']) chmodSync(join(directory, name), 0);
   // Root can read every folder.
   if (user === 0) process.seteuid(65_534);
   onTestFinished(() => {
@@ -525,5 +539,9 @@ it('leaves out an unreadable folder of a linked package', async () => {
   const files = await packageFiles(packageOf(join(directory, 'index.js')), { imported: [] });
 
   expect(files).toEqual([join(directory, 'package.json')]);
-  expect(warn.mock.calls).toEqual([[`Warning: Left out ${directory}/volume: it is not readable.`]]);
+  expect(warn.mock.calls).toEqual(
+    ['dump', 'volume'].map((name) => [
+      `Warning: Left out ${directory}/${name}: it is not readable.`,
+    ]),
+  );
 });
