@@ -8,7 +8,6 @@ import type { FileTree } from './file-tree.js';
 import {
   ancestors,
   directoriesWithDependencies,
-  findPackage,
   isFrameworkPackage,
   isLinked,
   type InstalledPackage,
@@ -19,6 +18,8 @@ import { compiledFiles, packageFiles } from './shipped-files.js';
 
 const PACKAGE_MANAGER_FIELD =
   /[dD]ependencies$|^(?:overrides|resolutions|pnpm|workspaces|repository|publishConfig)$/;
+/** The part `user:password@` of a URL. */
+const URL_LOGIN = /(?<=:\/\/)[^/?#;"\s:]*:[^/?#;"\s]*@/g;
 
 export interface CopyOptions {
   readonly graph: ModuleGraph;
@@ -45,7 +46,7 @@ export async function copyProject(
     if (owner !== undefined && isFrameworkPackage(owner.name) && file.endsWith('.js')) {
       await bundle.write(path, withCliName(await readFile(file, 'utf8'), cliName));
     } else if ((owner === undefined || isLinked(owner)) && isManifest(file, owner)) {
-      await bundle.write(path, withoutCredentials(await readFile(file, 'utf8')));
+      await bundle.write(path, await withoutCredentials(file));
     } else {
       await bundle.copy(file, path);
     }
@@ -61,23 +62,18 @@ export async function copyProject(
       found,
     }));
   const { copies, links } = layOutPackages(graph, [...options.requirements, ...imported]);
-  // An asset may contain a package's `node_modules`, which would hide the shared copies of its dependencies.
-  for (const [folder, found] of copies) {
-    if (isLinked(found)) await bundle.remove(join(folder, 'node_modules'));
-  }
-  const listed = new Set(external.map((name) => findPackage(name, project)?.directory));
+  // Link first, so that a package's files replace those of an asset that overlaps it.
+  for (const [path, target] of links) await bundle.link(target, path);
   const whole = directoriesWithDependencies(external, project);
   for (const [folder, found] of copies) {
     const files = await packageFiles(found, {
       project,
       imported: new Set(graph.modulesOf(found)),
       isWhole: whole.has(found.directory) && !isFrameworkPackage(found.name),
-      allowsAnyName: listed.has(found.directory),
     });
     for (const file of files)
       await copy(file, join(folder, relative(found.directory, file)), found);
   }
-  for (const [path, target] of links) await bundle.link(target, path);
   return [...copies.values()];
 }
 
@@ -99,11 +95,16 @@ async function ownFiles({ graph, entries }: CopyOptions): Promise<string[]> {
  * An unpublished manifest may have tokens in its scripts, and passwords in any URL. In a URL that the package manager
  * reads, the user name may be a token too.
  */
-function withoutCredentials(text: string): string {
+async function withoutCredentials(file: string): Promise<string> {
+  const text = await readFile(file, 'utf8');
   const manifest = { ...JSON.parse(text.replace(/^\uFEFF/, '')), scripts: undefined };
   for (const field of Object.keys(manifest).filter((it) => PACKAGE_MANAGER_FIELD.test(it))) {
     const value = JSON.stringify(manifest[field]);
     manifest[field] = JSON.parse(value.replaceAll(/(?<=:\/\/)[^/@"\s]+@/g, ''));
   }
-  return `${JSON.stringify(manifest, undefined, 2).replaceAll(/(?<=:\/\/)[^/@"\s:]*:[^/@"\s]*@/g, '')}\n`;
+  const json = JSON.stringify(manifest, undefined, 2);
+  const cleaned = json.replaceAll(URL_LOGIN, '');
+  // The application may read the other fields.
+  if (cleaned !== json) console.warn(`Warning: Removed the credentials from the URLs in ${file}.`);
+  return `${cleaned}\n`;
 }

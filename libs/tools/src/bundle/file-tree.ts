@@ -39,19 +39,14 @@ export class FileTree {
 
   /** Creates a relative symbolic link, which stays valid when the tree is moved. Files at `path` move to `target`. */
   async link(target: string, path: string): Promise<void> {
+    await this.folder(target);
     if (existsSync(join(this.root, path))) {
       for (const file of await this.files(path)) {
         await this.copy(join(this.root, file), join(target, relative(path, file)));
       }
-      await this.remove(path);
+      await rm(join(this.root, path), { recursive: true });
     }
     await symlink(relative(dirname(path), target), await this.prepare(path));
-  }
-
-  async remove(path: string): Promise<void> {
-    await rm(join(this.root, path), { recursive: true, force: true });
-    this.createdFolders.clear();
-    this.createdFolders.add('.');
   }
 
   /** Creates a folder and its parents. */

@@ -1,4 +1,5 @@
 /** Arranges packages in `node_modules` folders, so that each import finds the same package as in the project. */
+import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isInside } from '../source-folders.js';
 import {
@@ -54,6 +55,12 @@ export function layOutPackages(graph: ModuleGraph, requirements: readonly Requir
     // A package may import more than its manifest declares.
     const names = [...productionNames(found), ...graph.importsOf(found).map((it) => it.name)];
     queue.push(...requirementsOf(names, directory, copy));
+  }
+  // Keep a dependency at its nested path too, because an asset may contain that path or lie below it.
+  for (const { folder, name, found } of queue) {
+    const path = join(folder, 'node_modules', name);
+    const copy = copyOf.get(found.directory) ?? path;
+    if (copy !== path && existsSync(join(graph.project, path))) links.set(path, copy);
   }
   return { copies, links };
 }

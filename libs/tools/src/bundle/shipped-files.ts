@@ -31,15 +31,13 @@ export interface PackageSelection {
   readonly project: string;
   /** The modules that the programs import. They are always shipped. */
   readonly imported: ReadonlySet<string>;
-  /** Whether to ship the hidden files of a linked package, and those that its list `files` omits. */
+  /** Whether to ship the files of a linked package whatever their names are, and whatever its list `files` says. */
   readonly isWhole: boolean;
-  /** Whether to recognize a private file only by its content. */
-  readonly allowsAnyName: boolean;
 }
 
 export async function packageFiles(
   found: InstalledPackage,
-  { project, imported, isWhole, allowsAnyName }: PackageSelection,
+  { project, imported, isWhole }: PackageSelection,
 ): Promise<string[]> {
   const { name, directory, files } = found;
   const required = new Set([join(directory, 'package.json'), ...imported]);
@@ -54,7 +52,7 @@ export async function packageFiles(
     const isListed = isDirectory || files === undefined || isSelectedBy(files, path);
     return (
       (isWhole || (isListed && !isHidden(source))) &&
-      isShippedWorkingFile(source, isDirectory, allowsAnyName)
+      isShippedWorkingFile(source, isDirectory, isWhole)
     );
   });
   return [...[...required].filter((file) => existsSync(file)), ...others];

@@ -220,13 +220,17 @@ it('ships a linked package that contains the project', async () => {
 
 it('removes the scripts and the credentials from the manifest, and from an imported copy of it', async () => {
   const kept = { version: '1.0.0', sentryDsn: 'https://public@example.org/1' };
+  const urls = {
+    api: 'https://example.org:8443?to=a@example.com',
+    sql: 'sqlserver://db:1433;user=a@db',
+  };
   const manifest = {
     ...kept,
     scripts: { deploy: 'TOKEN=secret deploy' },
-    config: { db: 'postgres://user:secret@example.org' },
+    config: { db: 'postgres://user:sec@ret@example.org', ...urls },
     dependencies: { a: 'git+https://secret@example.org/a.git' },
   };
-  const { root } = await copy({
+  const { root, warnings } = await copy({
     'app/package.json': `\uFEFF${JSON.stringify(manifest)}`,
     'app/dist/package.json': manifest,
     'app/dist/main.js': "require('./package.json');",
@@ -235,9 +239,10 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   for (const file of ['package.json', 'dist/package.json']) {
     expect(JSON.parse(readFileSync(join(root, file), 'utf8'))).toEqual({
       ...kept,
-      config: { db: 'postgres://example.org' },
+      config: { db: 'postgres://example.org', ...urls },
       dependencies: { a: 'git+https://example.org/a.git' },
     });
+    expect(warnings).toContain(`Warning: Removed the credentials from the URLs in app/${file}.`);
   }
 });
 
@@ -463,16 +468,21 @@ it("keeps a bundler's rules for the CommonJS and JSON imports of linked TypeScri
   expect(printed).toBe('named default json named');
 });
 
-it.each(['packages/mail/welcome.txt', 'packages/mail', 'node_modules/mail/welcome.txt'])(
+it.each([
+  'packages/mail/welcome.txt',
+  'packages/mail',
+  'node_modules/mail/welcome.txt',
+  'node_modules/mail',
+])(
   'lets a linked package inside the project find the asset %s, and share its dependencies',
   async (asset) => {
-    const { printed } = await copy(
+    const { printed, root } = await copy(
       {
         'app/dist/main.js': "console.log(require('mail') === require('core'));",
         'app/node_modules/mail': '-> ../packages/mail',
         ...packageAt(
           'app/packages/mail',
-          { files: [] },
+          { files: [], scripts: { deploy: 'TOKEN=secret deploy' } },
           `console.log(require('fs').readFileSync(__dirname + '/welcome.txt', 'utf8'), require('a'));
           module.exports = require('core');`,
         ),
@@ -486,6 +496,29 @@ it.each(['packages/mail/welcome.txt', 'packages/mail', 'node_modules/mail/welcom
     );
 
     expect(printed).toBe('Welcome a@1\ntrue');
+    expect(readFileSync(join(root, 'packages/mail/package.json'), 'utf8')).not.toContain('secret');
+  },
+);
+
+it.each(['dependencies', 'devDependencies'])(
+  'ships an asset from the %s of a linked package',
+  async (field) => {
+    const { printed } = await copy(
+      {
+        'app/dist/main.js': "require('ui');",
+        'app/node_modules/ui': '-> ../packages/ui',
+        ...packageAt(
+          'app/packages/ui',
+          { files: [], [field]: { theme: '1' } },
+          "console.log(require('fs').readFileSync(__dirname + '/node_modules/theme/css/main.css', 'utf8'));",
+        ),
+        ...packageAt('app/packages/ui/node_modules/theme'),
+        'app/packages/ui/node_modules/theme/css/main.css': 'body {}',
+      },
+      { assets: ['packages/ui/node_modules/theme/css'] },
+    );
+
+    expect(printed).toBe('body {}');
   },
 );
 
@@ -506,14 +539,14 @@ it('ships an external package whole, also under an alias and with its linked dep
       'shared/.env': 'PASSWORD=1',
       'shared/private.key': KEY,
       'shared/node_modules/addon': '-> ../../addon',
-      ...packageAt('addon', { files: [] }, read('/build/addon.node')),
-      'addon/production.env': 'PASSWORD=1',
+      ...packageAt('addon', { files: [] }, read('/build/addon.node', '/public.key')),
+      'addon/public.key': 'public',
       'addon/build/addon.node': 'binary',
     },
     { external: ['shared'] },
   );
 
-  expect(printed).toBe('binary\npublic,example');
+  expect(printed).toBe('binary,public\npublic,example');
   expect(files.filter((file) => /\.env$|private/.test(file))).toEqual([]);
 });
 
