@@ -267,6 +267,8 @@ describe.skipIf(!canCreateHosts || !keepalived).each([
     const before = await settledHolder();
     process.kill(-before.keepalived.pid, 'SIGKILL');
     await expect.poll(holders).toHaveLength(2);
+    // keepalived does not start while this file names a zombie, and only systemd is sure to reap its killed child.
+    await rm(join(before.host.directory, 'vrrp.pid'));
     await startKeepalived(before);
     expect(await holder(before)).not.toBe(before);
   });
