@@ -13,13 +13,13 @@ import {
   type InstalledPackage,
 } from './installed-package.js';
 import type { ModuleGraph } from './module-graph.js';
-import { layOutPackages, type Requirement } from './package-layout.js';
+import { layOutPackages, linkPackages, type Requirement } from './package-layout.js';
 import { compiledFiles, packageFiles } from './shipped-files.js';
 
 const PACKAGE_MANAGER_FIELD =
   /[dD]ependencies$|^(?:overrides|resolutions|pnpm|workspaces|repository|publishConfig)$/;
-/** The part `user:password@` of a URL. */
-const URL_LOGIN = /(?<=:\/\/)[^/?#;"\s:]*:[^/?#;"\s]*@/g;
+/** The part `user:password@` of a URL. A port is not a password, and neither is `${NAME}`. */
+const URL_LOGIN = /(?<=:\/\/)[^/?#;"\s:]*:(?!\d+[;?#,]|\$\{\w+\}@)[^/"\s]*@/g;
 
 export interface CopyOptions {
   readonly graph: ModuleGraph;
@@ -61,11 +61,11 @@ export async function copyProject(
       name,
       found,
     }));
-  const { copies, links } = layOutPackages(graph, [...options.requirements, ...imported]);
+  const layout = layOutPackages(graph, [...options.requirements, ...imported]);
   // Link first, so that a package's files replace those of an asset that overlaps it.
-  for (const [path, target] of links) await bundle.link(target, path);
+  await linkPackages(bundle, layout);
   const whole = directoriesWithDependencies(external, project);
-  for (const [folder, found] of copies) {
+  for (const [folder, found] of layout.copies) {
     const files = await packageFiles(found, {
       project,
       imported: new Set(graph.modulesOf(found)),
@@ -74,7 +74,7 @@ export async function copyProject(
     for (const file of files)
       await copy(file, join(folder, relative(found.directory, file)), found);
   }
-  return [...copies.values()];
+  return [...layout.copies.values()];
 }
 
 /** The imported modules, the manifests that set their type, and the files beside the programs, such as workers. */

@@ -1,7 +1,8 @@
 /** Arranges packages in `node_modules` folders, so that each import finds the same package as in the project. */
-import { existsSync } from 'node:fs';
+import { lstatSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isInside } from '../source-folders.js';
+import type { FileTree } from './file-tree.js';
 import {
   ancestors,
   findPackage,
@@ -25,6 +26,8 @@ export interface Layout {
   readonly copies: ReadonlyMap<string, InstalledPackage>;
   /** The copy to which each link points. A link serves a dependent that cannot see that copy. */
   readonly links: ReadonlyMap<string, string>;
+  /** The copy that each requirement must find. */
+  readonly resolved: readonly (Requirement & { readonly copy: string })[];
 }
 
 /** Includes the installed optional peers, because a library enables features if it finds them. */
@@ -56,13 +59,30 @@ export function layOutPackages(graph: ModuleGraph, requirements: readonly Requir
     const names = [...productionNames(found), ...graph.importsOf(found).map((it) => it.name)];
     queue.push(...requirementsOf(names, directory, copy));
   }
-  // Keep a dependency at its nested path too, because an asset may contain that path or lie below it.
-  for (const { folder, name, found } of queue) {
-    const path = join(folder, 'node_modules', name);
-    const copy = copyOf.get(found.directory) ?? path;
-    if (copy !== path && existsSync(join(graph.project, path))) links.set(path, copy);
+  const resolved = queue.map((it) => ({ ...it, copy: copyOf.get(it.found.directory) ?? '.' }));
+  return { copies, links, resolved };
+}
+
+/** Creates the layout's links, and one more wherever a package inside an asset would hide the required copy. */
+export async function linkPackages(
+  bundle: FileTree,
+  { copies, links, resolved }: Layout,
+): Promise<void> {
+  for (const [path, target] of links) await bundle.link(target, path);
+  const entryAt = (path: string): Stats | undefined =>
+    lstatSync(join(bundle.root, path), { throwIfNoEntry: false });
+  const isHidden = ({ folder, name }: Requirement): boolean => {
+    const nearest = ancestors(folder)
+      .map((parent) => join(parent, 'node_modules', name))
+      .find((path) => copies.has(path) || entryAt(path) !== undefined);
+    return (
+      nearest !== undefined && !copies.has(nearest) && entryAt(nearest)?.isDirectory() === true
+    );
+  };
+  // Search again after each link, because the files that it moves may hide another copy.
+  for (let next = resolved.find(isHidden); next !== undefined; next = resolved.find(isHidden)) {
+    await bundle.link(next.copy, join(next.folder, 'node_modules', next.name));
   }
-  return { copies, links };
 }
 
 /** A linked package inside the project keeps its path, at which the project's `assets` are copied too. */

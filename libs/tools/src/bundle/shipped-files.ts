@@ -13,7 +13,9 @@ const BUILD_PRODUCT = /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb)$/
 const PRIVATE_NAME =
   /^(?:secret|s3-credentials|backup-key\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;
 /** Yarn 1 installs a local package with these, although npm would not publish them. */
-const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc|\.env(?:\.(?!example$|sample$).*)?)$/;
+const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc)$/;
+/** Yarn 1 installs these too, but a published package may read its own. */
+const SETTINGS_FILE = /^\.env(?:\.(?!example$|sample$).*)?$/;
 
 /** The files in a folder of the compiler's output, except those that are `selected` already. */
 export function compiledFiles(folder: string, selected: ReadonlySet<string>): Promise<string[]> {
@@ -31,7 +33,7 @@ export interface PackageSelection {
   readonly project: string;
   /** The modules that the programs import. They are always shipped. */
   readonly imported: ReadonlySet<string>;
-  /** Whether to ship the files of a linked package whatever their names are, and whatever its list `files` says. */
+  /** Whether to ship the package's files whatever their names are, and whatever its list `files` says. */
   readonly isWhole: boolean;
 }
 
@@ -47,6 +49,7 @@ export async function packageFiles(
   const others = await filesIn(directory, async (source, isDirectory) => {
     const path = relative(directory, source);
     if (required.has(source) || source === project || UNPUBLISHED_ENTRY.test(path)) return false;
+    if (SETTINGS_FILE.test(path) && (!isWhole || isLinked(found))) return false;
     // A published package holds no secret of the project, but may contain the keys of its tests.
     if (!isLinked(found)) return true;
     const isListed = isDirectory || files === undefined || isSelectedBy(files, path);

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FileTree } from './file-tree.js';
@@ -223,11 +223,13 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   const urls = {
     api: 'https://example.org:8443?to=a@example.com',
     sql: 'sqlserver://db:1433;user=a@db',
+    list: 'http://localhost:3000,ops@example.com',
+    template: 'postgres://${USER}:${PASSWORD}@example.org',
   };
   const manifest = {
     ...kept,
     scripts: { deploy: 'TOKEN=secret deploy' },
-    config: { db: 'postgres://user:sec@ret@example.org', ...urls },
+    config: { db: 'postgres://user:s;e#c?r@et@example.org', ...urls },
     dependencies: { a: 'git+https://secret@example.org/a.git' },
   };
   const { root, warnings } = await copy({
@@ -548,6 +550,65 @@ it('ships an external package whole, also under an alias and with its linked dep
 
   expect(printed).toBe('binary,public\npublic,example');
   expect(files.filter((file) => /\.env$|private/.test(file))).toEqual([]);
+});
+
+it('ships the settings of an installed package only if it is external', async () => {
+  const { files } = await copy(
+    {
+      'app/dist/main.js': "require('listed'); require('other');",
+      ...packageAt('app/node_modules/listed'),
+      'app/node_modules/listed/.env.defaults': 'PORT=1',
+      'app/node_modules/listed/.npmrc': '_authToken=1',
+      ...packageAt('app/node_modules/other'),
+      'app/node_modules/other/.env.production': 'PASSWORD=1',
+    },
+    { external: ['listed'] },
+  );
+
+  expect(files.filter((file) => file.includes('/.'))).toEqual([
+    'node_modules/listed/.env.defaults',
+  ]);
+});
+
+it.each([{ assets: [] }, { assets: ['node_modules/mail'] }])(
+  'loads a dependency of nested linked packages once, with the assets $assets',
+  async ({ assets }) => {
+    const { printed, root } = await copy(
+      {
+        'app/dist/main.js': "console.log(require('mail') === require('core'));",
+        'app/node_modules/mail': '-> ../../mail',
+        'app/node_modules/core': '-> ../../store/node_modules/core',
+        ...packageAt('mail', { files: [] }, "module.exports = require('text');"),
+        'mail/node_modules/text': '-> ../../text',
+        ...packageAt('text', { files: [] }, "module.exports = require('core');"),
+        'text/node_modules/core': '-> ../../store/node_modules/core',
+        ...packageAt('store/node_modules/core', {}, 'module.exports = {};'),
+      },
+      { assets },
+    );
+
+    expect(printed).toBe('true');
+    expect(existsSync(join(root, 'node_modules/mail/node_modules'))).toBe(assets.length > 0);
+  },
+);
+
+it('does not let a development dependency in an asset hide another version', async () => {
+  const { printed } = await copy(
+    {
+      'app/dist/main.js': "console.log(require('lib'), require('core'), require('ui'));",
+      'app/node_modules/ui': '-> ../packages/ui',
+      'app/node_modules/core': '-> ../../store/node_modules/core',
+      ...packageAt('app/node_modules/lib'),
+      ...packageAt('app/packages/ui', { files: [] }, "module.exports = require('lib');"),
+      ...packageAt('app/packages/ui/node_modules/core'),
+      'app/packages/ui/node_modules/lib': '-> ../../../../store/node_modules/lib',
+      ...packageAt('store/node_modules/lib', { version: '2' }, "module.exports = require('core');"),
+      ...packageAt('store/node_modules/core', { version: '2' }),
+    },
+    { assets: ['packages/ui'] },
+  );
+
+  expect(printed).toBe('lib@1 core@2 core@2');
 });
 
 it('leaves out the unreadable folders and files of a linked package', async () => {
