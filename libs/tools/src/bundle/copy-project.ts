@@ -19,7 +19,8 @@ import { compiledFiles, packageFiles } from './shipped-files.js';
 const PACKAGE_MANAGER_FIELD =
   /[dD]ependencies$|^(?:overrides|resolutions|pnpm|workspaces|repository|publishConfig)$/;
 /** The part `user:password@` of a URL. A port is not a password, and neither is `${NAME}`. */
-const URL_LOGIN = /(?<=:\/\/)[^/?#;"\s:]*:(?!\d+[;?#,]|\$\{\w+\}@)[^/"\s]*@/g;
+const URL_LOGIN =
+  /(?<=:\/\/)[^/?#;"\s:[]*:(?!\d+[;?#,]|\$\{\w+\}[@;?#,])[^/"\s@]*@(?:[^/?#;"\s]*@)?/g;
 
 export interface CopyOptions {
   readonly graph: ModuleGraph;

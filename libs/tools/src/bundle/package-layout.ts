@@ -1,5 +1,5 @@
 /** Arranges packages in `node_modules` folders, so that each import finds the same package as in the project. */
-import { lstatSync, type Stats } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isInside } from '../source-folders.js';
 import type { FileTree } from './file-tree.js';
@@ -20,14 +20,18 @@ export interface Requirement {
   readonly found: InstalledPackage;
 }
 
+interface ResolvedRequirement extends Requirement {
+  /** The path of the package's copy in the bundle. */
+  readonly copy: string;
+}
+
 /** All paths are relative to the bundle. */
 export interface Layout {
   /** Each package has one copy, so Node loads it as often as in the project. */
   readonly copies: ReadonlyMap<string, InstalledPackage>;
   /** The copy to which each link points. A link serves a dependent that cannot see that copy. */
   readonly links: ReadonlyMap<string, string>;
-  /** The copy that each requirement must find. */
-  readonly resolved: readonly (Requirement & { readonly copy: string })[];
+  readonly resolved: readonly ResolvedRequirement[];
 }
 
 /** Includes the installed optional peers, because a library enables features if it finds them. */
@@ -63,25 +67,29 @@ export function layOutPackages(graph: ModuleGraph, requirements: readonly Requir
   return { copies, links, resolved };
 }
 
-/** Creates the layout's links, and one more wherever a package inside an asset would hide the required copy. */
+/** Creates the layout's links, and one more wherever another package, such as one in an asset, hides the required copy. */
 export async function linkPackages(
   bundle: FileTree,
   { copies, links, resolved }: Layout,
 ): Promise<void> {
   for (const [path, target] of links) await bundle.link(target, path);
-  const entryAt = (path: string): Stats | undefined =>
-    lstatSync(join(bundle.root, path), { throwIfNoEntry: false });
-  const isHidden = ({ folder, name }: Requirement): boolean => {
+  const copyAt = new Map(links);
+  for (const copy of copies.keys()) copyAt.set(copy, copy);
+  const isHidden = ({ folder, name, copy }: ResolvedRequirement): boolean => {
     const nearest = ancestors(folder)
       .map((parent) => join(parent, 'node_modules', name))
-      .find((path) => copies.has(path) || entryAt(path) !== undefined);
-    return (
-      nearest !== undefined && !copies.has(nearest) && entryAt(nearest)?.isDirectory() === true
-    );
+      .find((path) => copyAt.has(path) || existsSync(join(bundle.root, path)));
+    return nearest !== undefined && copyAt.get(nearest) !== copy;
   };
-  // Search again after each link, because the files that it moves may hide another copy.
-  for (let next = resolved.find(isHidden); next !== undefined; next = resolved.find(isHidden)) {
-    await bundle.link(next.copy, join(next.folder, 'node_modules', next.name));
+  let unlinked = resolved;
+  // Search again after each link, because the link and the files that it moves may hide another copy.
+  for (let next = unlinked.find(isHidden); next !== undefined; next = unlinked.find(isHidden)) {
+    const path = join(next.folder, 'node_modules', next.name);
+    if (!copyAt.has(path)) {
+      await bundle.link(next.copy, path);
+      copyAt.set(path, next.copy);
+    }
+    unlinked = unlinked.toSpliced(unlinked.indexOf(next), 1);
   }
 }
 

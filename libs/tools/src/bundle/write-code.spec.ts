@@ -223,13 +223,15 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   const urls = {
     api: 'https://example.org:8443?to=a@example.com',
     sql: 'sqlserver://db:1433;user=a@db',
+    variablePort: 'https://example.org:${PORT}?to=a@example.com',
+    ipv6: 'http://[::1]:3000?to=a@example.com',
     list: 'http://localhost:3000,ops@example.com',
     template: 'postgres://${USER}:${PASSWORD}@example.org',
   };
   const manifest = {
     ...kept,
     scripts: { deploy: 'TOKEN=secret deploy' },
-    config: { db: 'postgres://user:s;e#c?r@et@example.org', ...urls },
+    config: { db: 'postgres://user:s;e#c?r@et@example.org?as=a@b', ...urls },
     dependencies: { a: 'git+https://secret@example.org/a.git' },
   };
   const { root, warnings } = await copy({
@@ -241,7 +243,7 @@ it('removes the scripts and the credentials from the manifest, and from an impor
   for (const file of ['package.json', 'dist/package.json']) {
     expect(JSON.parse(readFileSync(join(root, file), 'utf8'))).toEqual({
       ...kept,
-      config: { db: 'postgres://example.org', ...urls },
+      config: { db: 'postgres://example.org?as=a@b', ...urls },
       dependencies: { a: 'git+https://example.org/a.git' },
     });
     expect(warnings).toContain(`Warning: Removed the credentials from the URLs in app/${file}.`);
@@ -609,6 +611,24 @@ it('does not let a development dependency in an asset hide another version', asy
   );
 
   expect(printed).toBe('lib@1 core@2 core@2');
+});
+
+it('gives a linked package inside another one its own version of a dependency', async () => {
+  const { printed } = await copy(
+    {
+      'app/dist/main.js': "console.log(require('core'), require('plugin'), require('ui'));",
+      'app/node_modules/plugin': '-> ../packages/ui/plugin',
+      'app/node_modules/ui': '-> ../packages/ui',
+      ...packageAt('app/node_modules/core'),
+      ...packageAt('app/packages/ui', { files: [] }, "module.exports = require('core');"),
+      ...packageAt('app/packages/ui/node_modules/core', { version: '2' }),
+      ...packageAt('app/packages/ui/plugin', { files: [] }, "module.exports = require('core');"),
+      'app/packages/ui/plugin/node_modules/core': '-> ../../../../node_modules/core',
+    },
+    { declared: ['core', 'plugin', 'ui'] },
+  );
+
+  expect(printed).toBe('core@1 core@1 core@2');
 });
 
 it('leaves out the unreadable folders and files of a linked package', async () => {
