@@ -106,31 +106,28 @@ describe('a bootstrap', () => {
     expect((await clientOf(c1).status()).name).not.toBe('c1');
   });
 
-  it('cleans up after a preInit hook that its caller or a crash has interrupted', async () => {
-    await using cluster = await startOne();
-    const { c1 } = cluster;
-    const caller = new AbortController();
-    order(c1, 'preInit', 'wait');
-    const first = clientOf(c1).newCluster('c1', c1.address, { signal: caller.signal });
-    await untilNoted(c1, 'preInit began');
-    caller.abort();
-    await expect(first).rejects.toThrow('aborted');
-    await untilUninitialized(c1);
+  it.each(['SIGTERM', 'SIGKILL'] as const)(
+    'runs no preRemove after %s in preInit',
+    async (what) => {
+      await using cluster = await startOne();
+      const { c1 } = cluster;
 
-    await interrupt(c1, 'preInit', 'SIGKILL', () => c1.bootstrap());
+      await interrupt(c1, 'preInit', what, () => c1.bootstrap());
 
-    expect(cleanupsOf(c1)).toHaveLength(2);
-    await c1.bootstrap();
-  });
+      await untilUninitialized(c1);
+      expect(cleanupsOf(c1)).toEqual([]);
+    },
+  );
 
-  it('is cleaned up after a crash of version 0.4', async () => {
+  it.each([
+    ['0.4', {}],
+    ['0.5', { cleanupAttempts: 3 }],
+  ])('is cleaned up after a crash of version %s', async (_, fields) => {
     await using cluster = await startOne();
     const { c1 } = cluster;
     await crash(c1, 'postBootstrap', () => c1.bootstrap());
-    writeFileSync(
-      join(c1.stateDir, 'initialising.json'),
-      '{"operation":"bootstrap","name":"c1"}\n',
-    );
+    const journal = { operation: 'bootstrap', name: 'c1', ...fields };
+    writeFileSync(join(c1.stateDir, 'initialising.json'), JSON.stringify(journal));
 
     await c1.start();
 

@@ -16,6 +16,8 @@ const recordSchema = z.object({
   cleanupAttempts: z.int().default(CLEANUP_ATTEMPTS),
   /** Whether the hooks may have used the database. */
   hasDatabase: z.boolean().optional(),
+  /** Whether every `preInit` hook has accepted the machine. Versions 0.4 and 0.5 omit it. */
+  isAccepted: z.boolean().optional(),
   /** The members that the joiner contacted: their `ip:port` addresses, and the PEM certificate that they present. */
   asked: z.object({ addresses: z.array(z.string()), certificate: z.string() }).optional(),
 });

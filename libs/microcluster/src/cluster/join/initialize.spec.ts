@@ -85,6 +85,61 @@ it('runs preRemove to undo the hooks that ran before the client disconnected', a
   await client.close();
 });
 
+it.each<[string, (signal: AbortSignal) => Promise<void>]>([
+  ['rejects with the reason of its signal', aborted],
+  ['returns without finishing its check', (signal) => aborted(signal).catch(() => undefined)],
+])('runs no preRemove if an interrupted preInit %s', async (_, check) => {
+  const began = vi.fn<() => void>();
+  const preRemove = vi.fn<() => void>();
+  const client = await start({ preInit: ({ signal }) => (began(), check(signal)), preRemove });
+  const interrupted = new AbortController();
+  client.control(bootstrap, { signal: interrupted.signal }).catch(() => undefined);
+  await expect.poll(() => began.mock.calls).not.toEqual([]);
+  interrupted.abort();
+  await expect.poll(() => client.clusterMembers().catch(String)).toContain('not yet initialized');
+  expect(preRemove).not.toHaveBeenCalled();
+  await client.close();
+});
+
+/** Starts a daemon that finds this journal, and returns how often its rollback has run `preRemove`. */
+async function cleanupsAfterCrash(journal: string): Promise<number> {
+  await writeFile(path.join(directory, 'initialising.json'), journal);
+  const preRemove = vi.fn<() => void>();
+  const client = await start({ preRemove });
+  await expect.poll(() => readdir(directory)).not.toContain('initialising.json');
+  await client.close();
+  return preRemove.mock.calls.length;
+}
+
+it.each([
+  ['preInit', 0],
+  ['postBootstrap', 1],
+])('after a crash during %s, runs preRemove %i times', async (hook, cleanups) => {
+  let journal = '';
+  const client = await start({
+    async [hook]() {
+      journal = await readFile(path.join(directory, 'initialising.json'), 'utf8');
+      throw new Error('not today');
+    },
+  });
+  await expect(client.control(bootstrap)).rejects.toThrow('not today');
+  await client.close();
+  await application?.[Symbol.asyncDispose]();
+
+  expect(await cleanupsAfterCrash(journal)).toBe(cleanups);
+});
+
+it.each([
+  ['of version 0.4', '{"operation":"bootstrap","name":"c1"}'],
+  [
+    'of version 0.5',
+    '{"operation":"join","name":"c1","address":"127.0.0.1:1","cleanupAttempts":3}',
+  ],
+  ['that is unreadable', '{"opera'],
+])('runs no preRemove for a journal %s, if preInit may not have returned', async (_, journal) => {
+  expect(await cleanupsAfterCrash(journal)).toBe(0);
+});
+
 it('exits if the state cannot be wiped, and finishes the rollback at the next start', async () => {
   const client = await start({
     preInit: async () => {

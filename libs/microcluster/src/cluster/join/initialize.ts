@@ -2,7 +2,6 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { lacksInodes } from '@microcluster/dqlite/internal/file-system';
 import { inodeShortage } from '../../database/engine/space-guard.js';
-import { causesOf } from '../../errors/causes.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -84,7 +83,7 @@ export async function initializeMember(
   const { name, address, caller } = request;
   daemon.checkCoreAddress(address);
   daemon.transition({ type: 'start' });
-  const record = { operation, name, address, cleanupAttempts: 0 };
+  const record = { operation, name, address, isAccepted: false, cleanupAttempts: 0 };
   const progress = new InitializationProgress(state.path, record);
   const signal = anySignal(daemon.signal, caller);
   const run = new StepRun(deps);
@@ -179,21 +178,21 @@ export function lastSteps(
   ];
 }
 
-/** From the start of this hook on, a rollback runs `preRemove`. */
+/**
+ * A rollback runs `preRemove` only after every `preInit` hook has accepted the machine. Until then, the machine may hold
+ * the data of another cluster, which `preRemove` would delete.
+ */
 async function runPreInit(
   { hooks }: InitializationDeps,
   { operation, config, signal, progress }: Initialization,
 ): Promise<void> {
   signal.throwIfAborted();
-  await progress.save({ cleanupAttempts: CLEANUP_ATTEMPTS });
-  try {
-    await hooks.run('preInit', { signal }, { bootstrap: operation === 'bootstrap', config });
-  } catch (error) {
-    // Skip `preRemove` after a veto. The hook may have found the data of another cluster, which `preRemove` would delete.
-    const isVeto = ![...causesOf(error)].includes(signal.reason);
-    if (isVeto) await progress.save({ cleanupAttempts: 0 });
-    failedWith('Failed to run pre-init hook before starting the API')(error);
-  }
+  await hooks
+    .run('preInit', { signal }, { bootstrap: operation === 'bootstrap', config })
+    .catch(failedWith('Failed to run pre-init hook before starting the API'));
+  // An interrupted hook may have returned without finishing its check.
+  signal.throwIfAborted();
+  await progress.save({ isAccepted: true, cleanupAttempts: CLEANUP_ATTEMPTS });
 }
 
 /** Regenerates the member certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */

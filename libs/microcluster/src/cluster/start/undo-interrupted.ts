@@ -27,7 +27,7 @@ interface UndoDeps extends RestartDeps {
  * @returns `undefined` if none was interrupted
  */
 export async function findInterrupted(deps: UndoDeps): Promise<Rollback | undefined> {
-  const { state, identity, logger } = deps;
+  const { state, identity, trust, logger } = deps;
   const record = await initializationJournal.pending(state.path);
   if (record === undefined) {
     // The wipe deletes the journal before the operator's keys are restored, so a crash may have left that step undone.
@@ -37,8 +37,11 @@ export async function findInterrupted(deps: UndoDeps): Promise<Rollback | undefi
   }
   const { operation, name, address = '', hasDatabase, cleanupAttempts } = record;
   logger.warn({ event: 'interrupted-initialisation-undone', operation, name });
+  // An older or unreadable journal does not say, so look for the results of the steps that follow `preInit`.
+  const isAccepted = record.isAccepted ?? (record.asked !== undefined || trust.list().length > 0);
   return {
     async cleanUp(signal) {
+      if (!isAccepted) return;
       if (name !== '') identity.name = name;
       identity.address = address;
       if (hasDatabase === true && cleanupAttempts > 0) await openToHook(deps, signal);
