@@ -110,6 +110,10 @@ Description=Changes of the virtual address of a ${name} cluster
 Documentation=man:${name}(8)
 PartOf=${name}.service
 Before=${name}.service
+# By default, a path unit precedes basic.target, which makes the boot cyclic if its folder is on a network volume.
+DefaultDependencies=no
+Conflicts=shutdown.target
+Before=shutdown.target
 
 [Path]
 PathChanged=/var/lib/${name}/virtual-address
