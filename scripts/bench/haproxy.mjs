@@ -11,13 +11,17 @@ const GUIDE = new URL('../../docs/how-to/load-balancer.md', import.meta.url);
  * HAProxy accepts connections soon after this resolves. Each response names its member in the header `x-member`.
  *
  * @param {{program: string, directory: string, address: string, prefix?: readonly string[],
- *   members: readonly {address: string, probes: string}[], edit?: (config: string) => string}} options
+ *   members: readonly {address: string, probes: string}[], edit?: (config: string) => string,
+ *   keepsUser?: boolean}} options
  *   `members` replaces the guide's n1 to n3, and `probes` is a metrics address. `prefix` must replace itself with HAProxy.
+ *   `keepsUser` keeps the guide's `user` and `group`, which need root and clear the parent's death signal.
  * @returns {Promise<{pid: number, close: () => Promise<void>}>}
  */
-export async function startHaproxy({ program, directory, address, prefix = [], members, edit }) {
+export async function startHaproxy(options) {
+  const { program, directory, address, prefix = [], members, edit, keepsUser = false } = options;
   const [, documented] = /^```text\n(.*?)^```/ms.exec(await readFile(GUIDE, 'utf8'));
   const config = documented
+    .replaceAll(/^  (user|group) haproxy\n/gm, (line) => (keepsUser ? line : ''))
     .replace('bind :80', `bind ${address}\n  http-response set-header x-member %s`)
     .replaceAll(/192\.0\.2\.(\d):3000 check port 9464/g, (_, number) => {
       const member = members[number - 1];

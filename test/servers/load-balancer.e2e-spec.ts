@@ -1,4 +1,7 @@
 /** Follows "Use a load balancer" with the real HAProxy. */
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import {
   afterAll,
   beforeAll,
@@ -56,6 +59,25 @@ async function prepare() {
     close: () => Promise.all([proxy.close(), cluster.close()]),
   };
 }
+
+it.runIf(haproxy && process.getuid?.() === 0)('HAProxy drops the privileges of root', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'balancer-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const [address, ...others] = await freeAddresses(4);
+  const proxy = await startHaproxy({
+    program: haproxy,
+    directory,
+    address,
+    members: others.map((other) => ({ address: other, probes: other })),
+    keepsUser: true,
+    // Only the installed package creates the account `haproxy`.
+    edit: (config) => config.replaceAll(/^  (u|g)(?:ser|roup) haproxy$/gm, '  $1id 65534'),
+  });
+  onTestFinished(() => proxy.close());
+
+  const status = () => readFile(`/proc/${proxy.pid}/status`, 'utf8');
+  await expect.poll(status, { timeout: 10_000 }).toMatch(/^Uid:\t65534.*\nGid:\t65534/m);
+});
 
 describe.runIf(haproxy)('three members behind HAProxy', () => {
   let setup;
