@@ -32,13 +32,17 @@ const LIMITS = [
     'As long as the caller waits',
     'The daemon rolls back once the hook has returned.',
   ],
-  ['`newMember`', 'As long as the caller of the join waits', 'The join is rolled back.'],
+  [
+    '`newMember`, `postRemove`',
+    "The caller's timeout, and at least `timeouts.request`",
+    'The operation has already continued without the hook.',
+  ],
   ['`preRemove` in a removal', 'As long as the caller waits', 'The machine stays a member.'],
   ['`preRemove` in a rollback', UNTIL_BOTH, 'The rollback continues.'],
-  ['`postRemove`, `daemonConfigUpdate`', UNTIL_BOTH, 'The change stays in effect.'],
+  ['`daemonConfigUpdate`', UNTIL_BOTH, 'The change stays in effect.'],
   [
     '`databaseClose`',
-    `${UNTIL_BOTH}. Only \`microctl shutdown\` is a caller, and [systemd's stop timeout](systemd.md#graceful-shutdown) still applies.`,
+    "`timeouts.request`, or until shortly before a longer timeout of `microctl shutdown`. [systemd's stop timeout](systemd.md#graceful-shutdown) still applies.",
     'The database closes.',
   ],
   ['`heartbeat`', 'Two heartbeat intervals', 'The next round starts.'],
@@ -108,8 +112,10 @@ The caller is the client that has requested the operation, such as \`microctl\` 
 
 ${table(['Hook', 'Limit', 'What follows'], LIMITS)}
 
-A forced removal must succeed even if a hook hangs, so it gives \`preRemove\` and \`postRemove\` only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hooks can run until \`timeouts.request\` before it ends.
+A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It waits for the hook for \`timeouts.request\`, logs \`hook-still-running\`, and continues while the hook runs in the background. If you pass a timeout explicitly, it waits for half of the remaining time instead. For example, \`microctl init --timeout 10m\` waits about 5 minutes for \`newMember\`, and aborts its signal after 10. With \`--timeout 0\`, the operation waits for \`timeouts.request\`, and the hook has no limit. Without a stated timeout, the limit is 5 minutes. The signal of \`newMember\` also aborts if the join is rolled back.
 
-A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../how-to/form-automatically.md) has no caller, and waits for the hooks of its bootstrap or join without a limit.
+A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or for half of a short timeout. With \`--timeout 0\`, it has no limit.
+
+A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../how-to/form-automatically.md) has no caller, and waits for the new member's own hooks without a limit.
 `;
 }

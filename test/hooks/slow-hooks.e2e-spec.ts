@@ -185,7 +185,9 @@ describe('in a cluster', () => {
   });
 
   it.each([1, 2])('a member that removes itself waits for postRemove on c%i', async (number) => {
-    expect(await withSlow(cluster.member(number), 'postRemove', () => remove(c4, c4))).toEqual([]);
+    const removal = () => remove(c4, c4, { timeoutMs: 600_000 });
+
+    expect(await withSlow(cluster.member(number), 'postRemove', removal)).toEqual([]);
   });
 
   it('a removal is complete even if its caller leaves during postRemove', async () => {
@@ -206,9 +208,98 @@ describe('in a cluster', () => {
     expect(await disksAt(c1)).toEqual(['c1', 'c2', 'c3']);
     clear(c2);
 
-    const result = await withSlow(c2, 'newMember', () => c4.tryJoin(token));
+    const result = await withSlow(c2, 'newMember', () =>
+      c4.tryControl('init', 'c4', c4.address, '--token', token, '--timeout', '10m'),
+    );
     expect(result).toMatchObject({ code: 0, out: '' });
     expect(result.err).toContain('Waiting for the newMember hook on c2\n');
+  });
+
+  describe('with hooks that hang', () => {
+    const hang = (hook: string, ...members: Daemon[]) => {
+      for (const member of members) order(member, hook, 'hang');
+    };
+    async function tokenToRejoin() {
+      await remove(c1, c4);
+      await untilUninitialized(c4);
+      return c1.issueToken('c4');
+    }
+
+    it.each([undefined, 0])('a join outlasts newMember (timeout: %s)', async (timeoutMs) => {
+      const token = await tokenToRejoin();
+      hang('newMember', c1, c2);
+      order(c3, 'newMember', 'wait');
+
+      const options = timeoutMs === undefined ? {} : { timeoutMs };
+      await clientOf(c4).joinCluster('c4', c4.address, token, options);
+
+      await untilNoted(c3, 'newMember is slow');
+      order(c3, 'newMember');
+      await untilNoted(c3, 'newMember finished');
+      expect(await isMember(c4)).toBe(true);
+    });
+
+    it('a join ends within its timeout, at which newMember is aborted', async () => {
+      const token = await tokenToRejoin();
+      hang('newMember', c1, c2);
+
+      await c4.control('init', 'c4', c4.address, '--token', token, '--timeout', '12s');
+
+      await untilNoted(c2, 'newMember aborted');
+      expect(await isMember(c4)).toBe(true);
+    });
+
+    it('a join that fails later aborts newMember', async () => {
+      const token = await tokenToRejoin();
+      hang('newMember', c2);
+      order(c4, 'postJoin', 'error');
+
+      await expect(c4.join(token)).rejects.toThrow('postJoin failed');
+
+      await untilNoted(c2, 'newMember aborted');
+      await clientOf(c1).revokeJoinToken('c4');
+    });
+
+    it.each([[[]], [['--timeout', '4s']]])('a removal outlasts postRemove %j', async (flags) => {
+      hang('postRemove', c1, c2);
+
+      const { code, err } = await c3.tryControl('cluster', 'remove', 'c4', ...flags);
+
+      expect(err).toContain('not reached: c1 (still running), c2 (still running)\n');
+      expect([code, await names()]).toEqual([0, ['c1', 'c2', 'c3']]);
+    });
+
+    it('a removal does not wait for the timeout of the previous one', async () => {
+      hang('postRemove', c2);
+      const caller = new AbortController();
+      const first = remove(c1, c4, { timeoutMs: 3_600_000, signal: caller.signal }).catch(String);
+      await untilNoted(c2, 'postRemove began');
+      order(c2, 'postRemove');
+
+      await remove(c1, c3, { timeoutMs: 30_000 });
+
+      caller.abort();
+      await first;
+      expect(await names()).toEqual(['c1', 'c2']);
+    });
+
+    it('a forced removal ends within a timeout below timeouts.request', async () => {
+      hang('preRemove', c4);
+
+      await remove(c2, c4, { force: true, timeoutMs: 4_500 });
+
+      expect(await names()).toEqual(['c1', 'c2', 'c3']);
+    });
+
+    it('a shutdown ends within its timeout', async () => {
+      hang('databaseClose', c4);
+
+      await c4.control('shutdown', '--timeout', '14s');
+
+      expect(await c4.exit()).toEqual({ code: 0, signal: null });
+      await c4.gone();
+      await c4.start();
+    });
   });
 
   it('a change of the configuration waits for daemonConfigUpdate', async () => {

@@ -516,7 +516,7 @@ describe('waitready', () => {
 it('shutdown sends a shutdown request', async () => {
   const { code, out, requests } = await microctl([nothing], ['shutdown']);
   expect({ code, out }).toEqual({ code: 0, out: '' });
-  expect(requests).toEqual([['POST', '/core/control/shutdown', undefined]]);
+  expect(requests).toEqual([['POST', '/core/control/shutdown?timeout_ms=120000', undefined]]);
 });
 
 it('shows requests with --verbose', async () => {

@@ -100,6 +100,7 @@ export class CommandRun {
     return {
       ...(await this.targets.resolve(targetFlagsOf(command), needs)),
       timeoutMs: options.timeout,
+      hasTimeout: isTimeoutGiven(command),
       verbose: options.verbose === true || options.debug === true,
       terminal: this.terminal,
       signal: this.signal,

@@ -11,6 +11,8 @@ export interface Settings {
   readonly address?: string;
   /** The timeout of each request in milliseconds. 0 disables it. */
   readonly timeoutMs: number;
+  /** Whether the operator has passed `--timeout`, which the hooks of a join or removal can then use. */
+  readonly hasTimeout?: boolean;
   /** Show each request on standard error. */
   readonly verbose: boolean;
   readonly terminal: Terminal;

@@ -1,9 +1,9 @@
 /** The calls that work the same over the control socket and over a management server. */
 import path from 'node:path';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
-import { timerMs } from '@microcluster/dqlite/time-limit';
 import type { HttpMethod, RequestOptions } from './client/exchange.js';
 import type { BodyOptions, MicroclusterClient } from './client/microcluster-client.js';
+import { timeoutQuery } from './client/timeout-query.js';
 import { untilReady, type WaitOptions } from './client/until-ready.js';
 import type { RestoredBackup, RestoreOptions } from './operations/backup/backup-client.js';
 import type { BackupHeader } from './operations/backup/backup-format.js';
@@ -127,7 +127,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
    * removal.
    *
    * @param options.address the `ip:port` of a member that exists only in the Raft configuration
-   * @param options.force continues if a step fails, for example because the member is unreachable. Each hook then gets
+   * @param options.force continues if a step fails, for example because the member is unreachable. `preRemove` then gets
    * only `timeouts.request`, unless you pass a longer `timeoutMs`.
    * @returns the skipped steps with their reasons; usually empty without `force`
    */
@@ -135,12 +135,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
     name: string,
     options: CallOptions & { readonly address?: string; readonly force?: boolean } = {},
   ): Promise<readonly SkippedStep[]> {
-    const { timeoutMs } = options;
-    const isFinite = timeoutMs !== undefined && timeoutMs > 0 && timeoutMs !== Infinity;
-    const query =
-      timeoutMs === undefined
-        ? {}
-        : { timeout_ms: isFinite ? String(Math.ceil(timerMs(timeoutMs))) : '0' };
+    const query = timeoutQuery(options.timeoutMs);
     return this.withClient((client) =>
       client.removeMember(name, { timeoutMs: REMOVE_TIMEOUT_MS, ...options, query }),
     );

@@ -65,7 +65,7 @@ describe('Microcluster', () => {
       'GET /core/1.0/cluster',
       'DELETE /core/1.0/cluster/c2?force=1&address=10.0.0.2%3A1',
       'POST /core/internal/sql?transaction=1 {"query":"SELECT 1"}',
-      'POST /core/control/shutdown',
+      'POST /core/control/shutdown?timeout_ms=120000',
     ]);
   });
 

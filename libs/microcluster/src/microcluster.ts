@@ -4,6 +4,7 @@ import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { Type } from '@nestjs/common';
 import { readMemberCredentials } from './client/member-files.js';
 import { MicroclusterClient } from './client/microcluster-client.js';
+import { timeoutQuery } from './client/timeout-query.js';
 import { isClientError } from './errors/client-error.js';
 import { MicroclusterControl, type CallOptions, type Diagnosis } from './microcluster-control.js';
 import type { RunDaemonOptions } from './module/process/run-daemon.js';
@@ -244,8 +245,9 @@ export class Microcluster extends MicroclusterControl<Fix> {
     { config = {}, ...call }: InitialiseOptions,
   ): Promise<void> {
     const control = { ...member, config: { ...config } };
+    const query = timeoutQuery(call.timeoutMs);
     return this.withClient((client) =>
-      client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS, ...call }),
+      client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS, ...call, query }),
     );
   }
 

@@ -31,7 +31,8 @@ export async function init(
   const body = { bootstrap, config, join_token: token, address, name };
   const label = bootstrap ? 'Bootstrapping the cluster' : 'Joining the cluster';
   const watch = async () => databaseStatus(settings);
-  const send = () => request(settings, 'POST', '/core/control', { body });
+  const query = { ...(settings.hasTimeout === true && { timeout_ms: String(settings.timeoutMs) }) };
+  const send = () => request(settings, 'POST', '/core/control', { body, query });
   await withProgress(settings, label, (progress) => withHookProgress(settings, progress, send), {
     watch,
   });

@@ -20,8 +20,6 @@ export interface RemoveOptions {
   readonly address?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  /** Whether the operator has passed `--timeout`, which the hooks of a forced removal can then use. */
-  readonly hasTimeout?: boolean;
 }
 
 /**
@@ -49,8 +47,7 @@ export async function removeMember(
   const query = {
     ...(options.force === true && { force: '1' }),
     ...(options.address !== undefined && { address: options.address }),
-    ...(options.force === true &&
-      options.hasTimeout === true && { timeout_ms: String(settings.timeoutMs) }),
+    ...(settings.hasTimeout === true && { timeout_ms: String(settings.timeoutMs) }),
   };
   const isOwn = await isMember(settings, name);
   const path = `/core/1.0/cluster/${encodeURIComponent(name)}`;

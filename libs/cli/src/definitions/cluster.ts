@@ -120,12 +120,7 @@ export function defineCluster(
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
         const { removeMember } = await loadOnDemand(() => import('../commands/remove.js'));
-        return removeMember(
-          settings,
-          name,
-          { ...options, hasTimeout: isTimeoutGiven(command) },
-          withProgramName,
-        );
+        return removeMember(settings, name, options, withProgramName);
       }),
     );
   leaf(cluster, 'transfer-leadership [name]', 'Make another voter the leader', '1m')

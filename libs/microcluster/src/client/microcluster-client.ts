@@ -24,6 +24,7 @@ import {
 import type { KeepAliveConnection } from './http-connection.js';
 import { isUnknownPath, otherPathOf } from './moved-paths.js';
 import { readEnvelope, type ReplyText } from './read-envelope.js';
+import { timeoutQuery } from './timeout-query.js';
 import { openWebSocket, type WebSocketOptions } from './web-socket.js';
 import { wireFormat, type SchemaName, type WireValue } from './wire-format.js';
 import type * as types from '../protocol/schemas.js';
@@ -196,7 +197,7 @@ export class MicroclusterClient {
       readonly isWithdrawal?: boolean;
     } = {},
   ): Promise<readonly types.SkippedStep[]> {
-    const { address, isWithdrawal = false, ...rest } = forced(options);
+    const { address, isWithdrawal = false, ...rest } = forced(statingTimeout(options));
     const query = {
       ...rest.query,
       ...(address !== undefined && { address }),
@@ -343,12 +344,18 @@ export class MicroclusterClient {
 
   /** `POST /core/control`: bootstraps or joins. Control socket only. */
   async control(control: types.Control, options?: RequestOptions): Promise<void> {
-    await this.#send('POST', '/core/control', 'controlSchema', control, options);
+    await this.#send(
+      'POST',
+      '/core/control',
+      'controlSchema',
+      control,
+      statingTimeout({ ...options }),
+    );
   }
 
   /** `POST /core/control/shutdown`. Not on the Core API port. */
   async shutdown(options?: RequestOptions): Promise<void> {
-    await this.request('POST', '/core/control/shutdown', options);
+    await this.request('POST', '/core/control/shutdown', statingTimeout({ ...options }));
   }
 
   /** `POST /core/control/tokens`: returns a new join token. Not on the Core API port. */
@@ -527,6 +534,11 @@ function forced<Options extends RequestOptions & { readonly force?: boolean }>({
 }: Options): Omit<Options, 'force'> {
   if (force !== true) return options;
   return { ...options, query: { ...options.query, force: '1' } };
+}
+
+/** For a request that runs hooks. A caller that passes its own `query` decides whether to state the timeout. */
+function statingTimeout<Options extends RequestOptions>(options: Options): Options {
+  return { query: timeoutQuery(options.timeoutMs), ...options };
 }
 
 function textOf({ status, statusText, headers, text }: BufferedReply): ReplyText {

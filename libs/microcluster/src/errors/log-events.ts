@@ -31,6 +31,8 @@ export const WARNING_EVENTS = {
     'The `@ManagementAuthenticator()` threw, timed out or returned an invalid user. Until it is fixed, log in with `microctl console`.',
   'authority-unreadable':
     'An unreadable CA chain was skipped during a join. If clients need it, [set it again](../how-to/rotate-certificates.md).',
+  'background-hook-failed':
+    'A `postRemove` hook failed or was aborted after its removal had completed. It is not retried.',
   'background-queries-dropped':
     '1,000 ticks of one timer await the database, so further ticks are dropped. Initialize or upgrade the member, or start the timer in a `databaseOpen` hook.',
   'bootstrap-failed':
@@ -114,6 +116,8 @@ export const WARNING_EVENTS = {
     'A heartbeat round was aborted. If this repeats, run `microctl doctor`.',
   'hook-abandoned':
     'A `heartbeat` hook took longer than two intervals. Move its work to the background.',
+  'hook-still-running':
+    'A join or removal continued without waiting for a `newMember` or `postRemove` hook. `microctl status` names its member.',
   'inherited-socket-unusable': 'systemd passed a socket that the daemon cannot listen on.',
   'inherited-socket-unused':
     'systemd passed a socket that matches no listener. Compare the addresses.',

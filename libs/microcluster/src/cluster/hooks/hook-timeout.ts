@@ -1,10 +1,19 @@
 /** Bounds the wait for an application's hook, which may hang and ignore its signal. */
 import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
+import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { HookName } from './lifecycle-hooks.js';
+
+/** The timeout of a caller that states none, in milliseconds. It is the default of a join and a removal. */
+const ASSUMED_TIMEOUT_MS = 300_000;
+
+/** When a caller gives up, in milliseconds of a monotonic clock. `undefined` if it has not said, `Infinity` if never. */
+export type CallerDeadline = number | undefined;
 
 /** How long a hook may take, if its operation continues without it. */
 export interface HookLimit {
@@ -50,6 +59,39 @@ export async function runHookWithTimeout(
   if (await untilAbort(run(bounded), bounded)) return;
   signal?.throwIfAborted();
   throw hookTimeoutError(hook, limit);
+}
+
+/** How long a hook may take, so that the rest of its operation still ends before `deadline`. In milliseconds. */
+export function timeBefore(deadline: number, reserveMs: number): number {
+  const leftMs = deadline - performance.now();
+  return Math.round(Math.max(0, leftMs / 2, leftMs - reserveMs));
+}
+
+/**
+ * Runs a hook that only learns of a change, and so must not hold up its operation. Waits for half of the caller's
+ * remaining time, or for `timeouts.request` without a finite deadline. The hook then keeps running in the background,
+ * until the caller's timeout.
+ *
+ * @returns `undefined` if the hook has not finished
+ * @throws the reason of `signal`, or the error of a hook that fails during the wait
+ */
+export async function runNotificationHook<T>(
+  { args, logger }: { args: Pick<ParsedDaemonArgs, 'timeouts'>; logger: EventLogger },
+  operation: Omit<HookTimeout, 'timeoutMs'> & { readonly deadline?: CallerDeadline },
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T | undefined> {
+  const { hook, signal, caller, deadline } = operation;
+  const timeoutMs = args.timeouts.request;
+  const leftMs = deadline === undefined ? ASSUMED_TIMEOUT_MS : timeBefore(deadline, 0);
+  const waiting = anySignal(caller, leftMs === Infinity ? undefined : timeLimit(leftMs));
+  const bounded = anySignal(signal, hookSignal({ timeoutMs, caller: waiting }));
+  const waitMs = Number.isFinite(deadline) ? Math.round(leftMs / 2) : timeoutMs;
+  const result = run(bounded);
+  if (await untilAbort(result, anySignal(bounded, timeLimit(waitMs)))) return result;
+  signal?.throwIfAborted();
+  logger.warn({ event: 'hook-still-running', hook, waitMs });
+  result.catch((error: unknown) => logger.warn({ event: 'background-hook-failed', hook, error }));
+  return undefined;
 }
 
 export function hookTimeoutError(hook: HookName, { timeoutMs }: HookLimit): MicroclusterError {

@@ -39,7 +39,7 @@ export interface HookArguments {
   preJoin: [context: HookContext, config: InitConfig];
   /** On a joining member, as the last step. A failure rolls back the join. */
   postJoin: [context: HookContext, config: InitConfig];
-  /** On every existing member after a new member has joined. */
+  /** On every existing member after a new member has joined. A failure is logged. */
   newMember: [context: HookContext, member: TrustedMember];
   /**
    * Each time the process starts, even if the member is not initialized. The signal aborts at shutdown. A failure
@@ -60,10 +60,10 @@ export interface HookArguments {
   heartbeat: [context: HookContext, roles: ReadonlyMap<string, RoleChange>];
   /**
    * On a member that is about to be removed. A failure aborts the removal, unless the removal is forced. It also runs,
-   * with `force`, when a bootstrap or join is rolled back.
+   * with `force`, when a bootstrap or join is rolled back after every `preInit` hook has accepted the machine.
    */
   preRemove: [context: HookContext, options: { readonly force: boolean }];
-  /** On all remaining members after a removal. The next removal waits for the hook, unless it is forced. */
+  /** On all remaining members after a removal. The next removal waits up to `timeouts.request` for the hook, unless it is forced. */
   postRemove: [context: HookContext, options: { readonly force: boolean }];
   /** On all other members after a member has changed its configuration. */
   daemonConfigUpdate: [context: HookContext, config: DaemonConfig];

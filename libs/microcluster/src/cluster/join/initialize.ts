@@ -12,6 +12,7 @@ import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { requireUsable } from '../certificates/handshake-check.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
+import type { CallerDeadline } from '../hooks/hook-timeout.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
 import type { Daemon } from '../member/daemon.js';
 import type { Failpoint } from '../member/failpoints.js';
@@ -38,8 +39,9 @@ export interface InitializationDeps extends ForgetDeps {
   readonly logger: EventLogger;
 }
 
-/** What the setup page adds to a bootstrap or join. */
+/** What a request or the setup page adds to a bootstrap or join. */
 export interface InitializationOptions {
+  readonly deadline?: CallerDeadline;
   /** Called before each step. Its error fails the operation. */
   readonly beforeStep?: (step: Failpoint) => Promise<void>;
   /** Fails a join if the members cannot connect to this machine, even if it listens on its address. */

@@ -1,5 +1,6 @@
 /** Joins this daemon to an existing cluster with a join token (protocol.md, "Bootstrap and join"). */
 import path from 'node:path';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { failedWith } from '../../errors/failed-with.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
@@ -11,6 +12,7 @@ import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { parseReceivedCa } from '../../state/certificates/received-ca.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { requireUniqueKey } from '../certificates/shared-key.js';
+import { runNotificationHook, type CallerDeadline } from '../hooks/hook-timeout.js';
 import type { Step } from '../member/steps.js';
 import type { Peers } from '../peers/peers.js';
 import { announce, ANNOUNCE_TIMEOUT_MS } from './announce.js';
@@ -56,7 +58,8 @@ function joinSteps(
   initialization: Initialization,
 ): readonly Step[] {
   const { daemon, identity, trust, runtime, upgrades, hooks, peers, coreTables } = deps;
-  const { name, address, config, signal } = initialization;
+  const { name, address, config, signal, deadline } = initialization;
+  const rolledBack = new AbortController();
   const admission = new JoinRequest(deps, token, initialization);
   const self = (): TrustedMember => ({
     name,
@@ -119,7 +122,11 @@ function joinSteps(
         await confirmReachable(deps, initialization, admission.admission.trusted_member);
       },
     },
-    { done: 'join:introduced', run: () => introduce(deps, reached, self(), signal) },
+    {
+      done: 'join:introduced',
+      run: () => introduce(deps, reached, self(), anySignal(signal, rolledBack.signal), deadline),
+      undo: () => Promise.resolve(rolledBack.abort()),
+    },
     { done: 'join:hook-run', run: () => hooks.run('postJoin', { signal }, config) },
     ...lastSteps(deps, initialization, () =>
       completeJoin(coreTables, identity.server.certificate, upgrades),
@@ -158,29 +165,30 @@ async function storeCertificates(
   );
 }
 
-/**
- * Wakes members that are waiting for an upgrade, and runs the peers' new-member hook for as long as the caller waits. A
- * peer's error does not fail the join.
- */
+/** Wakes members that are waiting for an upgrade, and runs the peers' new-member hook. Neither can fail the join. */
 async function introduce(
-  { peers }: JoinDeps,
+  deps: JoinDeps,
   reached: readonly TrustedMember[],
   self: TrustedMember,
-  signal: AbortSignal,
+  joining: AbortSignal,
+  deadline: CallerDeadline,
 ): Promise<void> {
+  const { peers } = deps;
   await peers.notify(
     'upgrade-notice',
     (client) => client.patchDatabase({ notification: true, timeoutMs: ANNOUNCE_TIMEOUT_MS }),
     reached,
   );
-  await peers.notify(
-    'new-member-hook',
-    (client, member) =>
-      client.runHook(
-        'on-new-member',
-        { new_member: self },
-        { target: member.name, notification: true, signal, timeoutMs: 0 },
-      ),
-    reached,
+  await runNotificationHook(deps, { hook: 'newMember', signal: joining, deadline }, (signal) =>
+    peers.notify(
+      'new-member-hook',
+      (client, member) =>
+        client.runHook(
+          'on-new-member',
+          { new_member: self },
+          { target: member.name, notification: true, signal, timeoutMs: 0 },
+        ),
+      reached,
+    ),
   );
 }

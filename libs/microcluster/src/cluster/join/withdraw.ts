@@ -54,10 +54,12 @@ export async function withdraw(
   const leader =
     runtime.isOpen && (await runtime.opened.knownLeader(signal).catch(() => undefined));
   if (leader === identity.address) await runtime.handOver();
+  // State the timeout, so that the leader does not spend all of it on `postRemove` hooks.
+  const timeoutMs = args.timeouts.request;
   for (const { address, certificate } of addressees) {
     const client = clientOf({ address, certificate }, { identity, args });
     try {
-      await client.removeMember(name, { force: true, signal });
+      await client.removeMember(name, { force: true, signal, timeoutMs });
       return true;
     } catch (error) {
       // The cluster has already removed this member, or never admitted it.

@@ -79,7 +79,7 @@ export class Daemon implements DaemonView {
   private rolledBack: Promise<unknown> = Promise.resolve();
   /** Resolves when the client that has requested the shutdown has its response. */
   private shutdownResponse: Promise<void> | undefined;
-  /** Aborts when that client leaves. */
+  /** Aborts when that client leaves or is about to time out. */
   private shutdownCaller: AbortSignal | undefined;
   private readonly context = new AbortController();
   private readonly drainFinished = new AbortController();
@@ -292,7 +292,7 @@ export class Daemon implements DaemonView {
    * shutdown hooks run while the database is open. Without an owner, only the daemon stops.
    *
    * @param responded resolves when the client has its response
-   * @param caller aborts when the client leaves
+   * @param caller aborts when the client leaves or is about to time out
    * @throws MicroclusterError `SHUTTING_DOWN` for a second request; the error of the stop
    */
   async shutDown(responded: Promise<void>, caller?: AbortSignal): Promise<void> {

@@ -46,6 +46,7 @@ export function leaderOf(
     peers,
     propagation: { forget: async () => undefined },
     hooks,
+    logger: silentLogger,
     isOpen: () => true,
   };
   return {
@@ -54,7 +55,6 @@ export function leaderOf(
     coreTables,
     calls: new RemovalCalls({ ...network, applications: network.peers }),
     failpoints: new Failpoints(),
-    logger: silentLogger,
     queue: new MembershipQueue(1),
   };
 }

@@ -1,15 +1,15 @@
 /** The network calls of a removal, to other members and to dqlite. */
-import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { ReplicationMembers } from '../../database/engine/database-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
+import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { readLostMembers } from '../../state/lost-members.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { hookSignal, runHookWithTimeout, type HookLimit } from '../hooks/hook-timeout.js';
+import { runNotificationHook, type CallerDeadline, type HookLimit } from '../hooks/hook-timeout.js';
 import type { ApplicationPeers } from '../hooks/application-peers.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
-import type { Peers } from '../peers/peers.js';
+import { answersOf, type Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
 import type { RemovalTarget } from './decide-removal.js';
 
@@ -20,7 +20,8 @@ export interface RemovalOptions {
   readonly signal: AbortSignal;
   /** Aborts when the caller leaves, which cancels the removal only during its `preRemove` hook. */
   readonly caller?: AbortSignal;
-  /** Called at the start of each hook. */
+  readonly deadline?: CallerDeadline;
+  /** Called at the start of `preRemove`. */
   readonly hookLimit: () => HookLimit;
 }
 
@@ -36,7 +37,7 @@ export interface RemovalEffects {
   distrust(name: string): Promise<void>;
   /** @returns the reason if the member could not be reached */
   reset(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<string | undefined>;
-  /** Runs the hook locally, then on all remaining members. @returns the members that could not be reached */
+  /** Runs the hook locally, then on all remaining members. @returns the members that could not be reached or have not finished */
   runPostRemove(name: string, options: RemovalOptions): Promise<readonly string[]>;
 }
 
@@ -48,6 +49,7 @@ export interface RemovalCallsDeps {
   readonly applications: Pick<ApplicationPeers, 'callEach'>;
   readonly propagation: Pick<TrustPropagation, 'forget'>;
   readonly hooks: Pick<HookRunner, 'run'>;
+  readonly logger: EventLogger;
   /** Whether this member's database is open. It is not open while the member waits for an upgrade. */
   readonly isOpen: () => boolean;
 }
@@ -95,43 +97,43 @@ export class RemovalCalls implements RemovalEffects {
     return resetMember(this.deps.peers, target, force, signal);
   }
 
-  /** A member that is unreachable or not ready does not block a removal. */
-  async runPostRemove(
-    name: string,
-    { force, signal, hookLimit }: RemovalOptions,
-  ): Promise<readonly string[]> {
+  /** A member that is unreachable, not ready, or stuck in its hook does not block a removal. */
+  async runPostRemove(name: string, options: RemovalOptions): Promise<readonly string[]> {
     const { hooks, peers, applications, identity, isOpen } = this.deps;
-    const missed: string[] = [];
-    if (isOpen()) {
-      const timeout = { hook: 'postRemove', ...hookLimit(), signal } as const;
-      const run = (bounded: AbortSignal) => hooks.run('postRemove', { signal: bounded }, { force });
-      await runHookWithTimeout(timeout, run).catch(
-        failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
+    const { force } = options;
+    const runOn = async (member: string, run: (signal: AbortSignal) => Promise<boolean>) => {
+      const hook = { ...options, hook: 'postRemove' } as const;
+      const isReached = await runNotificationHook(this.deps, hook, (signal) =>
+        run(signal).catch(
+          failedWith(`Failed to execute post-remove hook on cluster member "${member}"`),
+        ),
       );
-    } else {
-      // Skip this member, because a release's hooks must not run against the schema of an earlier release.
-      missed.push(identity.name);
-    }
+      if (isReached === undefined) return [`${member} (still running)`];
+      return isReached ? [] : [member];
+    };
+    const own = await runOn(identity.name, async (signal) => {
+      // Skip a waiting member, because a release's hooks must not run against the schema of an earlier release.
+      if (!isOpen()) return false;
+      await hooks.run('postRemove', { signal }, { force });
+      return true;
+    });
     const rest = peers.others().filter((member) => member.name !== name);
-    const timeout = () => anySignal(signal, hookSignal(hookLimit()));
-    const replies = await applications.callEach(rest, (client, { name: peer }) =>
-      client.runHook(
-        'post-remove',
-        { force },
-        { target: peer, notification: true, signal: timeout(), timeoutMs: 0 },
-      ),
+    const replies = await answersOf(rest, (member) =>
+      runOn(member.name, async (signal) => {
+        const request = { target: member.name, notification: true, signal, timeoutMs: 0 };
+        const [reply] = await applications.callEach([member], (client) =>
+          client.runHook('post-remove', { force }, request),
+        );
+        if (reply === undefined || 'answer' in reply) return reply !== undefined;
+        if (isClientError(reply.error, 'REPLIED') && reply.error.status !== 503) throw reply.error;
+        return false;
+      }),
     );
-    for (const reply of replies) {
-      if (!('error' in reply)) continue;
-      const { error, member } = reply;
-      if (isClientError(error, 'REPLIED') && error.status !== 503) {
-        failedWith(`Failed to execute post-remove hook on cluster member "${member.name}"`)(error);
-      }
-    }
-    const reached = new Set(
-      replies.flatMap((reply) => ('answer' in reply ? reply.member.name : [])),
-    );
-    return [...missed, ...rest.map((member) => member.name).filter((peer) => !reached.has(peer))];
+    const others = replies.flatMap((reply) => {
+      if ('error' in reply) throw reply.error;
+      return reply.answer;
+    });
+    return [...own, ...others];
   }
 }
 

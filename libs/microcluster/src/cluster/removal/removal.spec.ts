@@ -70,10 +70,9 @@ async function names(): Promise<readonly string[]> {
 }
 
 describe('a removal whose hook hangs on the leader', () => {
-  const failure =
-    'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" did not finish within 50 ms and was abandoned';
+  const stillRunning = [{ step: 'post-remove hook', reason: 'not reached: c1 (still running)' }];
 
-  it('fails once its caller has left and the request timeout has passed, and unblocks the next removal', async () => {
+  it('aborts the hook once its caller has left and the request timeout has passed', async () => {
     const signals: AbortSignal[] = [];
     const callers = [new AbortController(), new AbortController()];
     const remove = removals(50, (signal) => callers[signals.push(signal) - 1]?.abort());
@@ -81,17 +80,18 @@ describe('a removal whose hook hangs on the leader', () => {
       ['c2', 'c3'].map((name, at) => remove(name, { signal: callers[at]?.signal })),
     );
     for (const outcome of [first, second]) {
-      expect(outcome).toMatchObject({ reason: { status: 503, message: failure } });
+      expect(outcome).toMatchObject({ value: stillRunning });
     }
     expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
     expect(await names()).toEqual(['c1']);
   });
 
-  it('completes with force', async () => {
-    const remove = removals(50);
-    const skipped = await remove('c2', { force: true });
-    expect(skipped).toEqual([{ step: 'post-remove hook', reason: failure }]);
+  it.each([false, true])('completes while the hook keeps running (force: %s)', async (force) => {
+    const signals: AbortSignal[] = [];
+    const remove = removals(50, (signal) => signals.push(signal));
+    expect(await remove('c2', { force })).toEqual(stillRunning);
     expect(await remove('c2')).toEqual([]);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
   });
 
   it('is aborted when the daemon stops', async () => {

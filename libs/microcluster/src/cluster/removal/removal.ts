@@ -2,13 +2,14 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import type { HookLimit } from '../hooks/hook-timeout.js';
+import { timeBefore, type CallerDeadline, type HookLimit } from '../hooks/hook-timeout.js';
 import type { Daemon } from '../member/daemon.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
@@ -38,8 +39,7 @@ export interface RemovalRequest {
   readonly isWithdrawal?: boolean;
   /** Whether the previous leader has run the member's `preRemove` hook for this request. Default `false`. */
   readonly isPrepared?: boolean;
-  /** When the caller gives up, in milliseconds of a monotonic clock. It extends the hooks of a forced removal. */
-  readonly deadline?: number | undefined;
+  readonly deadline?: CallerDeadline;
   /**
    * Aborts when the caller leaves. That cancels a removal that is queued or in its `preRemove` hook. After that hook, the
    * removal runs to completion.
@@ -73,6 +73,11 @@ interface SteppedDown {
   readonly isPrepared: boolean;
 }
 
+/** The removal has left the queue. */
+interface Completing {
+  readonly skipped: Promise<readonly SkippedStep[]> | readonly SkippedStep[];
+}
+
 /** The entry point for all removals on this member. */
 export class Removal {
   private readonly removals = new RemovalQueue();
@@ -95,7 +100,7 @@ export class Removal {
       const outcome = await this.removals.run(request, (signal) =>
         this.lead({ ...request, signal }),
       );
-      if (!('isPrepared' in outcome)) return outcome;
+      if ('skipped' in outcome) return outcome.skipped;
       remaining = { ...request, ...outcome };
       // Wait outside the queues: a successor that transfers leadership back also forwards the request back.
       leader = await leaderAfter(leader, (timeout) => opened.leader(timeout), this.stepSignal());
@@ -108,11 +113,17 @@ export class Removal {
   }
 
   /** Holds the membership queue only between the hooks. The cluster can change during `preRemove`, so it decides twice. */
-  private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | SteppedDown> {
-    const { logger, daemon, consistency, queue } = this.deps;
-    const { name, force, isPrepared = false, signal: caller } = request;
+  private async lead(request: RemovalRequest): Promise<Completing | SteppedDown> {
+    const { args, logger, daemon, consistency, queue } = this.deps;
+    const { name, force, isPrepared = false, deadline, signal: caller } = request;
     const hookLimit = (): HookLimit => this.hookLimit(request);
-    const steps = new RemovalSteps(this.deps, { force, signal: daemon.signal, caller, hookLimit });
+    const steps = new RemovalSteps(this.deps, {
+      force,
+      signal: daemon.signal,
+      caller,
+      deadline,
+      hookLimit,
+    });
 
     const planned = await queue.run(async () => {
       const target = await this.targetOf(request);
@@ -121,7 +132,7 @@ export class Removal {
       }
       return target;
     }, this.stepSignal());
-    if (typeof planned === 'string') return planned === 'done' ? [] : { isPrepared };
+    if (typeof planned === 'string') return planned === 'done' ? { skipped: [] } : { isPrepared };
     await steps.prepare(planned, isPrepared);
 
     const removed = await queue.run(async () => {
@@ -131,22 +142,32 @@ export class Removal {
     }, this.stepSignal());
     const { skipped } = steps;
     if (typeof removed === 'string') {
-      return removed === 'done' ? [] : { isPrepared: skipped.length === 0 };
+      return removed === 'done' ? { skipped: [] } : { isPrepared: skipped.length === 0 };
     }
-    await steps.finish(removed);
-    logger.log({ event: 'member-removed', member: name, address: removed.address, force, skipped });
-    if (!daemon.databaseStatus().open) await this.wakeWaiting(this.stepSignal());
-    return skipped;
+    const finished = steps.finish(removed).then(async () => {
+      logger.log({
+        event: 'member-removed',
+        member: name,
+        address: removed.address,
+        force,
+        skipped,
+      });
+      if (!daemon.databaseStatus().open) await this.wakeWaiting(this.stepSignal());
+      return skipped;
+    });
+    // This caller may wait much longer for `postRemove` than the caller of the next removal can.
+    await untilAbort(finished, timeLimit(args.timeouts.request));
+    return { skipped: finished };
   }
 
   /**
-   * A hook runs for as long as the caller waits. But a forced removal must succeed even if a hook hangs, so its hooks end
+   * `preRemove` runs for as long as the caller waits. But a forced removal must succeed even if the hook hangs, so it ends
    * in time for the remaining steps.
    */
-  private hookLimit({ force, deadline = -Infinity, signal: caller }: RemovalRequest): HookLimit {
+  private hookLimit({ force, deadline, signal: caller }: RemovalRequest): HookLimit {
     const { request: timeoutMs } = this.deps.args.timeouts;
     if (!force || deadline === Infinity) return { timeoutMs, caller };
-    return { timeoutMs: Math.max(timeoutMs, Math.round(deadline - performance.now()) - timeoutMs) };
+    return { timeoutMs: deadline === undefined ? timeoutMs : timeBefore(deadline, timeoutMs) };
   }
 
   /** Call it in the membership queue. @returns the member to remove, unless it is gone or this member no longer leads */

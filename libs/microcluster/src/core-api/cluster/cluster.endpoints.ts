@@ -1,6 +1,5 @@
 /** Lists, admits and removes members (protocol.md, "Endpoints"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { Membership } from '../../cluster/join/membership.js';
@@ -12,7 +11,7 @@ import { type MicroclusterError, isMicroclusterError } from '../../errors/microc
 import { databaseNotOpen } from '../../http/access/decide-access.js';
 import { CLUSTER_LISTENERS } from '../../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../../http/core-router/core-route.js';
-import { integerParameter } from '../../http/core-router/query-parameters.js';
+import { deadlineOf, TIMEOUT_QUERY } from '../../http/core-router/query-parameters.js';
 import { Address } from '../../protocol/address.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../../protocol/envelope.js';
 import { encodeValue, parseValue } from '../../protocol/parse-body.js';
@@ -94,8 +93,7 @@ export class ClusterEndpoints {
         address: 'The address that the member must have.',
         withdrawn:
           '`1` means that the member is rolling back its own join, so its token can be reused.',
-        timeout_ms:
-          'How long the caller waits, or `0` for no limit. With `force`, the hooks can use that time.',
+        ...TIMEOUT_QUERY,
         prepared:
           '`1` from a member means that it has run the `preRemove` hook while it was the leader.',
       },
@@ -130,13 +128,6 @@ export class ClusterEndpoints {
   resetMember({ afterReply }: CoreRequest): void {
     afterReply(() => this.reset.run());
   }
-}
-
-/** When the caller gives up, in milliseconds of a monotonic clock, if the request says so. */
-function deadlineOf(query: URLSearchParams): number | undefined {
-  if (query.get('timeout_ms') === '0') return Infinity;
-  const timeoutMs = integerParameter(query, 'timeout_ms', Number.MAX_SAFE_INTEGER);
-  return timeoutMs && performance.now() + timeoutMs;
 }
 
 /** Without a leader, the response is the last list that this member read. `Age` gives its age (RFC 9111 5.1). */

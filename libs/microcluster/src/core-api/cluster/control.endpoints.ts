@@ -1,15 +1,21 @@
 /** Initializes and stops this daemon: `/core/control` (protocol.md, "Endpoints"). */
-import { Injectable } from '@nestjs/common';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { Inject, Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../../cluster/certificates/identity-rotation.js';
+import { timeBefore } from '../../cluster/hooks/hook-timeout.js';
 import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
+import { deadlineOf, TIMEOUT_QUERY } from '../../http/core-router/query-parameters.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import { controlSchema, keyPairSchema } from '../../protocol/schemas.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 
 @Injectable()
 export class ControlEndpoints {
   constructor(
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly daemon: Daemon,
     private readonly membership: Membership,
     private readonly rotation: IdentityRotation,
@@ -17,15 +23,19 @@ export class ControlEndpoints {
 
   @CoreRoute('POST', '/core/control', {
     allowedBeforeInit: true,
-    doc: { summary: 'Bootstrap a cluster, or join one with a token', body: controlSchema },
+    doc: {
+      summary: 'Bootstrap a cluster, or join one with a token',
+      query: TIMEOUT_QUERY,
+      body: controlSchema,
+    },
   })
-  async initialize({ body, signal, audit }: CoreRequest): Promise<void> {
+  async initialize({ body, query, signal, audit }: CoreRequest): Promise<void> {
     const control = parseValue(controlSchema, body, 'Control');
     audit({
       action: control.bootstrap ? 'cluster.bootstrap' : 'cluster.join',
       target: control.name,
     });
-    await this.membership.initialize(control, signal);
+    await this.membership.initialize(control, signal, { deadline: deadlineOf(query) });
   }
 
   /** Rotates this member's certificate to the given key pair, or to a generated one. */
@@ -45,9 +55,12 @@ export class ControlEndpoints {
     audit: 'daemon.shutdown',
     allowedBeforeInit: true,
     outlastsDrain: true,
-    doc: { summary: 'Stop the daemon' },
+    doc: { summary: 'Stop the daemon', query: TIMEOUT_QUERY },
   })
-  async shutdown({ signal, afterReply }: CoreRequest): Promise<void> {
-    await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)), signal);
+  async shutdown({ query, signal, afterReply }: CoreRequest): Promise<void> {
+    // End a `databaseClose` hook that hangs while the caller still waits for the response.
+    const hookMs = timeBefore(deadlineOf(query) ?? 0, this.args.timeouts.request);
+    const caller = anySignal(signal, timeLimit(hookMs));
+    await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)), caller);
   }
 }

@@ -81,6 +81,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       peers: Peers,
       propagation: TrustPropagation,
       hooks: HookRunner,
+      logger: LOGGER,
       daemon: Daemon,
     },
     ({ daemon, ...deps }) =>
