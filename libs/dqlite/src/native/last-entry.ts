@@ -1,7 +1,6 @@
 /** Finds the last entry of a node's log (dqlite-protocol.md, "Files of a node"). */
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { listRaftFiles, segmentsOf, snapshotsOf } from './raft-files.js';
+import { listRaftFiles, readSegmentFile, segmentsOf, snapshotsOf } from './raft-files.js';
 import { readSegment, type SegmentContent } from './segment.js';
 
 /** The position of an entry in the Raft log. */
@@ -42,7 +41,7 @@ export async function describeLastEntry(
       index = segment.last;
       if (segment !== lastClosed) continue;
     }
-    const content = read(await readFile(join(directory, segment.name)));
+    const content = read(await readSegmentFile(join(directory, segment.name)));
     if (segment.kind === 'open') index += BigInt(content.entries);
     if (content.lastTerm !== undefined) consider({ term: content.lastTerm, index });
   }

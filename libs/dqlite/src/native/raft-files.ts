@@ -1,5 +1,5 @@
 /** Recognizes Raft's files in a node's directory by their names (dqlite-protocol.md, "Files of a node"). */
-import { readdir, rm } from 'node:fs/promises';
+import { open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const METADATA = /^metadata[12]$/;
@@ -92,4 +92,22 @@ export function segmentsOf(names: readonly string[]): readonly SegmentFile[] {
   }
   open.sort((a, b) => (a.counter < b.counter ? -1 : 1));
   return [...closed, ...open];
+}
+
+/** Like `readFile`, which rejects a file of 2 GiB or more. A segment can have 4 GiB. */
+export async function readSegmentFile(path: string): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    const content = Buffer.allocUnsafe((await file.stat()).size);
+    let filled = 0;
+    while (filled < content.length) {
+      const length = Math.min(content.length - filled, 2 ** 30);
+      const { bytesRead } = await file.read(content, filled, length, filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
+    }
+    return content.subarray(0, filled);
+  } finally {
+    await file.close();
+  }
 }

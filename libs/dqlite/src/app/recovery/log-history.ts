@@ -6,10 +6,14 @@
  * data, so equal positions no longer imply equal logs.
  */
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { comparePositions, type LogPosition } from '../../native/last-entry.js';
-import { listRaftFiles, segmentsOf, snapshotsOf } from '../../native/raft-files.js';
+import {
+  listRaftFiles,
+  readSegmentFile,
+  segmentsOf,
+  snapshotsOf,
+} from '../../native/raft-files.js';
 import { entriesOf, type SegmentEntry } from '../../native/segment.js';
 
 /** The position of a log without entries, which is older than every other position. */
@@ -82,7 +86,7 @@ async function readOnce(directory: string): Promise<LogHistory> {
   let index = snapshot.index;
   for (const segment of segments) {
     if (segment.kind === 'closed') index = segment.first - 1n;
-    for (const entry of entriesOf(await readFile(join(directory, segment.name)))) {
+    for (const entry of entriesOf(await readSegmentFile(join(directory, segment.name)))) {
       index += 1n;
       history.add(index, entry);
     }

@@ -98,7 +98,9 @@ class SegmentScanner {
     let filled = 0;
     // A read stops early before a bad sector, and only the next one fails.
     while (filled < length) {
-      const count = readSync(fd, this.#buffer, filled, length - filled, start + filled);
+      // Node converts the length to 32 bits with a sign.
+      const bytes = Math.min(length - filled, 2 ** 30);
+      const count = readSync(fd, this.#buffer, filled, bytes, start + filled);
       if (count === 0) break;
       filled += count;
     }
