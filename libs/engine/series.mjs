@@ -73,6 +73,7 @@ const NAMES = [
   'move-pages',
   'stream-snapshots',
   'memory-limit',
+  'admit-transactions',
 ];
 
 /** @type {(names: string[]) => Promise<readonly (Patch & {name: string})[]>} */

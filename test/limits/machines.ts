@@ -1,5 +1,6 @@
 /** Real daemons on machines with little memory or disk space. Everything is removed when the test ends. */
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { SmallDisk } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { MIB, sql, WAIT } from '../disk/ballast.js';
@@ -12,6 +13,8 @@ export interface Size {
   readonly memory?: number;
   readonly disk?: number;
 }
+
+export const APPLICATION = join(import.meta.dirname, 'application.mjs');
 
 /** Rows of about 4 kB. */
 export const ROWS = {
@@ -28,11 +31,11 @@ export const insertRows = (count: number, row = ROWS.random) =>
     INSERT INTO t (body) SELECT ${row} FROM n`;
 
 /** Prepares the daemons without starting them. */
-export async function machines(sizes: readonly Size[]) {
+export async function machines(sizes: readonly Size[], program?: string) {
   const limits = sizes.flatMap(({ memory }) =>
     memory === undefined ? [] : new MemoryLimit(memory),
   );
-  const cluster = await DaemonCluster.prepare(sizes.length, { limits });
+  const cluster = await DaemonCluster.prepare(sizes.length, { limits, program });
   const disks = sizes.flatMap(({ disk }, at) =>
     disk === undefined ? [] : new SmallDisk(cluster.member(at + 1).stateDir, disk),
   );

@@ -64,7 +64,7 @@ export {
 export { withLabel } from './client/deadline.js';
 export type { Backlog } from './client/priority-lock.js';
 export { writeLoad, type WriteLoad, type Writer } from './client/write-load.js';
-export { isMemoryShortage } from './client/connection/server-failure.js';
+export { isMemoryShortage, rejectedGrowth } from './client/connection/server-failure.js';
 export { compactDatabase } from './client/compact-database.js';
 export { oldestStoredIndex } from './native/oldest-entry.js';
 export { reuseWhile } from './client/connection/reuse.js';

@@ -2,6 +2,7 @@
 #include <limits.h>
 #include <stdint.h>
 
+#include "admission.h"
 #include "staging.h"
 #include "storage.h"
 #include "replication.h"
@@ -31,7 +32,9 @@ int microcluster_queue_work(int is_writer,
 /* empty-page.c */
 void microcluster_init_pages(void **pages, size_t from, size_t to);
 
-/* interrupt.c */
+/* interrupt.c. The interval is in SQLite instructions, and takes a few milliseconds. */
+#define MICROCLUSTER_WATCH_INTERVAL 100000
+int microcluster_interrupt_if_abandoned(void *leader);
 void microcluster_attach_client(struct conn *c);
 bool microcluster_has_disconnected(struct leader *leader);
 void microcluster_watch_statement(struct leader *leader);

@@ -3,7 +3,7 @@
 /* When a patch changes, increment it, and update package/NOTICE. */
 MICROCLUSTER_EXPORT int microcluster_engine_revision(void)
 {
-	return 15;
+	return 16;
 }
 
 /* The recipe adds this file if libdqlite or SQLite is a later release than the pinned one. */

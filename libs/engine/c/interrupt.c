@@ -5,9 +5,6 @@
 #include "../src/leader.h"
 #include "../src/utils.h"
 
-/* SQLite instructions between two checks: a few milliseconds. */
-#define CHECK_INTERVAL 100000
-
 void microcluster_attach_client(struct conn *c)
 {
 	c->gateway.conn = c;
@@ -27,7 +24,7 @@ bool microcluster_has_disconnected(struct leader *leader)
 }
 
 /* Runs on the statement's thread. The connection outlives its statement. */
-static int interrupt_if_abandoned(void *argument)
+int microcluster_interrupt_if_abandoned(void *argument)
 {
 	struct leader *leader = argument;
 	bool is_deposed = __atomic_load_n(&leader->close_cb, __ATOMIC_RELAXED) != NULL;
@@ -41,5 +38,5 @@ static int interrupt_if_abandoned(void *argument)
 /* Interrupts the next statement when its client disconnects, or the node stops or loses leadership. */
 void microcluster_watch_statement(struct leader *leader)
 {
-	sqlite3_progress_handler(leader->conn, CHECK_INTERVAL, interrupt_if_abandoned, leader);
+	sqlite3_progress_handler(leader->conn, MICROCLUSTER_WATCH_INTERVAL, microcluster_interrupt_if_abandoned, leader);
 }

@@ -1,13 +1,10 @@
 /*
- * Keeps the databases, the log and large transactions within the nodes' memory (docs/internals/memory.md).
- *
- * A node's supervisor measures how much memory they can get, and a follower reports that with each response to
- * AppendEntries. Runs on the loop thread, unless a comment says otherwise.
+ * Keeps the databases, the log and large transactions within the nodes' memory (docs/internals/memory.md). The functions
+ * that take a writer run on its thread, and the others on the loop thread.
  */
 #include "../src/raft/configuration.h"
 #include "../src/raft/entry.h"
 #include "../src/raft/log.h"
-#include "../src/raft/progress.h"
 #include "../src/raft/uv.h"
 #include "../src/server.h"
 
@@ -15,95 +12,106 @@
 #define DATABASE_FACTOR 2.5
 #define SCHEMA_CHANGE_FACTOR 2.25
 #define TRANSACTION_FACTOR 2
-#define CATCH_UP_FACTOR 2
+#define RESTART_FACTOR 2
 
-/* Every node has room for a transaction of this size, and deletes must work however full it is. */
-#define SMALL_TRANSACTION_BYTES (8 << 20)
 #define MIB (1 << 20)
+/* Every node has room for a transaction of this size, and deletes must work however full it is. */
+#define SMALL_TRANSACTION_BYTES (8 * MIB)
+/* The usable memory leaves this much to a daemon that restores a backup. A node that restarts can use it for its log. */
+#define RESTORE_MARGIN_BYTES (64 * MIB)
+/* What the process needs besides its databases, its log and a transaction, without the pages of its executable. */
+#define PROCESS_BYTES (32 * MIB)
+#define MEASURE_EVERY_BYTES (2 * MIB)
 
-/* The memory takes 13 bits of a response's feature flags, which no other build reads. 0 means no limit. */
-#define FLAGS_SHIFT 2
-#define FLAGS_MASK 0x1fff
-#define FLAGS_UNIT (4 * MIB)
+/*
+ * An entry's length has 32 bits, which is enough for 4,088 MiB of pages with their numbers. A shared commit adds up to
+ * 2 MiB of other transactions. memory-model.ts has the same limit.
+ */
+#define MAX_TRANSACTION_MIB 4086
 
-/* Runs on any thread. */
-MICROCLUSTER_EXPORT void microcluster_set_memory(dqlite_node *node, uint64_t bytes)
+/* Whether the leader has room for the changed pages in SQLite's cache, its journals and its frames. */
+bool microcluster_fits_heap(struct microcluster_writer *w)
 {
-	node->raft.storage->memory.own = bytes;
-}
-
-uint64_t microcluster_memory_flags(const struct microcluster_storage *s)
-{
-	uint64_t units = (s->memory.own + FLAGS_UNIT - 1) / FLAGS_UNIT;
-	return units > FLAGS_MASK ? 0 : units << FLAGS_SHIFT;
-}
-
-static uint64_t memory_in(uint64_t flags)
-{
-	uint64_t units = (flags >> FLAGS_SHIFT) & FLAGS_MASK;
-	return units == 0 ? UINT64_MAX : units * FLAGS_UNIT;
-}
-
-/* Called at each tick. Every voter and stand-by must hold a transaction, and holds about as much as its leader. */
-void microcluster_measure_memory(struct raft *r)
-{
-	struct microcluster_storage *s = r->storage;
-	if (s == NULL) {
-		return;
-	}
-	uint64_t least = UINT64_MAX;
-	for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
-		uint64_t memory = memory_in(microcluster_flags_of(r, i));
-		least = r->configuration.servers[i].role != RAFT_SPARE && memory < least ? memory : least;
-	}
-	uint64_t held = microcluster_held_bytes(s->vfs) + r->log->bytes;
-	s->memory.unused = least == UINT64_MAX ? UINT64_MAX : least > held ? least - held : 0;
-}
-
-/* Returns whether the open transaction may grow to `bytes`. Runs on the writer's thread. */
-bool microcluster_admit_frames(const struct microcluster_storage *s, uint64_t bytes)
-{
-	return s->vfs == NULL || bytes <= SMALL_TRANSACTION_BYTES || bytes * TRANSACTION_FACTOR <= s->memory.unused;
-}
-
-/* Returns whether the leader may commit a transaction that makes the databases larger. A minority cannot stop writes. */
-bool microcluster_admit_size(struct raft *r, const struct microcluster_growth *growth)
-{
-	struct microcluster_storage *s = r->storage;
-	uint64_t memory = s != NULL && growth->database_bytes > 0 ? microcluster_quorum_has(r, memory_in) : 0;
-	if (memory == 0) {
+	uint64_t allocatable = w->storage->memory.allocatable, used = allocatable == 0 ? 0 : (uint64_t)sqlite3_memory_used();
+	/* A small transaction can be in the cache, in a journal and in the WAL. */
+	if (used <= w->initial_heap + 4 * SMALL_TRANSACTION_BYTES || used <= w->measured_heap + MEASURE_EVERY_BYTES) {
 		return true;
 	}
-	double factor = growth->changes_schema ? SCHEMA_CHANGE_FACTOR : DATABASE_FACTOR;
-	s->memory.refused.needed = (uint64_t)((microcluster_database_bytes(s->vfs) + growth->database_bytes) * factor);
-	s->memory.refused.available = memory;
-	return s->memory.refused.needed <= memory;
+	/* SQLite's own count omits the log, and the free memory that the allocator keeps. */
+	if (microcluster_anonymous_bytes() <= allocatable + PROCESS_BYTES) {
+		w->measured_heap = used;
+		return true;
+	}
+	return microcluster_reject(w, SQLITE_NOMEM, "the transaction needs more than the %llu MiB of memory that the leader has left",
+				   (sqlite3_uint64)(used - w->initial_heap) / MIB);
 }
 
-/* Explains why microcluster_admit_frames() or microcluster_admit_size() has just returned false. */
-void microcluster_describe_shortage(const struct microcluster_storage *s, bool is_commit, char *text, size_t size)
+static uint64_t largest_transaction(uint64_t unused_memory)
 {
-	if (is_commit) {
-		sqlite3_snprintf((int)size, text, "the database would need %llu MiB of memory on each voter, and they have %llu MiB",
-				 (sqlite3_uint64)(s->memory.refused.needed + MIB - 1) / MIB,
-				 (sqlite3_uint64)s->memory.refused.available / MIB);
-		return;
+	uint64_t bytes = unused_memory / TRANSACTION_FACTOR;
+	return bytes > SMALL_TRANSACTION_BYTES ? bytes : SMALL_TRANSACTION_BYTES;
+}
+
+/* Whether every node can hold a transaction whose frames have reached `bytes`. */
+bool microcluster_fits_transaction(struct microcluster_writer *w, uint64_t bytes)
+{
+	sqlite3_uint64 largest = largest_transaction(w->resources.unused_memory);
+	if (bytes > SMALL_TRANSACTION_BYTES) {
+		w->storage->judged.transaction = bytes;
 	}
-	uint64_t smallest = SMALL_TRANSACTION_BYTES * TRANSACTION_FACTOR, unused = s->memory.unused;
-	uint64_t room = unused > smallest ? unused : smallest;
-	sqlite3_snprintf((int)size, text, "the transaction changes more than %llu MiB, so it needs more than the %llu MiB of memory that one node has left",
-			 (sqlite3_uint64)room / TRANSACTION_FACTOR / MIB, (sqlite3_uint64)room / MIB);
+	if (bytes > (uint64_t)MAX_TRANSACTION_MIB * MIB) {
+		return microcluster_reject(w, SQLITE_TOOBIG, "a transaction can change at most %d MiB; split it", MAX_TRANSACTION_MIB);
+	}
+	if (bytes > largest) {
+		return microcluster_reject(w, SQLITE_NOMEM, "the transaction changes more than %llu MiB, so it needs more than the %llu MiB of memory that one node has left",
+					   largest / MIB, largest * TRANSACTION_FACTOR / MIB);
+	}
+	return bytes <= SMALL_TRANSACTION_BYTES || microcluster_fits_heap(w);
+}
+
+/* A node that restarts can hold its database, its log and a snapshot from the leader. */
+static uint64_t needed_to_restart(uint64_t database)
+{
+	uint64_t log = database / MICROCLUSTER_DATABASE_TO_LOG_RATIO;
+	return database * RESTART_FACTOR + (log > RESTORE_MARGIN_BYTES ? log - RESTORE_MARGIN_BYTES : 0);
+}
+
+/* Whether a majority of the voters can hold the database that results from the commit. */
+bool microcluster_fits_memory(struct microcluster_writer *w, const struct microcluster_commit *c)
+{
+	if (c->database.added == 0 || microcluster_is_exempt(c, c->database)) {
+		return true;
+	}
+	uint64_t size = microcluster_judged_bytes(c->database);
+	bool copies_rows = c->kind == MICROCLUSTER_SCHEMA_CHANGE && c->database.added > (uint64_t)c->n_frames * c->page_size / 2;
+	uint64_t needed = c->kind == MICROCLUSTER_INSERT ? (uint64_t)(size * DATABASE_FACTOR)
+			  : copies_rows                  ? (uint64_t)(size * SCHEMA_CHANGE_FACTOR)
+							 : needed_to_restart(size);
+	w->storage->judged.database = size;
+	w->storage->judged.needed = needed;
+	return needed <= w->resources.memory || microcluster_reject_growth(w, SQLITE_NOMEM, "memory", size, needed, w->resources.memory);
+}
+
+/* The value of `PRAGMA microcluster_memory_usage`, which also restarts the recording. Runs on any thread. */
+char *microcluster_describe_memory(struct microcluster_storage *s)
+{
+	sqlite3_uint64 memory = s->usage.memory, unused = s->usage.unused_memory;
+	return sqlite3_mprintf("%llu %llu %llu %llu %llu", memory == MICROCLUSTER_UNLIMITED ? 0 : memory,
+			       unused == MICROCLUSTER_UNLIMITED ? 0 : (sqlite3_uint64)largest_transaction(unused),
+			       (sqlite3_uint64)atomic_exchange(&s->judged.transaction, 0),
+			       (sqlite3_uint64)atomic_exchange(&s->judged.database, 0),
+			       (sqlite3_uint64)atomic_exchange(&s->judged.needed, 0));
 }
 
 /* The size of the WAL from which this node would run out of memory. */
 uint64_t microcluster_wal_room(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
-	if (s == NULL || s->memory.own == 0) {
+	if (s == NULL || s->memory.usable == 0) {
 		return UINT64_MAX;
 	}
 	uint64_t held = microcluster_database_bytes(s->vfs) + r->log->bytes;
-	return s->memory.own > held ? s->memory.own - held : 0;
+	return s->memory.usable > held ? s->memory.usable - held : 0;
 }
 
 /* The last entry that no responding follower still needs. */
@@ -124,10 +132,10 @@ static raft_index last_droppable(struct raft *r)
 void microcluster_trim_log(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;
-	uint64_t database = microcluster_database_bytes(s->vfs), memory = s->memory.own;
+	uint64_t database = microcluster_database_bytes(s->vfs), memory = s->memory.usable;
 	uint64_t limit = s->interval_scale == 0 ? UINT64_MAX : 2 * microcluster_usual_log_bytes(s, database);
 	if (memory > 0) {
-		uint64_t room = memory > database * CATCH_UP_FACTOR ? memory - database * CATCH_UP_FACTOR : 0;
+		uint64_t room = memory > database * RESTART_FACTOR ? memory - database * RESTART_FACTOR : 0;
 		limit = room < limit ? room : limit;
 	}
 	raft_index index = r->log->offset, last = last_droppable(r), snapshot = logSnapshotIndex(r->log);

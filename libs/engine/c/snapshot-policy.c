@@ -2,24 +2,20 @@
  * Decides when a node takes a snapshot, and how much of its history it keeps (docs/internals/disk-space.md). All decisions
  * derive from the log and the databases, so they resume after a crash. Runs on the loop thread, unless it is exported.
  */
-#include "../src/command.h"
 #include "../src/raft/log.h"
 #include "../src/raft/uv.h"
 #include "../src/server.h"
 
 /* snapshot-interval.ts has the same limits for other builds, and their reasons. */
-#define DATABASE_TO_LOG_RATIO 4
-#define MIN_LOG_BYTES (16 << 20)
-#define MAX_LOG_BYTES (512 << 20)
 #define MIN_ENTRIES 64
 #define MAX_ENTRIES (64 << 10)
 
 /* From this size, MIN_ENTRIES no longer delays a snapshot, because a few large entries could fill the memory. */
-#define LARGE_LOG_BYTES (2 * MIN_LOG_BYTES)
+#define LARGE_LOG_BYTES (2 * MICROCLUSTER_MIN_LOG_BYTES)
 
-/* A database at its limit takes 2/7 of the capacity, so this is the same ratio for a disk that is too small for those. */
-#define CAPACITY_TO_LOG_RATIO 14
 #define MIN_FREED_BYTES (4 << 20)
+/* A node soon reuses less memory than this, so returning it would only cause page faults. */
+#define MIN_RETURNED_BYTES (32 << 20)
 
 /* The pause after a snapshot that has failed. libdqlite would try again after every entry. */
 #define RETRY_MS 30000
@@ -33,7 +29,7 @@ void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, s
 	s->vfs = vfs;
 	s->directory = uv->dir;
 	s->record.fd = -1;
-	s->memory.unused = UINT64_MAX;
+	s->usage.capacity = s->usage.memory = s->usage.unused_memory = MICROCLUSTER_UNLIMITED;
 	r->storage = uv->storage = s;
 }
 
@@ -53,22 +49,6 @@ bool microcluster_is_vacuum(sqlite3_stmt *stmt)
 	return sqlite3_strnicmp(sqlite3_sql(stmt), "VACUUM", 6) == 0;
 }
 
-/* Reads the flag that the leader has set in the entry of a VACUUM, without decoding the pages. */
-bool microcluster_is_compaction(const struct raft_entry *entry)
-{
-	struct cursor cursor = { entry->buf.base, entry->buf.len };
-	uint8_t format, type, is_commit, flag;
-	uint16_t padding;
-	uint32_t unused;
-	uint64_t transaction;
-	text_t name;
-	return entry->type == RAFT_COMMAND && uint8__decode(&cursor, &format) == 0 &&
-	       uint8__decode(&cursor, &type) == 0 && type == COMMAND_FRAMES && uint16__decode(&cursor, &padding) == 0 &&
-	       uint32__decode(&cursor, &unused) == 0 && text__decode(&cursor, &name) == 0 &&
-	       uint64__decode(&cursor, &transaction) == 0 && uint32__decode(&cursor, &unused) == 0 &&
-	       uint8__decode(&cursor, &is_commit) == 0 && uint8__decode(&cursor, &flag) == 0 && flag == 1;
-}
-
 /* Updates `storage->log`. No snapshot may be in progress. */
 static void scan_log(struct raft *r)
 {
@@ -82,7 +62,7 @@ static void scan_log(struct raft *r)
 		/* After a compaction, and after a snapshot from the leader, the log has no older entry. */
 		s->has_unused_memory |= r->log->offset == snapshot_index;
 		/* A snapshot has dropped entries, and has kept the WAL from being emptied. A small log soon reuses that memory. */
-		s->has_unused_memory |= microcluster_database_bytes(s->vfs) / DATABASE_TO_LOG_RATIO > MIN_LOG_BYTES;
+		s->has_unused_memory |= microcluster_database_bytes(s->vfs) / MICROCLUSTER_DATABASE_TO_LOG_RATIO > MICROCLUSTER_MIN_LOG_BYTES;
 	}
 	/* A leader whose own write has failed can have dropped entries that it has applied. */
 	while (s->log.scanned_index < r->last_applied && s->log.scanned_index < logLastIndex(r->log)) {
@@ -98,31 +78,12 @@ static void scan_log(struct raft *r)
 	}
 }
 
-/* How much disk space the entries between two snapshots may take, or 0 if the capacity is unknown. Runs on any thread. */
-uint64_t microcluster_log_share(const struct microcluster_storage *s)
-{
-	return s->capacity / CAPACITY_TO_LOG_RATIO;
-}
-
 /* Whether a snapshot would release much disk space: that of a few large entries, or that of deleted rows. */
 static bool would_release_space(const struct microcluster_storage *s)
 {
 	uint64_t freed = s->data.peak_bytes - s->data.bytes;
-	bool has_shrunk = freed >= MIN_FREED_BYTES && freed >= s->data.peak_bytes / DATABASE_TO_LOG_RATIO;
+	bool has_shrunk = freed >= MIN_FREED_BYTES && freed >= s->data.peak_bytes / MICROCLUSTER_DATABASE_TO_LOG_RATIO;
 	return s->capacity > 0 && (has_shrunk || s->log.bytes >= microcluster_log_share(s));
-}
-
-static uint64_t interval_bytes(const struct microcluster_storage *s, uint64_t database_bytes)
-{
-	uint64_t bytes = database_bytes / DATABASE_TO_LOG_RATIO;
-	bytes = bytes < MIN_LOG_BYTES ? MIN_LOG_BYTES : bytes > MAX_LOG_BYTES ? MAX_LOG_BYTES : bytes;
-	return (uint64_t)(bytes * s->interval_scale);
-}
-
-/* The size of the entries between two snapshots, unless one of them is larger than a segment. */
-uint64_t microcluster_usual_log_bytes(const struct microcluster_storage *s, uint64_t database_bytes)
-{
-	return interval_bytes(s, database_bytes) + UV__MAX_SEGMENT_SIZE;
 }
 
 static bool has_interval_passed(struct raft *r)
@@ -134,7 +95,7 @@ static bool has_interval_passed(struct raft *r)
 	}
 	bool is_long = entries >= MIN_ENTRIES * s->interval_scale || s->log.bytes >= LARGE_LOG_BYTES * s->interval_scale;
 	return entries >= MAX_ENTRIES * s->interval_scale ||
-	       (is_long && s->log.bytes >= interval_bytes(s, microcluster_database_bytes(s->vfs)));
+	       (is_long && s->log.bytes >= microcluster_interval_bytes(s, microcluster_database_bytes(s->vfs)));
 }
 
 /* Returns whether the caller must take a snapshot now. None may be in progress. */
@@ -179,8 +140,11 @@ void microcluster_release_memory(struct raft *r)
 	}
 	scan_log(r);
 	microcluster_trim_log(r);
-	if (s->has_unused_memory && microcluster_truncate_databases(s->vfs)) {
-		s->has_unused_memory = false;
+	bool has_truncated = s->has_unused_memory && microcluster_truncate_databases(s->vfs);
+	s->has_unused_memory &= !has_truncated;
+	/* SQLite has freed the changed pages of a large transaction, for example after a rollback. */
+	if (has_truncated || sqlite3_memory_highwater(false) - sqlite3_memory_used() >= MIN_RETURNED_BYTES) {
+		sqlite3_memory_highwater(true);
 		microcluster_return_memory();
 	}
 }

@@ -46,19 +46,20 @@ struct microcluster_storage {
 
 	/* In bytes. Any thread may use these. The capacity is 0 if the supervisor has not set it. */
 	_Atomic uint64_t capacity, saved_by_compression;
+	/* What compression should save of the transactions that are committed in SQLite, but have no entry yet. */
+	_Atomic uint64_t expected_saving;
+	/* What the databases and the log can rely on, and what the process could get now. 0 if the supervisor has not set it. */
 	struct {
-		_Atomic uint64_t needed, available;
-	} usage;
-	struct {
-		/* What the databases and the log of this node can get, or 0 if the supervisor has not set it. */
-		_Atomic uint64_t own;
-		/* On a leader, what the node with the least memory has left. Otherwise it is UINT64_MAX. */
-		_Atomic uint64_t unused;
-		/* The last check of a commit. Only the loop thread uses it. */
-		struct {
-			uint64_t needed, available;
-		} refused;
+		_Atomic uint64_t usable, allocatable;
 	} memory;
+	/* The size of the data, and the leader's `microcluster_resources`, at the last tick. */
+	struct {
+		_Atomic uint64_t data, capacity, memory, unused_memory;
+	} usage;
+	/* The last large transaction, and the last growth with the memory that it needs. A dry run reads them. */
+	struct {
+		_Atomic uint64_t transaction, database, needed;
+	} judged;
 	/* The last attempt at a snapshot. Nothing is missing if it has fitted. */
 	struct {
 		_Atomic uint64_t free_bytes, missing_bytes;
@@ -86,34 +87,30 @@ struct microcluster_storage {
 	} hash;
 };
 
-/* What a transaction adds. The sizes are 0 unless it is large and consists mostly of new pages. */
-struct microcluster_growth {
-	const struct vfsTransaction *transaction;
-	uint32_t page_size;
-	/* Without and with the free pages. */
-	uint64_t data_bytes, database_bytes;
-	bool changes_schema;
-	/* What microcluster_admit_growth() expects compression to save. */
-	uint64_t saved_bytes;
-};
+/* measurements.c. snapshot-interval.ts has the same constants for other builds, and their reasons. */
+#define MICROCLUSTER_DATABASE_TO_LOG_RATIO 4
+#define MICROCLUSTER_MIN_LOG_BYTES (16 << 20)
+uint64_t microcluster_capacity_flags(struct raft *r);
+void microcluster_measure_usage(struct raft *r);
+void microcluster_measure_restored(struct raft *r);
+uint64_t microcluster_interval_bytes(const struct microcluster_storage *s, uint64_t database_bytes);
+uint64_t microcluster_usual_log_bytes(const struct microcluster_storage *s, uint64_t database_bytes);
+uint64_t microcluster_log_share(const struct microcluster_storage *s);
+bool microcluster_is_compaction(const struct raft_entry *entry);
 
 /* snapshot-policy.c */
-bool microcluster_is_compaction(const struct raft_entry *entry);
-uint64_t microcluster_usual_log_bytes(const struct microcluster_storage *s, uint64_t database_bytes);
 void microcluster_init_storage(struct microcluster_storage *s, struct raft *r, struct sqlite3_vfs *vfs);
 bool microcluster_is_vacuum(struct sqlite3_stmt *stmt);
 bool microcluster_start_snapshot(struct raft *r);
 unsigned microcluster_trailing_entries(struct raft *r);
 void microcluster_release_memory(struct raft *r);
 bool microcluster_can_compact(void);
-uint64_t microcluster_log_share(const struct microcluster_storage *s);
 
 /* stored-databases.inc.h */
 uint64_t microcluster_database_bytes(struct sqlite3_vfs *vfs);
 bool microcluster_truncate_databases(struct sqlite3_vfs *vfs);
 uint64_t microcluster_data_bytes(struct sqlite3_vfs *vfs);
 uint64_t microcluster_held_bytes(struct sqlite3_vfs *vfs);
-struct microcluster_growth microcluster_bulk_growth(struct sqlite3 *conn, const struct vfsTransaction *transaction);
 
 /* In uv_append.c and replication.c. */
 void microcluster_end_segment(struct raft_io *io);
@@ -140,24 +137,7 @@ uint64_t microcluster_measure_snapshot(struct uv *uv, uint64_t data_bytes);
 /* blank-free-pages.c */
 void microcluster_blank_free_pages(struct raft_buffer *pages, size_t count);
 
-/* capacity.c */
-uint64_t microcluster_capacity_flags(struct raft *r);
-uint64_t microcluster_flags_of(struct raft *r, unsigned i);
-uint64_t microcluster_quorum_has(struct raft *r, uint64_t (*amount_in)(uint64_t flags));
-bool microcluster_admit_growth(struct raft *r, struct microcluster_growth *growth);
-void microcluster_credit_compression(struct raft *r, const struct microcluster_growth *growth);
-void microcluster_measure_usage(struct raft *r);
-void microcluster_measure_restored(struct raft *r);
-char *microcluster_describe_usage(const struct microcluster_storage *s);
-
-/* memory-limit.c. The client receives both errors as SQLITE_NOMEM. */
-#define MICROCLUSTER_MEMORY_FULL 0xff03
-#define MICROCLUSTER_IOERR_MEMORY (SQLITE_IOERR | (201 << 8))
-uint64_t microcluster_memory_flags(const struct microcluster_storage *s);
-void microcluster_measure_memory(struct raft *r);
-bool microcluster_admit_frames(const struct microcluster_storage *s, uint64_t bytes);
-bool microcluster_admit_size(struct raft *r, const struct microcluster_growth *growth);
-void microcluster_describe_shortage(const struct microcluster_storage *s, bool is_commit, char *text, size_t size);
+/* memory-limit.c */
 uint64_t microcluster_wal_room(struct raft *r);
 void microcluster_trim_log(struct raft *r);
 void microcluster_skip_segments(struct uv *uv, const struct raft_snapshot *snapshot, struct uvSegmentInfo *segments, size_t *count);

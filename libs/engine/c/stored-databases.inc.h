@@ -36,16 +36,23 @@ static uint32_t used_pages(const uint8_t *header)
 	return total > unused ? total - unused : 0;
 }
 
-/* The first page, or zeros if the database is empty. */
-static const uint8_t *committed_header(struct vfsDatabase *d)
+/* The latest version of the first page among `frames`, or NULL. */
+static const uint8_t *find_header(struct vfsFrame **frames, unsigned count)
 {
-	static const uint8_t empty[FORMAT__DB_HDR_SIZE];
-	for (unsigned i = d->wal.n_frames; i-- > 0;) {
-		if (vfsFrameGetPageNumber(d->wal.frames[i]) == 1) {
-			return d->wal.frames[i]->page;
+	while (count-- > 0) {
+		if (vfsFrameGetPageNumber(frames[count]) == 1) {
+			return frames[count]->page;
 		}
 	}
-	return d->n_pages > 0 ? d->pages[0] : empty;
+	return NULL;
+}
+
+/* The first page after that many frames of the WAL, or zeros if the database is empty. */
+static const uint8_t *header_after(struct vfsDatabase *d, unsigned n_frames)
+{
+	static const uint8_t empty[FORMAT__DB_HDR_SIZE];
+	const uint8_t *header = find_header(d->wal.frames, n_frames);
+	return header != NULL ? header : d->n_pages > 0 ? d->pages[0] : empty;
 }
 
 /* The size of the databases without their free pages. */
@@ -54,7 +61,7 @@ uint64_t microcluster_data_bytes(struct sqlite3_vfs *vfs)
 	struct vfs *v = vfs->pAppData;
 	uint64_t pages = 0;
 	for (unsigned i = 0; i < v->n_databases; i++) {
-		pages += used_pages(committed_header(v->databases[i]));
+		pages += used_pages(header_after(v->databases[i], v->databases[i]->wal.n_frames));
 	}
 	return pages * v->config->page_size;
 }
@@ -68,27 +75,4 @@ uint64_t microcluster_held_bytes(struct sqlite3_vfs *vfs)
 		pages += v->databases[i]->n_pages + v->databases[i]->wal.n_frames;
 	}
 	return pages * v->config->page_size;
-}
-
-/* Heartbeats, and deletes whose triggers insert rows, can also need new pages, and must work when a node is full. */
-static uint64_t bulk_pages(uint64_t before, uint64_t after, const struct vfsTransaction *transaction)
-{
-	return after > before + transaction->n_pages / 2 ? after - before : 0;
-}
-
-struct microcluster_growth microcluster_bulk_growth(sqlite3 *conn, const struct vfsTransaction *transaction)
-{
-	enum { SMALL_TRANSACTION_PAGES = 32, SCHEMA_COOKIE = 40 };
-	struct vfsMainFile *f = file_of(conn);
-	struct microcluster_growth growth = { .transaction = transaction, .page_size = f->vfs->config->page_size };
-	for (unsigned i = transaction->n_pages; transaction->n_pages > SMALL_TRANSACTION_PAGES && i-- > 0;) {
-		if (transaction->page_numbers[i] == 1) {
-			const uint8_t *before = committed_header(f->database), *after = transaction->pages[i];
-			growth.data_bytes = bulk_pages(used_pages(before), used_pages(after), transaction) * growth.page_size;
-			growth.database_bytes = bulk_pages(total_pages(before), total_pages(after), transaction) * growth.page_size;
-			growth.changes_schema = ByteGetBe32(before + SCHEMA_COOKIE) != ByteGetBe32(after + SCHEMA_COOKIE);
-			break;
-		}
-	}
-	return growth;
 }

@@ -20,18 +20,13 @@ export default {
     })),
     {
       file: 'src/leader.c',
-      before: '\tuint64_t frame_size = ',
-      insert: `\tstruct microcluster_growth growth = microcluster_bulk_growth(leader->conn, transaction);
-\tif (!microcluster_admit_growth(leader->raft, &growth)) {
-\t\treturn MICROCLUSTER_LOG_FULL;
-\t}
-
-`,
+      before: '\t\treturn MICROCLUSTER_LOG_FULL;\n',
+      insert: '\t\tmicrocluster_credit_compression(leader->raft->storage, false);\n',
     },
     {
       file: 'src/leader.c',
       before: '\tconst struct command_frames c = {\n',
-      insert: '\tmicrocluster_credit_compression(leader->raft, &growth);\n',
+      insert: '\tmicrocluster_credit_compression(leader->raft->storage, true);\n',
     },
     {
       file: 'src/vfs.c',

@@ -37,51 +37,17 @@ export default {
       insert: '\t\tl->bytes -= entry->buf.len;\n',
     })),
     {
-      file: 'src/raft/tick.c',
-      before: '\tmicrocluster_snapshot_if_due(r);\n',
-      insert: '\tmicrocluster_measure_memory(r);\n',
-    },
-    {
       file: 'src/raft/uv.c',
       before: '\t\tif (segments != NULL) {\n\t\t\tif (segments[0].is_open) {',
       insert: '\t\tmicrocluster_skip_segments(uv, *snapshot, segments, &n_segments);\n',
     },
     {
       file: 'src/vfs.c',
-      before: '\t\tframe = vfsFrameCreate(page_size);\n',
-      insert: `\t\tif (!microcluster_admit_frames(f->storage, (uint64_t)new_n_tx * page_size)) {
-\t\t\treturn MICROCLUSTER_IOERR_MEMORY;
-\t\t}
-`,
-    },
-    {
-      file: 'src/vfs.c',
-      before: '};\n\nstatic int vfsWalFileRead(',
-      insert: '\tconst struct microcluster_storage *storage;\n',
-    },
-    {
-      file: 'src/vfs.c',
-      after: '(struct vfsWalFile){\n',
-      insert: '\t\t\t.storage = &v->config->storage,\n',
-    },
-    {
-      file: 'src/leader.c',
-      before: '\tif (!microcluster_admit_growth(',
-      insert: `\tif (!microcluster_admit_size(leader->raft, &growth)) {
-\t\treturn MICROCLUSTER_MEMORY_FULL;
+      before: '\tif (sqlite3_stricmp(pragma_name, "delete_database") == 0) {',
+      insert: `\tif (sqlite3_stricmp(pragma_name, "microcluster_memory_usage") == 0) {
+\t\tfcntl[0] = microcluster_describe_memory((struct microcluster_storage *)&f->vfs->config->storage);
+\t\treturn SQLITE_OK;
 \t}
-`,
-    },
-    {
-      file: 'src/gateway.c',
-      before: '\tif (raft_rc == RAFT_GATEWAY_PARSE) {\n\t\treturn failure(req, SQLITE_ERROR, "bind',
-      insert: `\tif (raft_rc == MICROCLUSTER_MEMORY_FULL ||
-\t    (raft_rc == RAFT_ERROR && sqlite3_extended_errcode(g->leader->conn) == MICROCLUSTER_IOERR_MEMORY)) {
-\t\tchar message[256];
-\t\tmicrocluster_describe_shortage(g->raft->storage, raft_rc != RAFT_ERROR, message, sizeof message);
-\t\treturn failure(req, SQLITE_NOMEM, message);
-\t}
-
 `,
     },
   ],

@@ -6,7 +6,13 @@ export default {
     'VACUUM, a node kept its memory, its log and two snapshots of the former size.',
   tests: ['libs/dqlite/test/engine/storage.integration.spec.ts'],
   suitsUpstream: false,
-  files: ['storage.h', 'snapshot-policy.c', 'stored-databases.inc.h', 'return-memory.c'],
+  files: [
+    'storage.h',
+    'measurements.c',
+    'snapshot-policy.c',
+    'stored-databases.inc.h',
+    'return-memory.c',
+  ],
   edits: [
     {
       file: 'src/vfs.h',

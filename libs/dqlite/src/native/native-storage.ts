@@ -32,6 +32,13 @@ export function exitOnStorageError(): void {
   findFunctions()?.exitOnError();
 }
 
+/** See `NodeStorage.reservedTables`. No node of this process may be running. Does nothing on other builds. */
+export function reserveTables(names: readonly string[]): void {
+  bindIfPresent<(names: string) => void>('microcluster_reserve_tables', (handle) =>
+    handle.func('void microcluster_reserve_tables(const char *)'),
+  )?.(names.map((name) => `${name}\n`).join(''));
+}
+
 /** Of a `DqliteNode`. */
 export const nativeStorage = new InternalPart<object, NativeStorage>();
 
@@ -42,9 +49,10 @@ export class NativeStorage {
     'microcluster_set_capacity',
     (handle) => handle.func('void microcluster_set_capacity(void *, uint64_t)'),
   );
-  readonly #setMemory = bindIfPresent<(node: NodePointer, bytes: number) => void>(
-    'microcluster_set_memory',
-    (handle) => handle.func('void microcluster_set_memory(void *, uint64_t)'),
+  readonly #setMemory = bindIfPresent<
+    (node: NodePointer, usable: number, allocatable: number) => void
+  >('microcluster_set_memory', (handle) =>
+    handle.func('void microcluster_set_memory(void *, uint64_t, uint64_t)'),
   );
   readonly #writeProgress = bindIfPresent<() => number | bigint>(
     'microcluster_write_progress',
@@ -75,8 +83,9 @@ export class NativeStorage {
     this.#setCapacity?.(this.#node(), bytes);
   }
 
-  setMemory(bytes: number): void {
-    this.#setMemory?.(this.#node(), bytes);
+  /** The pinned engine of version 0.5 ignores the second value. */
+  setMemory(usable: number, allocatable: number): void {
+    this.#setMemory?.(this.#node(), usable, allocatable);
   }
 
   rewriteFiles(): void {

@@ -357,7 +357,11 @@ export class DqliteProcess implements NodeHost {
     const deadline = performance.now() + this.#lockWaitMs;
     for (;;) {
       try {
-        await child.request({ type: 'start', options: run.options, watch: this.#watch }, signal);
+        const { reservedTables } = this.#storage;
+        await child.request(
+          { type: 'start', options: run.options, watch: this.#watch, reservedTables },
+          signal,
+        );
         return;
       } catch (error) {
         if (!isDqliteError(error, 'DIRECTORY_LOCKED') || performance.now() >= deadline) throw error;

@@ -7,7 +7,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { findLibrary } from '../native/library.js';
 import { findDamagedFiles } from '../native/log-check/log-check.js';
 import { endLostPeers } from '../native/lost-peers.js';
-import { exitOnStorageError } from '../native/native-storage.js';
+import { exitOnStorageError, reserveTables } from '../native/native-storage.js';
 import { repeat, setTimeout } from '../timers.js';
 import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
@@ -87,6 +87,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'start':
       await respond(message.request, async () => {
         reportCrashes();
+        reserveTables(message.reservedTables);
         await runner.start(message.options);
         const { profile, versionNumber } = findLibrary();
         send({ type: 'library', library: { ...profile, versionNumber } });
@@ -118,7 +119,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       await respond(message.request, () => checkFiles(message.directory));
       break;
     case 'set-memory':
-      await respond(message.request, () => runner.storage.setMemory(message.bytes));
+      await respond(message.request, () =>
+        runner.storage.setMemory(message.bytes, message.allocatable),
+      );
       break;
     case 'set-capacity':
       await respond(message.request, () => runner.storage.setCapacity(message.bytes));

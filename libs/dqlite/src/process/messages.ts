@@ -38,7 +38,9 @@ export interface Results {
   readonly hash?: DataHash | undefined;
 }
 
-export type ResourceLimit = 'set-capacity' | 'set-memory';
+export type ResourceLimit =
+  | { readonly type: 'set-capacity'; readonly bytes: number }
+  | { readonly type: 'set-memory'; readonly bytes: number; readonly allocatable: number };
 
 /** Messages from the application. Those with a `request` ID get a response. */
 export type ToChild =
@@ -47,6 +49,7 @@ export type ToChild =
       readonly request: number;
       readonly options: NodeStartOptions;
       readonly watch: ParentWatch;
+      readonly reservedTables: readonly string[];
     }
   | { readonly type: 'stop'; readonly request: number }
   | {
@@ -58,7 +61,7 @@ export type ToChild =
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
   | { readonly type: 'catch-up'; readonly request: number }
   | { readonly type: 'check-files'; readonly request: number; readonly directory: string }
-  | { readonly type: ResourceLimit; readonly request: number; readonly bytes: number }
+  | ({ readonly request: number } & ResourceLimit)
   | { readonly type: 'rewrite-files'; readonly request: number }
   | { readonly type: 'expect-marker' | 'hash'; readonly request: number; readonly marker: bigint }
   /** The response is `dialed`, with a socket. */
@@ -98,6 +101,7 @@ export function parseToChild(value: unknown): ToChild {
         request: numberIn(fields, 'request'),
         options: parseStartOptions(fields['options']),
         watch: parseWatch(fields['watch']),
+        reservedTables: stringsIn(fields, 'reservedTables'),
       };
     case 'stop':
     case 'catch-up':
@@ -112,8 +116,14 @@ export function parseToChild(value: unknown): ToChild {
         directory: stringIn(fields, 'directory'),
       };
     case 'set-capacity':
-    case 'set-memory':
       return { type, request: numberIn(fields, 'request'), bytes: numberIn(fields, 'bytes') };
+    case 'set-memory':
+      return {
+        type,
+        request: numberIn(fields, 'request'),
+        bytes: numberIn(fields, 'bytes'),
+        allocatable: numberIn(fields, 'allocatable'),
+      };
     case 'expect-marker':
     case 'hash':
       return { type, request: numberIn(fields, 'request'), marker: bigintIn(fields, 'marker') };

@@ -1,5 +1,6 @@
 /** The state of a supervised node's disk and files, and the requests that verify them (docs/internals/storage.md). */
 import { EventEmitter } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { DqliteError } from '../errors/index.js';
 import { InternalPart } from '../internal-part.js';
 import { damageOf } from '../native/damage.js';
@@ -25,9 +26,11 @@ interface Events {
 export const nodeStorage = new InternalPart<object, NodeStorage>();
 
 export class NodeStorage extends EventEmitter<Events> {
+  /** The tables that may grow while the database is full. Set them before the node starts. */
+  reservedTables: readonly string[] = [];
   readonly #child: () => DatabaseChild | undefined;
   #failure: StorageEvent | undefined;
-  readonly #limits = new Map<ResourceLimit, { child: DatabaseChild; bytes: number }>();
+  readonly #limits = new Map<string, { child: DatabaseChild; limit: ResourceLimit }>();
 
   constructor(child: () => DatabaseChild | undefined) {
     super();
@@ -54,12 +57,17 @@ export class NodeStorage extends EventEmitter<Events> {
    * limit. Other builds ignore it.
    */
   setCapacity(bytes: number, signal: AbortSignal): Promise<void> {
-    return this.#setLimit('set-capacity', bytes, signal);
+    return this.#setLimit({ type: 'set-capacity', bytes }, signal);
   }
 
-  /** Like {@link setCapacity}, for the memory that the node's databases and log may take (docs/internals/memory.md). */
-  setMemory(bytes: number, signal: AbortSignal): Promise<void> {
-    return this.#setLimit('set-memory', bytes, signal);
+  /**
+   * Like {@link setCapacity}, for the node's memory (docs/internals/memory.md). A value of 0 sets no limit.
+   *
+   * @param bytes what the databases and the log can rely on
+   * @param allocatable what they, and the open transaction, could get now
+   */
+  setMemory(bytes: number, signal: AbortSignal, allocatable = 0): Promise<void> {
+    return this.#setLimit({ type: 'set-memory', bytes, allocatable }, signal);
   }
 
   /** Called by the supervisor with each report of the process. */
@@ -106,11 +114,11 @@ export class NodeStorage extends EventEmitter<Events> {
     }
   }
 
-  async #setLimit(type: ResourceLimit, bytes: number, signal: AbortSignal): Promise<void> {
-    const [child, current] = [this.#running(), this.#limits.get(type)];
-    if (current?.child === child && current.bytes === bytes) return;
-    await child.request({ type, bytes }, signal);
-    this.#limits.set(type, { child, bytes });
+  async #setLimit(limit: ResourceLimit, signal: AbortSignal): Promise<void> {
+    const [child, current] = [this.#running(), this.#limits.get(limit.type)];
+    if (current?.child === child && isDeepStrictEqual(current.limit, limit)) return;
+    await child.request(limit, signal);
+    this.#limits.set(limit.type, { child, limit });
   }
 
   #running(): DatabaseChild {

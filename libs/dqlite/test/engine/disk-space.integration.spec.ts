@@ -234,7 +234,7 @@ describe.runIf(isPinned)('the capacity', () => {
   const insert = (client: DqliteClient, mebibytes: number, blob = 'randomblob') =>
     client.exec(`INSERT INTO t (body) VALUES (${blob}(${Math.floor(mebibytes * MIB)}))`);
 
-  it('of a quorum limits large inserts, but neither small ones nor updates', async () => {
+  it('of a quorum limits new rows, and other writes a tenth later', async () => {
     const leader = await startNode();
     const [second, third] = [
       await addVoter(leader, { id: 2n }),
@@ -252,14 +252,28 @@ describe.runIf(isPinned)('the capacity', () => {
       code: 'DISK_FULL',
       outcome: 'not-executed',
     });
-    for (let i = 0; i < 20; i += 1) await insert(client, 0.1);
-    await client.exec('UPDATE t SET body = randomblob(length(body))');
+    const fillUp = async () => {
+      for (let i = 0; i < 20; i += 1) await insert(client, 0.1);
+    };
+    await expect(fillUp()).rejects.toThrow(expect.objectContaining({ code: 'DISK_FULL' }));
+    const rewrite = (growth = 0) =>
+      client.exec(`UPDATE t SET body = randomblob(length(body) + ${growth * MIB}) WHERE id = 1`);
+    await rewrite(0.5);
+    await expect(rewrite(1)).rejects.toMatchObject({ code: 'DISK_FULL' });
 
+    // The stopped voter counts until it lags behind a snapshot. Then only deletes and writes without changes remain.
     await setCapacity(leader, 100);
     await third.host.stop();
     const afterUpdate = () =>
-      client.exec('UPDATE t SET body = randomblob(length(body))').then(() => usageInMib(client));
+      rewrite()
+        .catch(() => undefined)
+        .then(() => usageInMib(client));
     await expect.poll(afterUpdate, WAIT).toMatchObject({ available: 7 });
+    await expect(client.exec('UPDATE t SET body = 1 WHERE id = 2')).rejects.toMatchObject({
+      code: 'DISK_FULL',
+    });
+    await client.exec('INSERT OR IGNORE INTO t VALUES (1, 1)');
+    await client.exec('DELETE FROM t WHERE id = 2');
   });
 
   it('admits more data if snapshots are compressed, also after a restart', async () => {

@@ -11,6 +11,7 @@ import { freeAddress, temporaryDirectory } from '../../src/native/node.fixture.j
 import { RawClient } from '../../src/native/raw-client.fixture.js';
 import type { NodeStartOptions } from '../../src/node-host.js';
 import { DqliteProcess } from '../../src/process/dqlite-process.js';
+import { nodeStorage } from '../../src/process/node-storage.js';
 import { dialTcp } from '../../src/transport/dial.js';
 
 export const { isPinned } = findLibrary().profile;
@@ -19,7 +20,7 @@ export const DATABASE = 'test';
 
 type NodeOptions = Partial<
   Pick<NodeStartOptions, 'id' | 'directory' | 'networkLatencyMs' | 'reservedBytes' | 'snapshot'>
->;
+> & { readonly reservedTables?: readonly string[] };
 
 export interface TestNode {
   readonly id: bigint;
@@ -33,7 +34,10 @@ export interface TestNode {
 }
 
 /** Starts a node. Without an `id`, it bootstraps a new cluster. */
-export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
+export async function startNode({
+  reservedTables = [],
+  ...options
+}: NodeOptions = {}): Promise<TestNode> {
   const [host, directory] = [new DqliteProcess(), temporaryDirectory()];
   const settings = {
     id: BOOTSTRAP_ID,
@@ -42,6 +46,7 @@ export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
     transport: { kind: 'tcp' },
     ...options,
   } as const;
+  nodeStorage.of(host).reservedTables = reservedTables;
   const crashes: string[] = [];
   host.onStatus((status, reason) => {
     if (status === 'restarting') crashes.push(String(reason?.message));

@@ -29,6 +29,8 @@ const NO_DISK_SPACE = 778;
 const LOCAL_READ_ABORTED = 51_210;
 /** From the pinned engine's storage.h. */
 const LOG_FULL = 'the Raft log does not fit on the disk';
+/** From the pinned engine's rejections.c. */
+const GROWTH = /^with (\d+) MiB, the database would need (\d+) MiB of .* they have (\d+) MiB$/;
 const NOT_LEADER = new Set([10250, 8202]);
 const LEADERSHIP_LOST = new Set([10506, 8458]);
 
@@ -52,6 +54,15 @@ export function hasRows(error: unknown): boolean {
 /** Whether the leader has rejected a transaction that does not fit into the nodes' memory. Nothing was committed. */
 export function isMemoryShortage(error: unknown): error is DqliteError {
   return isDqliteError(error, 'SQL') && lacksMemory(error.sqliteCode, error.serverMessage);
+}
+
+/** The sizes in MiB, if the leader has rejected a transaction because the database would exceed one of its limits. */
+export function rejectedGrowth(
+  error: unknown,
+): Record<'database' | 'needed' | 'available', number> | undefined {
+  const match = isDqliteError(error, 'SQL', 'DISK_FULL') && GROWTH.exec(error.serverMessage ?? '');
+  if (!match) return undefined;
+  return { database: Number(match[1]), needed: Number(match[2]), available: Number(match[3]) };
 }
 
 /** The messages are those of the pinned engine's memory-limit.c. */
@@ -92,9 +103,10 @@ export function failureError(
   if (code === LOCAL_READ_ABORTED) {
     return { error: new DqliteError('LOCAL_READ_ABORTED', {}, details), broken: true };
   }
-  if (code === FULL && message === LOG_FULL) {
-    // The leader closes the database of every connection whose commit it has rejected.
-    return { error: new DqliteError('DISK_FULL', { address }, details), broken: true };
+  const isGrowth = GROWTH.test(message);
+  if (code === FULL && (isGrowth || message === LOG_FULL)) {
+    // The leader closes the database of a connection whose entry it has rejected, because SQLite had committed.
+    return { error: new DqliteError('DISK_FULL', { address }, details), broken: !isGrowth };
   }
   if (code === BUSY_SNAPSHOT) {
     return { error: new DqliteError('BUSY_SNAPSHOT', { address }, details), broken: false };
@@ -115,7 +127,8 @@ export function failureError(
   }
   const reason = `${message} (code ${code})`;
   const error = new DqliteError('SQL', { address, reason }, details);
-  const isClosed = (code === NOT_FOUND && message !== NO_STATEMENT) || lacksMemory(code, message);
+  const isClosed =
+    (code === NOT_FOUND && message !== NO_STATEMENT) || (lacksMemory(code, message) && !isGrowth);
   return { error, broken: isClosed };
 }
 

@@ -178,7 +178,7 @@ export class StatementRunner {
   async failed(statement: Statement, error: unknown): Promise<void> {
     if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.#transaction.mayHaveCommitted();
     if (this.#channel.ended !== undefined || this.#transaction.status !== 'open') return;
-    if (!isDqliteError(error, 'CONSTRAINT', 'SQL')) return;
+    if (!isDqliteError(error, 'CONSTRAINT', 'SQL', 'DISK_FULL')) return;
     if (statement === BEGIN) return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [], schema: 0 });

@@ -1,6 +1,6 @@
 /**
- * Rejects new rows before the database outgrows the voters' disks (docs/internals/disk-space.md). The leader rejects
- * only large transactions itself, because it cannot tell the application's tables from the framework's.
+ * Reports this member's capacity to its node, and follows the leader's limit (docs/internals/disk-space.md). If the
+ * leader's engine cannot judge each transaction, this guard rejects new rows before the database outgrows the disks.
  */
 import type { FileHandle } from 'node:fs/promises';
 import type { SqlExecutor } from '@microcluster/dqlite';
@@ -10,7 +10,7 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CapacityMeter } from './capacity-meter.js';
-import { readDiskUsage } from './database-size.js';
+import { readDiskUsage, readMemoryUsage } from './database-size.js';
 import { isRejected, newCopyFits, type DiskUsage, type RowChange } from './decide-capacity.js';
 import type { SpaceGuard } from './space-guard.js';
 
@@ -40,6 +40,8 @@ export interface CapacityGuardDeps {
 
 /** Polls from its construction until {@link close}. */
 export class CapacityGuard {
+  /** Whether the leader rejects the transactions that do not fit. It is current only while {@link isFull}. */
+  leaderJudges = false;
   private usage: DiskUsage | undefined;
   private newCopyFitsSince: number | undefined;
   private readonly meter: CapacityMeter;
@@ -87,7 +89,12 @@ export class CapacityGuard {
   private async poll(signal: AbortSignal): Promise<number> {
     const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS, internal: true };
     try {
-      this.update(await readDiskUsage(this.deps.sql, options));
+      const { sql } = this.deps;
+      const usage = await readDiskUsage(sql, options);
+      if (usage !== undefined && isRejected('insert', usage)) {
+        this.leaderJudges = (await readMemoryUsage(sql, options)) !== undefined;
+      }
+      this.update(usage);
     } catch {
       // There is no leader. Keep the limit until the next poll.
       this.newCopyFitsSince = undefined;

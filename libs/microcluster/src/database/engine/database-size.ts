@@ -10,6 +10,19 @@ export interface DatabaseSize {
   readonly free: number;
 }
 
+/** The leader's limits, in bytes. */
+export interface MemoryUsage {
+  /** The usable memory of a majority of the voters. */
+  readonly memory: number;
+  /** What one transaction may change now. */
+  readonly largestTransaction: number;
+  /**
+   * Since the previous report: the size of the last large transaction, and the database's size after its last growth,
+   * with the memory that this needs.
+   */
+  readonly judged: Record<'transaction' | 'database' | 'needed', number>;
+}
+
 const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
@@ -39,9 +52,29 @@ export async function readDiskUsage(
   sql: Pick<SqlExecutor, 'run'>,
   options?: SqlCallOptions,
 ): Promise<DiskUsage | undefined> {
-  const { rows } = await sql.run('PRAGMA microcluster_disk_usage', [], options);
-  const value = rows[0]?.[0];
-  if (typeof value !== 'string') return undefined;
-  const [needed = 0, available = 0] = value.split(' ').map(Number);
-  return { needed, available: available === 0 ? Infinity : available };
+  const values = await readNumbers(sql, 'PRAGMA microcluster_disk_usage', options);
+  if (values === undefined) return undefined;
+  const [needed = 0, available = 0] = values;
+  return { needed, available: available || Infinity };
+}
+
+/** `undefined` unless the leader judges each transaction by its pages, as the pinned engine does after version 0.5. */
+export async function readMemoryUsage(
+  sql: Pick<SqlExecutor, 'run'>,
+  options?: SqlCallOptions,
+): Promise<MemoryUsage | undefined> {
+  const values = await readNumbers(sql, 'PRAGMA microcluster_memory_usage', options);
+  if (values === undefined) return undefined;
+  const [memory = 0, largest = 0, transaction = 0, database = 0, needed = 0] = values;
+  const judged = { transaction, database, needed };
+  return { memory: memory || Infinity, largestTransaction: largest || Infinity, judged };
+}
+
+async function readNumbers(
+  sql: Pick<SqlExecutor, 'run'>,
+  pragma: string,
+  options: SqlCallOptions | undefined,
+): Promise<number[] | undefined> {
+  const value = (await sql.run(pragma, [], options)).rows[0]?.[0];
+  return typeof value === 'string' ? value.split(' ').map(Number) : undefined;
 }

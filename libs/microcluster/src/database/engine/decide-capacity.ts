@@ -1,7 +1,7 @@
 /** Decides from the disk space that the database needs whether it may grow (docs/internals/disk-space.md). Pure. */
 
 const MIB = 2 ** 20;
-/** Inserts stop just before the leader would reject them, because that fails all transactions of a shared commit. */
+/** Inserts stop before the leader of version 0.5 would reject them, because that fails its whole shared commit. */
 const INSERT_MARGIN_BYTES = 4 * MIB;
 /** Updates rarely add data, and a job that deletes rows needs them, so they continue up to this multiple of the limit. */
 const UPDATE_TOLERANCE = 1.1;

@@ -24,6 +24,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { damaged, OUTDATED_FILES } from '../../state/repair-cause.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../sql/bulk-transaction.js';
+import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { CapacityGuard } from './capacity-guard.js';
 import { exhaustedBelow } from './decide-space.js';
 import type { RuntimeRound, DatabaseRuntime, OpenOptions } from './database-runtime.js';
@@ -59,6 +60,7 @@ export async function openDqlite(
   const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
   const storage = nodeStorage.of(host);
+  storage.reservedTables = [...TABLE_REGISTRY.names, ...(options.exemptFromMemoryLimit ?? [])];
   storage.on('replaced', (damage) =>
     options.onDamage?.({ cause: damaged(damage), isReplaced: true }),
   );

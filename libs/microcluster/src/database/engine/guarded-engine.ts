@@ -1,8 +1,11 @@
 /**
- * An SQL engine that rejects new writes while the disk is nearly full, and new rows while the database is at the limit of
- * the memory or of the disks. A transaction that began before the disk filled up may finish. Deletes pass, because they
- * end all of these conditions.
+ * An SQL engine that rejects new writes while the disk is nearly full. A transaction that began before that may finish.
+ *
+ * The leader limits the size of the database. For a leader whose engine cannot, this wrapper rejects statements by their
+ * verb while the database is at the limit of the memory or of the disks. Deletes pass, because they end all of these
+ * conditions.
  */
+import { isDqliteError } from '@microcluster/dqlite';
 import type {
   SqlAcquireOptions,
   SqlCallOptions,
@@ -18,6 +21,7 @@ import {
   ForwardingConnection,
   ForwardingEngine,
   isMemoryShortage,
+  rejectedGrowth,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
@@ -46,7 +50,7 @@ export interface Guards {
   /** Default: no limit. */
   readonly growth?: GrowthGuard;
   /** Default: no limit. The tables that `growth` exempts are exempt here too. */
-  readonly capacity?: Pick<CapacityGuard, 'isFull' | 'requireRoom'> | undefined;
+  readonly capacity?: Pick<CapacityGuard, 'isFull' | 'leaderJudges' | 'requireRoom'> | undefined;
   /** Whether the engine itself rejects a write that does not fit on the disk. If not, deletes need `space` too. */
   readonly survivesFullDisk: () => boolean;
 }
@@ -121,16 +125,23 @@ class GuardedConnection extends ForwardingConnection {
 }
 
 /** Gives the leader's rejection the same code as the guard's. */
-function explainShortage(cause: unknown): never {
-  if (!isMemoryShortage(cause)) throw cause;
-  const message =
-    `The write was rolled back, because ${cause.serverMessage}; ` +
-    'change fewer rows in one transaction, delete what is not needed, or give the members more memory';
-  throw new MicroclusterError(
-    'MEMORY_FULL',
-    { database: 0, needed: 0, reachable: 0 },
-    { message, cause },
-  );
+export function explainShortage(cause: unknown): never {
+  const growth = rejectedGrowth(cause);
+  if (!isDqliteError(cause) || (growth === undefined && !isMemoryShortage(cause))) throw cause;
+  const { database = 0, needed = 0, available = 0 } = growth ?? {};
+  const advice = growth === undefined ? 'change fewer rows in one transaction, delete' : 'delete';
+  const message = `The write was rolled back, because ${cause.serverMessage}; ${advice} what is not needed, or give the members more`;
+  throw cause.code === 'DISK_FULL'
+    ? new MicroclusterError(
+        'DISK_FULL',
+        { directory: '', free: available, minimum: needed },
+        { message: `${message} disk space`, cause },
+      )
+    : new MicroclusterError(
+        'MEMORY_FULL',
+        { database, needed, reachable: available },
+        { message: `${message} memory`, cause },
+      );
 }
 
 /** @throws if a gate rejects the statement */
@@ -151,7 +162,7 @@ function requireRoomFor(
     const change = rowChangeOf(next.sql, growth?.exemptTables);
     if (change === undefined || transaction.changesSchema) continue;
     if (change === 'insert') growth?.requireMemory();
-    capacity?.requireRoom(change);
+    if (capacity?.leaderJudges === false) capacity.requireRoom(change);
   }
 }
 

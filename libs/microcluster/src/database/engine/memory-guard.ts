@@ -1,6 +1,6 @@
 /**
- * Rejects new rows before the database outgrows this member's memory (docs/internals/memory.md). It also reports that
- * memory to the node, because only the leader can reject a large transaction.
+ * Reports this member's memory to its node, so that the leader can judge each transaction (docs/internals/memory.md).
+ * If the leader's engine cannot do that, this guard rejects new rows before the database outgrows the memory.
  */
 import type { SqlExecutor } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
@@ -10,8 +10,14 @@ import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { readDatabaseSize } from './database-size.js';
-import { lacksMemory, MEMORY_FACTORS, usableMemory, type MemoryUse } from './memory-model.js';
+import { readDatabaseSize, readMemoryUsage } from './database-size.js';
+import {
+  allocatableMemory,
+  lacksMemory,
+  MEMORY_FACTORS,
+  usableMemory,
+  type MemoryUse,
+} from './memory-model.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
 
 /** Each poll reads a few small files. It queries the database only if memory is low. */
@@ -38,6 +44,7 @@ export interface MemoryGuardDeps {
 /** Polls from its construction until {@link close}. */
 export class MemoryGuard {
   private use: MemoryUse | undefined;
+  private leaderJudges = false;
   /** The memory beyond the limit at the last poll, in bytes. */
   private spareBytes = 0;
   private readonly loop = new BackgroundLoop({ round: (signal) => this.poll(signal), ref: false });
@@ -46,7 +53,7 @@ export class MemoryGuard {
     this.loop.wake();
   }
 
-  /** Whether new rows are currently rejected. */
+  /** Whether the database has reached the limit of this member's memory. */
   get isMemoryLow(): boolean {
     return this.use !== undefined;
   }
@@ -55,9 +62,9 @@ export class MemoryGuard {
     return this.deps.exemptTables ?? [];
   }
 
-  /** @throws MicroclusterError `MEMORY_FULL` while the database must not grow */
+  /** @throws MicroclusterError `MEMORY_FULL` while the database must not grow, unless the leader decides that */
   requireMemory(): void {
-    if (this.use === undefined) return;
+    if (this.use === undefined || this.leaderJudges) return;
     const inMib = (bytes: number) => Math.ceil(bytes / MEBIBYTE);
     const { database, reachable } = this.use;
     throw new MicroclusterError('MEMORY_FULL', {
@@ -93,15 +100,17 @@ export class MemoryGuard {
     if (pid === undefined) return undefined;
     const memory = await read(pid);
     const reachable = usableMemory(memory);
-    await storage.setMemory(reachable, anySignal(signal, timeLimit(STATEMENT_TIMEOUT_MS)));
+    await storage.setMemory(
+      reachable,
+      anySignal(signal, timeLimit(STATEMENT_TIMEOUT_MS)),
+      allocatableMemory(memory),
+    );
     // The process holds the whole database in memory, so its own memory is an upper bound of the database's size.
     this.spareBytes = reachable - memory.own * MEMORY_FACTORS.database;
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
-    const size = await readDatabaseSize(sql, {
-      signal,
-      deadlineMs: STATEMENT_TIMEOUT_MS,
-      priority: true,
-    });
+    const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS, priority: true };
+    const size = await readDatabaseSize(sql, options);
+    this.leaderJudges = (await readMemoryUsage(sql, options)) !== undefined;
     return { reachable, database: size.total, reusable: size.free };
   }
 

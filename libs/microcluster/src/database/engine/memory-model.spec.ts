@@ -1,7 +1,13 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { lacksMemory, MEMORY_FACTORS, recommendedMemory, usableMemory } from './memory-model.js';
+import {
+  lacksMemory,
+  MAX_TRANSACTION_BYTES,
+  MEMORY_FACTORS,
+  recommendedMemory,
+  usableMemory,
+} from './memory-model.js';
 
 const MIB = 2 ** 20;
 const read = (file: string) =>
@@ -42,6 +48,11 @@ it('has the factors of the engine, the manual and the generated manifest', () =>
   expect(read('libs/engine/c/memory-limit.c')).toContain(
     `#define DATABASE_FACTOR ${database}\n#define SCHEMA_CHANGE_FACTOR ${schemaChange}\n#define TRANSACTION_FACTOR ${transaction}\n`,
   );
+  const largest = MAX_TRANSACTION_BYTES / MIB;
+  expect(read('libs/engine/c/memory-limit.c')).toContain(
+    `#define MAX_TRANSACTION_MIB ${largest}\n`,
+  );
+  expect(read('README.md')).toContain(`${largest.toLocaleString('en')} MiB`);
   const manual = read('docs/reference/resources.md');
   expect(manual).toMatch(new RegExp(`Restore.*\\| ${transaction} times`));
   expect(manual).toMatch(new RegExp(`Compaction.*\\| ${compaction} times`));

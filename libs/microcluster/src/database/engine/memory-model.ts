@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 export const MEMORY_FACTORS = {
   /**
    * The largest peak of a member that only runs, restarts and catches up: its database, a log of half that size, and a
-   * snapshot from the leader. Growth is rejected beyond it.
+   * snapshot from the leader. New rows are rejected beyond it.
    */
   database: 2.5,
   /** The limit for a restore or a migration. It is lower, so that a full cluster accepts its own backup. */
@@ -23,6 +23,13 @@ export const MEMORY_FACTORS = {
   /** Times the data. A second node holds a copy, and runs the migrations on it. */
   dryRun: 3,
 } as const;
+
+/** The largest Raft entry, and therefore the largest backup that can be restored. */
+export const MAX_TRANSACTION_BYTES = 4086 * MIB;
+/** The leader never rejects a transaction of this size for its memory. */
+const SMALL_TRANSACTION_BYTES = 8 * MIB;
+/** The log has up to two snapshot intervals, each of which can be exceeded by a segment. */
+const LOG = { intervals: 2, databaseRatio: 4, minIntervalBytes: 16 * MIB, segmentBytes: 8 * MIB };
 
 /** The pinned engine of version 0.4, and every other build, keeps more copies of a transaction. */
 const COPYING_ENGINE_FACTORS = { transaction: 4, compaction: 5 } as const;
@@ -53,12 +60,34 @@ export interface MemoryUse {
 }
 
 /**
- * The memory that a database process can use for its databases and its log. It is the sum of what the process has and
- * what it could still allocate, so it does not change when the process allocates.
+ * The memory that a database process could get now for its databases, its log and a transaction. It is the sum of what
+ * the process has and what it could still allocate, so it does not change when the process allocates.
  */
-export function usableMemory({ own, available, total }: Omit<ProcessMemory, 'used'>): number {
-  const bytes = Math.min(own + available - PROCESS_BYTES, total - BUSY_MEMBER_BYTES);
+export function allocatableMemory({
+  own,
+  available,
+}: Pick<ProcessMemory, 'own' | 'available'>): number {
+  return inSteps(own + available - PROCESS_BYTES);
+}
+
+/** The part of {@link allocatableMemory} that the process can rely on while the daemon is busy. */
+export function usableMemory(memory: Omit<ProcessMemory, 'used'>): number {
+  return Math.min(allocatableMemory(memory), inSteps(memory.total - BUSY_MEMBER_BYTES));
+}
+
+function inSteps(bytes: number): number {
   return Math.max(Math.floor(bytes / STEP_BYTES) * STEP_BYTES, MIN_USABLE_BYTES);
+}
+
+/** What one transaction may change, if the smallest member has this much of its usable memory left. */
+export function largestTransaction(unused: number): number {
+  return Math.max(unused / MEMORY_FACTORS.transaction, SMALL_TRANSACTION_BYTES);
+}
+
+/** The largest backup that a member can restore over a database of this size, however long its log is. */
+export function largestRestore(usable: number, database: number): number {
+  const interval = Math.max(database / LOG.databaseRatio, LOG.minIntervalBytes);
+  return largestTransaction(usable - database - LOG.intervals * (interval + LOG.segmentBytes));
 }
 
 /** Whether to reject new rows. `before` is the previous decision. */

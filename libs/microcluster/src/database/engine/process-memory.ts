@@ -48,12 +48,14 @@ export async function processMemory(pid: number, root = '/'): Promise<ProcessMem
   const status = await read(`${pid}/status`);
   const machine = await read('meminfo');
   const limits = await cgroupLimits(await readOptional(root, `proc/${pid}/cgroup`), root);
+  // If the process has released memory since the first read, `available` already includes it.
+  const statuses = [status, await read(`${pid}/status`)];
   const used = requiredKib(status, 'VmRSS');
   const installed = requiredKib(machine, 'MemTotal');
   const free = requiredKib(machine, 'MemAvailable') + (await reclaimableArc(root, installed));
   return {
     used,
-    own: fieldOf(status, 'RssAnon', used / KIB) * KIB,
+    own: Math.min(...statuses.map((it) => fieldOf(it, 'RssAnon', used / KIB))) * KIB,
     total: Math.min(installed, ...limits.map(({ total }) => total)),
     available: Math.min(installed, free, ...limits.map(({ available }) => available)),
   };

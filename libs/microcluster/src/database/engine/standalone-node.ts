@@ -9,10 +9,10 @@ import {
   type NodeTransport,
   type SqlEngine,
 } from '@microcluster/dqlite';
-import { nodeStorage } from '@microcluster/dqlite/internal';
+import { nodeStorage, type NodeStorage } from '@microcluster/dqlite/internal';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { DATABASE_NAME } from './dqlite-runtime.js';
-import { usableMemory } from './memory-model.js';
+import { allocatableMemory, usableMemory } from './memory-model.js';
 import { processMemory } from './process-memory.js';
 
 /** How long the node may take to become the leader. */
@@ -23,6 +23,8 @@ const LATENCY_MS = 10;
 /** An open node and its database. */
 export interface StandaloneNode {
   readonly sql: SqlEngine;
+  /** Absent for the embedded engine. */
+  readonly storage?: NodeStorage;
   close(): Promise<void>;
   /**
    * Kills the node immediately, which is safe only if its files are no longer needed. You must still call
@@ -35,12 +37,14 @@ export interface StandaloneNode {
  * Opens the node in `directory`, or bootstraps a new one. Its Raft configuration must have no other voter.
  *
  * @param address the node's address in its Raft configuration. Nothing listens on it.
+ * @param isTemporary whether the node never restarts, so that its database may take all free memory
  * @throws DqliteError if the node fails to start
  */
 export async function openStandaloneNode(
   directory: string,
   address: string,
   signal?: AbortSignal,
+  isTemporary = false,
 ): Promise<StandaloneNode> {
   const host = new DqliteProcess();
   const dial: Dial = (_address, timeout) => host.dialLocal(timeout);
@@ -62,11 +66,19 @@ export async function openStandaloneNode(
   };
   try {
     const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), signal);
-    const memory = await processMemory(host.pid ?? process.pid);
-    await nodeStorage.of(host).setMemory(usableMemory(memory), deadline);
+    const storage = nodeStorage.of(host);
+    // Without a measurement, the node has no limit, like that of a daemon.
+    const memory = await processMemory(host.pid ?? process.pid).catch(() => undefined);
+    if (memory !== undefined) {
+      await storage.setMemory(
+        isTemporary ? 0 : usableMemory(memory),
+        deadline,
+        allocatableMemory(memory),
+      );
+    }
     await app.ready(deadline);
     await sql.open(signal && { signal });
-    return { sql, close, abandon };
+    return { sql, storage, close, abandon };
   } catch (error) {
     await close();
     throw error;

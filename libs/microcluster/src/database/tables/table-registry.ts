@@ -40,6 +40,10 @@ export class TableRegistry {
     return this.policies.get(name) ?? (name.startsWith('sqlite_') ? SQLITE : APPLICATION);
   }
 
+  get names(): string[] {
+    return this.tables.map(({ name }) => name);
+  }
+
   isApplicationTable(table: string): boolean {
     return this.policyOf(table).owner === APPLICATION.owner;
   }

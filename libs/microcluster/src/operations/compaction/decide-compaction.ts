@@ -8,7 +8,7 @@ const MIB = 2 ** 20;
 const DISK_FACTOR = 2;
 /** Leaves room above a member's minimum for a new log segment, and for other writes. */
 const MINIMUM_FACTOR = 1.25;
-/** The data is one entry, and Linux writes less than 2 GiB at once. */
+/** The data is one entry, which the pinned engine of version 0.4 writes at once. Linux writes less than 2 GiB. */
 const MAX_DATA_BYTES = 2000 * MIB;
 
 export type CompactionMember = Omit<SurveyedMember, 'address'>;

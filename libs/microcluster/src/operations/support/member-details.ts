@@ -26,7 +26,10 @@ export async function describeSystem(): Promise<MemberDetails['system']> {
     openssl: process.versions.openssl,
     kernel: release(),
     architecture: process.arch,
-    memory_bytes: (await processMemory(process.pid)).total,
+    memory_bytes: await processMemory(process.pid).then(
+      ({ total }) => total,
+      () => 0,
+    ),
     uptime_seconds: Math.round(process.uptime()),
   };
 }

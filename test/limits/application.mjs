@@ -1,0 +1,52 @@
+#!/usr/bin/env node
+/**
+ * An application with the table `t`. `SEED` is a statement that the hook `SEED_HOOK` runs at each start. `MIGRATION` is
+ * the script of a second migration, and `SKIP_DRY_RUN` disables its dry run.
+ */
+import { Inject, Module } from '@nestjs/common';
+import { MicroclusterModule, runDaemon } from '@microcluster/nest';
+import { DataSource } from 'typeorm';
+
+const { SEED, SEED_HOOK, MIGRATION, SKIP_DRY_RUN } = process.env;
+
+const seed = (hook, manager) => (hook === SEED_HOOK ? manager.query(SEED) : undefined);
+const clusterHook =
+  (hook) =>
+  ({ state }) =>
+    hook === SEED_HOOK ? state.transaction((manager) => seed(hook, manager)) : undefined;
+
+class Seeds {
+  constructor(database) {
+    this.database = database;
+  }
+
+  onModuleInit() {
+    return seed('onModuleInit', this.database);
+  }
+
+  onApplicationBootstrap() {
+    return seed('onApplicationBootstrap', this.database);
+  }
+}
+Inject(DataSource)(Seeds, undefined, 0);
+
+const migration = (script) => async (sql) => {
+  for (const statement of script.split(';')) await sql.execute(statement);
+};
+
+class Application {}
+Module({
+  imports: [
+    MicroclusterModule.forRoot({
+      version: '1',
+      hooks: { databaseOpen: clusterHook('databaseOpen'), start: clusterHook('start') },
+      migrations: ['CREATE TABLE t (id INTEGER PRIMARY KEY, body)', MIGRATION]
+        .filter(Boolean)
+        .map(migration),
+      ...(SKIP_DRY_RUN && { updateTrialTimeout: 0 }),
+    }),
+  ],
+  providers: [Seeds],
+})(Application);
+
+await runDaemon(Application, { flags: true });
