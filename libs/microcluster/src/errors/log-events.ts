@@ -12,6 +12,8 @@ export const WARNING_EVENTS = {
     "The machine has lost the member's IP. Restore it, or [change the address](../how-to/addresses.md).",
   'address-not-announced':
     'This member stopped telling offline members its new address. Fix the cause, and restart the daemon.',
+  'application-lacks-room':
+    'A startup hook failed because the database is full. The member runs without the application. Delete rows with `microctl sql`, and restart it.',
   'application-not-started':
     'A Nest lifecycle hook or a `databaseOpen` hook failed. The next start calls it again.',
   'audit-entry-dropped':

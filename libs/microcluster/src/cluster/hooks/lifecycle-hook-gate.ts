@@ -11,6 +11,7 @@ import {
 } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
+import { isLackOfRoom } from '../../errors/lack-of-room.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { QueryBacklog } from './query-backlog.js';
@@ -50,6 +51,7 @@ export class LifecycleHookGate {
   /** The startup hooks that have used the database, or wait for it, and have not succeeded yet. */
   private readonly unfinished = new Set<LifecycleHookCall>();
   private readonly failing = new AbortController();
+  private readonly lackingRoom = new AbortController();
   private readonly stopping = new AbortController();
   private hasBegun = false;
   private isOpen = false;
@@ -75,6 +77,11 @@ export class LifecycleHookGate {
   /** Aborts when a deferred hook fails. The reason is an error that names the hook. */
   get failed(): AbortSignal {
     return this.failing.signal;
+  }
+
+  /** Aborts instead of {@link failed} when a hook fails because the database is full. That hook stays unfinished. */
+  get lacksRoom(): AbortSignal {
+    return this.lackingRoom.signal;
   }
 
   /** Records that Nest has created all providers and is about to call their hooks. */
@@ -251,7 +258,8 @@ export class LifecycleHookGate {
     const others = () => this.deferredHooks().filter((hook) => hook !== caller);
     try {
       for (let pending = others(); pending.length > 0; pending = others()) {
-        await Promise.all(pending.map((hook) => hook.settled));
+        const settled = Promise.all(pending.map((hook) => hook.settled));
+        if (!(await untilAbort(settled, this.lacksRoom))) return;
       }
     } finally {
       clearTimeout(slow);
@@ -321,6 +329,11 @@ export class LifecycleHookGate {
         failedWith(`Failed to run ${hook.name}`)(error);
       });
     } catch (error) {
+      if (this.unfinished.has(hook) && isLackOfRoom(error)) {
+        hook.defer();
+        this.lackingRoom.abort(error);
+        await untilAbort(new Promise(() => undefined), this.stopping.signal);
+      }
       if (hook.isDeferred && !this.stopping.signal.aborted) this.failing.abort(error);
       throw error;
     }

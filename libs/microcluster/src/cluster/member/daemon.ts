@@ -4,6 +4,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
+import { isLackOfRoom } from '../../errors/lack-of-room.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
@@ -58,7 +59,7 @@ export interface DaemonDeps {
   /** The application's Nest lifecycle hooks. */
   readonly hookGate: Pick<
     LifecycleHookGate,
-    'failed' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
+    'failed' | 'lacksRoom' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly clockWatch: Pick<ClockWatch, 'start'>;
@@ -72,6 +73,8 @@ export interface DaemonDeps {
 
 /** One state machine decides which operations are allowed. Other services consult it through this object. */
 export class Daemon implements DaemonView {
+  /** Whether a startup hook has failed because the database is full. */
+  lacksRoom = false;
   private startFinished = false;
   private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
@@ -88,9 +91,12 @@ export class Daemon implements DaemonView {
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
 
   constructor(private readonly deps: DaemonDeps) {
-    const { failed } = deps.hookGate;
+    const { failed, lacksRoom } = deps.hookGate;
     addAbortHandler(failed, () => {
       this.failStart(failed.reason);
+    });
+    addAbortHandler(lacksRoom, () => {
+      this.stayWithoutApplication(lacksRoom.reason);
     });
   }
 
@@ -118,7 +124,10 @@ export class Daemon implements DaemonView {
   /** Whether the database is open, but a Nest lifecycle hook or a `databaseOpen` hook has not succeeded yet. */
   get isApplicationStarting(): boolean {
     const { lifecycle, hookGate, databaseHooks } = this.deps;
-    return lifecycle.name === 'ready' && (hookGate.isHoldingRequests || !databaseHooks.isOpen);
+    return (
+      lifecycle.name === 'ready' &&
+      (hookGate.isHoldingRequests || !databaseHooks.isOpen || this.lacksRoom)
+    );
   }
 
   /** Whether this daemon belongs to a cluster, or a bootstrap or join has begun. */
@@ -185,7 +194,11 @@ export class Daemon implements DaemonView {
         this.transition({ type: 'uninitialised' });
         await this.openControlSocket();
       }
-      await hooks.run('start', { signal: this.signal });
+      if (!this.lacksRoom) {
+        await hooks.run('start', { signal: this.signal }).catch((error: unknown) => {
+          if (!this.stayWithoutApplication(error)) throw error;
+        });
+      }
       hookGate.failed.throwIfAborted();
       this.startFinished = true;
     } catch (error) {
@@ -205,8 +218,9 @@ export class Daemon implements DaemonView {
     if (lifecycle.name === 'ready') await state.removalMark.clear();
     if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
     if (lifecycle.name === 'ready') await hookGate.open();
-    if (lifecycle.name !== 'ready') return;
+    if (lifecycle.name !== 'ready' || this.lacksRoom) return;
     await databaseHooks.open().catch((error: Error) => {
+      if (this.stayWithoutApplication(error)) return;
       this.failStart(error);
       throw error;
     });
@@ -238,6 +252,22 @@ export class Daemon implements DaemonView {
       failed.throwIfAborted();
       if (!forgotten.aborted) throw error;
     }
+  }
+
+  /**
+   * Keeps the daemon running if a startup hook has failed because the database is full. After an exit, the operator would
+   * have no member on which to delete rows.
+   *
+   * @returns whether that is the reason for `error`
+   */
+  private stayWithoutApplication(error: unknown): boolean {
+    if (this.deps.lifecycle.name !== 'ready' || !isLackOfRoom(error)) return false;
+    this.lacksRoom = true;
+    const advice =
+      `${errorMessage(error)}. The member keeps running without the application. Delete rows with ` +
+      '"microctl sql", or add resources, and then restart the daemon';
+    this.deps.logger.error({ event: 'application-lacks-room', error: advice });
+    return true;
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */
@@ -329,6 +359,7 @@ export class Daemon implements DaemonView {
    */
   async reset(forget: () => Promise<void>, { isRemoval = false } = {}): Promise<void> {
     this.transition({ type: 'reset' });
+    this.lacksRoom = false;
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
       if (isRemoval) await this.deps.state.removalMark.set();

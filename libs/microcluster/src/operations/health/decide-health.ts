@@ -25,6 +25,8 @@ export interface ReadyFacts {
   readonly isShuttingDown: boolean;
   /** Whether the start sequence has finished. */
   readonly hasStarted: boolean;
+  /** Whether a startup hook has failed because the database is full. */
+  readonly lacksRoom?: boolean | undefined;
   /** Why formation is not complete, if it is not. */
   readonly formation?: string | undefined;
   readonly database: { readonly open: boolean; readonly text: string };
@@ -178,8 +180,13 @@ function eventLoopCheck({ delayMs, timeoutMs }: LiveFacts['eventLoop']): HealthC
       );
 }
 
-function daemonCheck({ isShuttingDown, hasStarted }: ReadyFacts): HealthCheck {
+function daemonCheck({ isShuttingDown, hasStarted, lacksRoom }: ReadyFacts): HealthCheck {
   if (isShuttingDown) return failed('daemon', 'the daemon is shutting down');
+  if (lacksRoom)
+    return failed(
+      'daemon',
+      'a startup hook needs more room in the database; delete rows with "microctl sql", and restart the daemon',
+    );
   return hasStarted
     ? ok('daemon', 'the daemon has started')
     : failed('daemon', 'the daemon is still starting');

@@ -15,7 +15,8 @@ import type { HealthCheck } from './health-report.js';
 const SMALL_WRITE_BYTES = 64 * 1024;
 
 export interface HealthDeps {
-  readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
+  readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'> &
+    Partial<Pick<Daemon, 'lacksRoom'>>;
   readonly runtime: {
     readonly isOpen: boolean;
     readonly opened: Pick<
@@ -87,6 +88,7 @@ export class ReadinessProbe {
       ...decideReady({
         isShuttingDown: daemon.isShuttingDown() || this.deps.isDraining?.() === true,
         hasStarted: daemon.isReady,
+        lacksRoom: daemon.lacksRoom,
         formation: this.deps.formation?.waiting,
         database: daemon.databaseStatus(),
         leader,

@@ -1,0 +1,57 @@
+/** A full database never leaves the operator without a running member. */
+import { describe, expect, it } from 'vitest';
+import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
+import { sql, WAIT } from '../disk/ballast.js';
+import { diagnosisOf } from '../disk/members.js';
+import { readiness, untilReady } from '../disk/small-disks.js';
+import { canLimitMemory } from '../support/memory-limit.js';
+import {
+  APPLICATION,
+  form,
+  insertRows,
+  machines,
+  untilLogged,
+  untilRejected,
+  valueOf,
+} from './machines.js';
+
+const HOOKS = ['onModuleInit', 'onApplicationBootstrap', 'databaseOpen', 'start'];
+const ADVICE = 'Delete rows with .{1,2}microctl sql';
+
+describe.each([
+  ['memory', { memory: 400 }, canLimitMemory],
+  ['disk space', { disk: 200 }, canMount],
+])('a member that is out of %s', (resource, size, canRun) => {
+  it.runIf(canRun)('starts its application, or keeps running without it', async () => {
+    const { cluster } = await machines([size, {}], APPLICATION);
+    const [member, larger] = cluster.members;
+    const restartWith = async (SEED_HOOK: string, SEED: string) => {
+      expect(await member.stop()).toMatchObject({ code: 0 });
+      Object.assign(member.nextEnvironment, { SEED_HOOK, SEED });
+      member.spawn();
+    };
+    await form(cluster, [member]);
+    await untilRejected(member, insertRows(1000));
+    expect(await untilRejected(member, insertRows(20))).toContain(`MiB of ${resource}`);
+
+    await restartWith('onApplicationBootstrap', 'INSERT OR IGNORE INTO t VALUES (1, 1)');
+    await untilReady(member);
+
+    for (const [at, hook] of HOOKS.entries()) {
+      await restartWith(hook, insertRows(2000));
+      await untilLogged(member, new RegExp(`(application-lacks-room.*${ADVICE}[^]*){${at + 1}}`));
+      expect(await readiness(member)).toMatchObject({ status: 503 });
+      expect(await sql(member, 'DELETE FROM t WHERE id = 0')).toMatchObject({ status: 200 });
+    }
+    expect(await diagnosisOf(member)).toContain('a startup hook needs more room');
+    await larger.start();
+    await cluster.join(larger);
+
+    await member.control('sql', 'DELETE FROM t WHERE id <= 4000');
+    await expect.poll(() => sql(member, insertRows(1)), WAIT).toMatchObject({ status: 200 });
+    const rows = Number(await valueOf(member, 'SELECT count(*) FROM t'));
+    await restartWith('onModuleInit', insertRows(2000));
+    await untilReady(member);
+    expect(await valueOf(member, 'SELECT count(*) FROM t')).toBe(rows + 2000);
+  });
+});
