@@ -2,29 +2,42 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { SqlEngine, SqlResult } from '@microcluster/dqlite';
 import type { Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import { z } from 'zod';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { UpgradeCoordinator } from '../cluster/upgrade/upgrade-coordinator.js';
 import type { UpgradeDryRunResult } from '../cluster/upgrade/upgrade-dry-run.js';
 import { engineFile } from '../database/engine/recorded-engine.js';
 import { hasApplied } from '../database/migrations/apply/migrations.js';
+import {
+  readClusterLimits,
+  type ClusterLimits,
+} from '../database/migrations/dry-run/cluster-limits.js';
 import { withCopy } from '../database/migrations/dry-run/database-copy.js';
 import {
   DryRunProgress,
   type DryRunStatus,
 } from '../database/migrations/dry-run/dry-run-progress.js';
+import { isClientError } from '../errors/client-error.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
 import { verifyBackup } from '../operations/backup/verify-backup.js';
+import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
 
 /** A dry run prints only its progress and its result, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
+const rowsSchema = z.object({
+  Results: z.array(
+    z.object({ rows: z.array(z.array(z.union([z.string(), z.number()]))).nullish() }),
+  ),
+});
 
 /**
  * Creates the application without starting it. Its providers exist, but no hook runs and no listener opens.
@@ -79,10 +92,15 @@ async function dryRunIn(
     await mkdir(copy);
     const name = recorded ?? engine;
     const records = progress.copying(backupContents(file, file, name, signal));
-    return await withCopy(copy, name, records, signal, async (sql) => {
-      const dryRun = await app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
-      return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
-    });
+    const limits = name === 'dqlite' ? await limitsOf(stateDir, signal) : undefined;
+    if (name === 'dqlite' && limits === undefined) {
+      progress.begin(
+        'Not checking the limits of memory and disk space, because no member is serving here',
+      );
+    }
+    const tryOn = (sql: SqlEngine) => app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
+    const dryRun = await withCopy(copy, name, records, signal, tryOn, limits);
+    return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
   } finally {
     await app.close();
   }
@@ -95,6 +113,29 @@ async function backUp(stateDir: string, file: string, signal: AbortSignal): Prom
   const client = new MicroclusterClient({ socketPath: path.join(directory, 'control.socket') });
   try {
     await backUpTo(directory, client, file, { timeoutMs: 0, signal });
+  } finally {
+    await client.close();
+  }
+}
+
+/** Asks the member in `stateDir`, because this process has another cgroup. `undefined` unless that member is serving. */
+async function limitsOf(stateDir: string, signal: AbortSignal): Promise<ClusterLimits | undefined> {
+  if (stateDir === '') return undefined;
+  const socketPath = path.join(stateDirectoryPath(stateDir), 'control.socket');
+  const client = new MicroclusterClient({ socketPath });
+  const run = async (query: string): Promise<SqlResult> => {
+    const request = { signal, body: { query }, query: { read_only: '1' } };
+    const reply = await client.request('POST', '/core/internal/sql', request);
+    const rows = rowsSchema.parse(reply).Results[0]?.rows ?? [];
+    return { columns: [], rows, rowsAffected: 0, lastInsertId: 0 };
+  };
+  try {
+    const report = memberReportSchema.parse(await client.request('GET', REPORT_PATH, { signal }));
+    return await readClusterLimits({ run }, report.memory?.total ?? Infinity);
+  } catch (error) {
+    signal.throwIfAborted();
+    if (isClientError(error)) return undefined;
+    throw error;
   } finally {
     await client.close();
   }

@@ -7,6 +7,7 @@ import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { Type } from '@nestjs/common';
 import type { MigrationInterface } from 'typeorm';
+import { isLackOfRoom } from '../../../errors/lack-of-room.js';
 import type { Feature } from '../../../settings/features.js';
 import { declarationOf } from '../../../settings/migration-declarations.js';
 import { kindOf } from '../../../settings/migration-marks.js';
@@ -117,7 +118,16 @@ export async function applyMigrations(
         ...(run.falseClaims.length > 0 && { falseClaims: run.falseClaims }),
       };
     })),
-  }));
+  })).catch((error: unknown) => {
+    // The leader judges the migrations together, when they commit.
+    if (error instanceof SchemaUpdateError || !isLackOfRoom(error)) throw error;
+    throw SchemaUpdateError.failed(
+      'external',
+      target.external.length,
+      'with all pending migrations',
+      error,
+    );
+  });
 }
 
 /** Whether {@link applyMigrations} would neither change nor reject the database. This only reads. */

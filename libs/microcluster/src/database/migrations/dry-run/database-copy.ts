@@ -7,6 +7,7 @@ import type { ContentsRecord } from '../../copy/contents.js';
 import { removeSchemaGuard } from '../apply/schema-guard.js';
 import { writeContents } from '../../copy/write-contents.js';
 import { inBulkTransaction } from '../../sql/bulk-transaction.js';
+import { withinLimits, type ClusterLimits } from './cluster-limits.js';
 
 /** The address of the copy's node. Nothing listens on it. */
 const ADDRESS = '127.0.0.1:1';
@@ -16,6 +17,7 @@ const ADDRESS = '127.0.0.1:1';
  *
  * @param directory an empty directory
  * @param name the engine for the copy, which should be the one that the real migrations will run on
+ * @param limits those of the running cluster, which then apply to the commits of `work`
  */
 export async function withCopy<T>(
   directory: string,
@@ -23,13 +25,14 @@ export async function withCopy<T>(
   records: AsyncIterable<ContentsRecord>,
   signal: AbortSignal,
   work: (copy: SqlEngine) => Promise<T>,
+  limits?: ClusterLimits,
 ): Promise<T> {
   const copy = await openEmpty(directory, name, signal);
   // Kill the node on abort. Otherwise it would not stop until its current statement had finished.
   addAbortHandler(signal, copy.abandon);
   try {
     await fill(copy.sql, records, signal);
-    return await work(copy.sql);
+    return await work(limits === undefined ? copy.sql : await withinLimits(copy, limits, signal));
   } finally {
     removeAbortHandler(signal, copy.abandon);
     copy.abandon();
@@ -42,7 +45,7 @@ async function openEmpty(
   name: SqlEngine['name'],
   signal: AbortSignal,
 ): Promise<StandaloneNode> {
-  if (name === 'dqlite') return openStandaloneNode(directory, ADDRESS, signal);
+  if (name === 'dqlite') return openStandaloneNode(directory, ADDRESS, signal, true);
   const sql = new SqliteEngine({ file: path.join(directory, 'copy.db') });
   await sql.open();
   return { sql, close: () => sql.close(), abandon: () => undefined };

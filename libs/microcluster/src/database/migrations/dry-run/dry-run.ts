@@ -8,8 +8,10 @@ import { errorMessage } from '../../../errors/causes.js';
 import type { EventLogger } from '../../../errors/log-events.js';
 import { withScratchDirectory } from '../../../state/wipe.js';
 import { readContents } from '../../copy/read-contents.js';
+import { processMemory } from '../../engine/process-memory.js';
 import { withConnection } from '../../sql/any-connection.js';
 import { isMigrationFault } from './migration-fault.js';
+import { readClusterLimits } from './cluster-limits.js';
 import { withCopy } from './database-copy.js';
 import type { DryRunResult } from './deleted-data.js';
 import { DryRunProgress } from './dry-run-progress.js';
@@ -89,15 +91,26 @@ async function copyAndApply(
   signal: AbortSignal,
 ): Promise<DryRunResult> {
   const options = { signal, deadlineMs: timeoutMs };
+  const limits =
+    sql.name === 'dqlite'
+      ? await readClusterLimits(sql, (await processMemory(process.pid)).total, options)
+      : undefined;
   return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
     const records = progress.copying(readContents(connection, options));
     return await withScratchDirectory(stateDir, randomUUID(), (directory) =>
-      withCopy(directory, sql.name, records, signal, async (copy) => {
-        await connection.rollback();
-        return apply(copy, progress, signal);
-      }),
+      withCopy(
+        directory,
+        sql.name,
+        records,
+        signal,
+        async (copy) => {
+          await connection.rollback();
+          return apply(copy, progress, signal);
+        },
+        limits,
+      ),
     );
   });
 }

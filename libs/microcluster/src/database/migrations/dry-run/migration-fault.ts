@@ -1,5 +1,6 @@
 /** Distinguishes a faulty migration from a dry run that failed for another reason. */
 import { isDqliteError, type DqliteErrorCode } from '@microcluster/dqlite';
+import { isMicroclusterError } from '../../../errors/microcluster-error.js';
 import { SchemaUpdateError } from '../apply/schema-update-error.js';
 
 const ENVIRONMENT_ERRORS: readonly DqliteErrorCode[] = [
@@ -17,6 +18,8 @@ const RESOURCE_ERRORS: readonly number[] = [7, 9, 10, 13];
 export function isMigrationFault(error: unknown): error is SchemaUpdateError {
   if (!(error instanceof SchemaUpdateError) || !error.wasTried) return false;
   for (let current: unknown = error; current instanceof Error;) {
+    // Only the cluster's limits have these codes. A shortage on the machine of a dry run is a `DqliteError`.
+    if (isMicroclusterError(current, 'MEMORY_FULL', 'DISK_FULL')) return true;
     if (isDqliteError(current)) {
       const { code, retry, sqliteCode } = current;
       if (retry !== 'none' || ENVIRONMENT_ERRORS.includes(code)) return false;

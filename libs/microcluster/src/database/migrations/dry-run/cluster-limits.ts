@@ -1,0 +1,123 @@
+/**
+ * Applies the running cluster's limits to a dry run. The copy's node works out what a commit needs, as the leader
+ * would. It does not reject the commit for the cluster's memory, so that the error can state the whole amount.
+ */
+import type {
+  SqlAcquireOptions,
+  SqlCallOptions,
+  SqlConnection,
+  SqlEngine,
+  SqlExecutor,
+} from '@microcluster/dqlite';
+import {
+  ForwardingConnection,
+  ForwardingEngine,
+  rejectedGrowth,
+} from '@microcluster/dqlite/internal';
+import { MicroclusterError } from '../../../errors/microcluster-error.js';
+import {
+  readDatabaseSize,
+  readDiskUsage,
+  readMemoryUsage,
+  type DatabaseSize,
+  type MemoryUsage,
+} from '../../engine/database-size.js';
+import { explainShortage } from '../../engine/guarded-engine.js';
+import { largestTransaction, MEMORY_FACTORS, usableMemory } from '../../engine/memory-model.js';
+import type { StandaloneNode } from '../../engine/standalone-node.js';
+
+const MIB = 2 ** 20;
+/** The capacity that a node needs for data of which it has no compressed snapshot yet. */
+const CAPACITY_FACTOR = 3.5;
+
+/** In bytes. */
+export interface ClusterLimits extends Pick<MemoryUsage, 'memory' | 'largestTransaction'> {
+  readonly size: DatabaseSize;
+  /** By how much the voters' capacity exceeds what the data needs. */
+  readonly spareCapacity: number;
+}
+
+/** @param totalMemory of one member. It stands for all of them if the leader's engine reports no limit. */
+export async function readClusterLimits(
+  sql: Pick<SqlExecutor, 'run'>,
+  totalMemory: number,
+  options?: SqlCallOptions,
+): Promise<ClusterLimits> {
+  const size = await readDatabaseSize(sql, options);
+  const { needed = 0, available = Infinity } = (await readDiskUsage(sql, options)) ?? {};
+  const memory = usableMemory({ own: 0, available: Infinity, total: totalMemory });
+  const assumed = { memory, largestTransaction: largestTransaction(memory - size.total) };
+  const usage = (await readMemoryUsage(sql, options)) ?? assumed;
+  return { ...usage, size, spareCapacity: available - needed };
+}
+
+/** Returns an engine on which a commit fails with `MEMORY_FULL` or `DISK_FULL` if it would on the cluster. */
+export async function withinLimits(
+  { sql, storage }: StandaloneNode,
+  limits: ClusterLimits,
+  signal: AbortSignal,
+): Promise<SqlEngine> {
+  const { total: copied } = await readDatabaseSize(sql, { signal });
+  const capacity = Math.max(copied * CAPACITY_FACTOR + limits.spareCapacity, 1);
+  if (capacity < Infinity) await storage?.setCapacity(Math.ceil(capacity), signal);
+  const judge = async () => (await readMemoryUsage(sql, { signal }))?.judged;
+  // Discard the figures of the transaction that has filled the copy.
+  await judge();
+  return new LimitedEngine(sql, async () => {
+    const judged = await judge();
+    if (judged !== undefined) requireMemory(judged, copied, limits);
+  });
+}
+
+/** @param copied the copy's size before the migrations. Its pages are fuller than the cluster's. */
+function requireMemory(judged: MemoryUsage['judged'], copied: number, limits: ClusterLimits): void {
+  const { total, free } = limits.size;
+  const size = judged.database + Math.max(0, total - free - copied);
+  const grows = judged.database > 0 && size > total;
+  const missing = Math.max(
+    grows ? (judged.needed * size) / judged.database - limits.memory : 0,
+    (judged.transaction - limits.largestTransaction) * MEMORY_FACTORS.transaction,
+  );
+  if (missing <= 0) return;
+  const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
+  const database = inMib(Math.max(size, total));
+  const [needed, reachable] = [inMib(limits.memory + missing), inMib(limits.memory)];
+  const message =
+    `the migrations change ${inMib(judged.transaction)} MiB in one transaction, and leave a database of ${database} MiB. ` +
+    `That needs ${needed} MiB of memory on each member, and they have ${reachable} MiB for the database. ` +
+    `Give them at least ${needed - reachable} MiB more, or delete rows and run "microctl database compact"`;
+  throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
+}
+
+class LimitedEngine extends ForwardingEngine {
+  constructor(
+    inner: SqlEngine,
+    private readonly check: () => Promise<void>,
+  ) {
+    super(inner);
+  }
+
+  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
+    return new LimitedConnection(await super.acquire(options), this.check);
+  }
+}
+
+class LimitedConnection extends ForwardingConnection {
+  constructor(
+    inner: SqlConnection,
+    private readonly check: () => Promise<void>,
+  ) {
+    super(inner);
+  }
+
+  /** If this machine's own memory has run out, the figures up to then may already exceed the cluster's limit. */
+  override commit(options?: SqlCallOptions): Promise<void> {
+    return super
+      .commit(options)
+      .catch((error: unknown) => {
+        if (rejectedGrowth(error) === undefined) throw error;
+        explainShortage(error);
+      })
+      .finally(this.check);
+  }
+}

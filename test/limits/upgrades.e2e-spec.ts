@@ -1,0 +1,109 @@
+/** An upgrade that does not fit stops while the previous release still serves. */
+import { copyFile, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
+import { run } from '../../libs/engine/support/run.mjs';
+import { untilReady } from '../disk/small-disks.js';
+import type { Daemon } from '../support/daemon.js';
+import { canLimitMemory } from '../support/memory-limit.js';
+import { hasHistory, previousRelease } from '../support/previous-release.js';
+import {
+  APPLICATION,
+  form,
+  insertRows,
+  logOf,
+  machines,
+  sizeOf,
+  valueOf,
+  type Size,
+} from './machines.js';
+
+const COPY = 'CREATE TABLE copy AS SELECT * FROM t';
+/** What TypeORM does to change a column. */
+const REBUILD = `${COPY}; DROP TABLE t; ALTER TABLE copy RENAME TO t`;
+const ROLL_BACK = 'nothing was changed, so start the previous release';
+
+async function clusterWith(mebibytes: number, size: Size, release?: string) {
+  const { cluster, limits } = await machines([size, size], APPLICATION);
+  if (release !== undefined) {
+    const program = join(cluster.directory, 'application.mjs');
+    await copyFile(APPLICATION, program);
+    await symlink(join(release, 'node_modules'), join(cluster.directory, 'node_modules'));
+    for (const member of cluster.members) member.nextProgram = program;
+  }
+  await form(cluster, cluster.members);
+  const [first, second] = cluster.members;
+  while ((await sizeOf(first)) < mebibytes) await valueOf(first, insertRows(256));
+  return { first, second, limits };
+}
+
+async function install(member: Daemon, environment: Record<string, string>): Promise<void> {
+  await member.stop();
+  member.nextProgram = undefined;
+  Object.assign(member.nextEnvironment, environment);
+  member.spawn();
+}
+
+function dryRun({ stateDir }: Daemon, MIGRATION: string) {
+  const env = { ...process.env, MIGRATION, MICROCLUSTER_TRY_UPDATES: '1' };
+  return run(process.execPath, [APPLICATION, '--state-dir', stateDir], { env });
+}
+
+describe.runIf(canLimitMemory)('a migration that needs too much memory', () => {
+  it.for(['this', ...(hasHistory ? ['the previous'] : [])])(
+    'fails each dry run on a cluster of %s version of the framework',
+    { timeout: 900_000 },
+    async (version) => {
+      const release = version === 'this' ? undefined : await previousRelease();
+      const { first, second, limits } = await clusterWith(60, { memory: 512 }, release);
+      const needs =
+        /Failed to apply update 2: .*needs 2[67]\d MiB of memory on each member, and they have 256/;
+
+      expect(await dryRun(first, REBUILD)).toEqual({
+        code: 1,
+        output: expect.stringMatching(needs),
+      });
+      expect(await dryRun(first, `${COPY} LIMIT 5000`)).toMatchObject({ code: 0 });
+      await install(second, { MIGRATION: REBUILD });
+
+      expect(await second.exit()).toMatchObject({ code: 1 });
+      expect(await logOf(second)).toMatch(needs);
+      await untilReady(first);
+      expect(limits.map(({ kills }) => kills)).toEqual([0, 0]);
+    },
+  );
+
+  it('fails the dry run if only its transaction is too large', async () => {
+    const { first } = await clusterWith(96, { memory: 512 });
+
+    expect(await dryRun(first, 'UPDATE t SET body = randomblob(4000)')).toEqual({
+      code: 1,
+      output: expect.stringMatching(/change 9\d MiB in one transaction.*at least \d+ MiB more/),
+    });
+  });
+
+  it('lets the previous release start again if it fails without a dry run', async () => {
+    const { first, second } = await clusterWith(60, { memory: 512 });
+    const rows = await valueOf(first, 'SELECT count(*) FROM t');
+
+    await install(second, { MIGRATION: REBUILD, SKIP_DRY_RUN: '1' });
+    await install(first, { MIGRATION: REBUILD, SKIP_DRY_RUN: '1' });
+    const failed = await Promise.any([first, second].map((it) => it.exit().then(() => it)));
+    expect(await logOf(failed)).toMatch(new RegExp(`would need \\d+ MiB of memory.*${ROLL_BACK}`));
+
+    for (const member of [first, second]) await install(member, { MIGRATION: '' });
+    for (const member of [first, second]) await untilReady(member);
+    expect(await valueOf(second, 'SELECT count(*) FROM t')).toBe(rows);
+  });
+});
+
+it.runIf(canMount)('a migration that needs too much disk space fails the dry run', async () => {
+  const { first } = await clusterWith(40, { disk: 200 });
+
+  expect(await dryRun(first, COPY)).toEqual({
+    code: 1,
+    output: expect.stringMatching(new RegExp(`MiB of disk space on each voter.*${ROLL_BACK}`)),
+  });
+  expect(await dryRun(first, REBUILD)).toMatchObject({ code: 0 });
+});
