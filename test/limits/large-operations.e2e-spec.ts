@@ -1,9 +1,10 @@
 /** Operations that are too large for a member's memory or disk, and ones that just fit. */
+import { truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
-import { sql, WAIT } from '../disk/ballast.js';
+import { MIB, sql, WAIT } from '../disk/ballast.js';
 import { diagnosisOf } from '../disk/members.js';
 import { untilReady } from '../disk/small-disks.js';
 import { canLimitMemory } from '../support/memory-limit.js';
@@ -47,6 +48,27 @@ describe.runIf(canLimitMemory)('with little memory', () => {
     expect(await valueOf(c1, TABLES)).toBe(0);
     await fill(c1, 20);
     expect(limits.map(({ kills }) => kills)).toEqual([0, 0, 0, 0]);
+  });
+
+  it('warns while a restore over the present data works, and refuses one that would be rolled back', async () => {
+    const { cluster, limits } = await machines([{ memory: 512 }]);
+    const [c1] = cluster.members;
+    const backup = join(cluster.directory, 'nightly.mcb');
+    await form(cluster, [c1]);
+    await fill(c1, 48);
+    expect(await diagnosisOf(c1)).not.toContain('"memory"');
+
+    while (!(await diagnosisOf(c1)).includes('into a new cluster'))
+      await valueOf(c1, insertRows(1000));
+    await c1.control('backup', backup);
+    await c1.control('restore', backup, '--yes');
+
+    while ((await sizeOf(c1)) < 90) await valueOf(c1, insertRows(1000));
+    await c1.control('backup', `${backup}.later`);
+    expect((await c1.tryControl('restore', `${backup}.later`, '--yes')).err).toMatch(
+      /needs 1\d\d MiB of free memory.*Nothing was changed.*use a new cluster/,
+    );
+    expect(limits[0].kills).toBe(0);
   });
 
   it('warns before the limit and beyond it, and recovers through a delete and a compaction', async () => {
@@ -98,6 +120,27 @@ describe.runIf(canLimitMemory)('with little memory', () => {
     await untilReady(c1);
     expect(await logOf(c1)).toMatch(/schema-trial-skipped.*MiB of memory/);
     expect(limits[0].kills).toBe(0);
+  });
+});
+
+it('refuses a file that is too large for one transaction before its upload', async () => {
+  const { cluster } = await machines([{}]);
+  const [c1] = cluster.members;
+  const file = join(cluster.directory, 'huge.db');
+  const header = Buffer.alloc(100);
+  header.write('SQLite format 3');
+  header.writeUInt16BE(4096, 16);
+  header.writeUInt32BE(4400 * 256, 28);
+  await writeFile(file, header);
+  await truncate(file, 4400 * MIB);
+  await form(cluster, [c1]);
+  const refusal =
+    /writes 4400 MiB in one transaction, but a transaction can change at most 4086 MiB/;
+
+  expect((await c1.tryControl('import', file)).err).toMatch(refusal);
+  expect(await c1.request('POST', `/core/control/restore?data_size=${4400 * MIB}`)).toMatchObject({
+    status: 409,
+    error: expect.stringMatching(refusal),
   });
 });
 

@@ -8,6 +8,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
+import { MAX_TRANSACTION_BYTES } from '../../database/engine/memory-model.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -26,6 +27,7 @@ import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
 import { discardUpload } from '../../operations/import/discard-upload.js';
 import { receiveUpload } from '../../operations/import/receive-upload.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
+import { DATA_SIZE, DATA_SIZE_DOC } from '../../operations/resources/upload-size.js';
 import {
   BACKUP_SETTINGS_PATH,
   backupDownloadSchema,
@@ -117,6 +119,7 @@ export class BackupEndpoints {
     streamsBody: true,
     doc: {
       summary: "Replace the cluster's data with the backup in the request body",
+      query: DATA_SIZE_DOC,
       reply: restoreReplySchema.loose(),
     },
   })
@@ -138,6 +141,7 @@ export class BackupEndpoints {
     streamsBody: true,
     doc: {
       summary: 'List the tables and rows that restoring the backup in the request body would drop',
+      query: DATA_SIZE_DOC,
       reply: restorePreviewSchema,
     },
   })
@@ -156,20 +160,23 @@ export class BackupEndpoints {
   }
 
   private async withUpload<T>(
-    { bodyStream, signal }: CoreRequest,
+    { bodyStream, headers, query, signal }: CoreRequest,
     work: (file: string, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     try {
       const combined = anySignal(signal, this.daemon.drained);
+      // A browser states only the length. That says little about the pages of a version 1 backup, which is small.
+      const length = Number(headers['content-length']);
+      const size = Number(query.get(DATA_SIZE) ?? (length > MAX_TRANSACTION_BYTES ? length : 0));
+      await this.survey.requireRoom('The restore', size, combined);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
         await receiveUpload(bodyStream ?? Readable.from([]), [{ file, bytes: Infinity }], {
           directory: this.state.path,
           minimumFreeBytes: this.args.minimumFreeBytes,
         });
-        // The size of a version 1 backup says little about its pages, so only the leader checks those.
-        if (await isSqliteBackup(file)) {
-          await this.survey.requireMemory('The restore', (await stat(file)).size, combined);
+        if (!query.has(DATA_SIZE) && (await isSqliteBackup(file))) {
+          await this.survey.requireRoom('The restore', (await stat(file)).size, combined);
         }
         return work(file, combined);
       });

@@ -10,6 +10,7 @@ import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readEnvelope } from '../../client/read-envelope.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
 import type { DaemonBackupSettings } from '../../protocol/backup-status.js';
+import { dataSizeQuery } from '../resources/upload-size.js';
 import type { BackupHeader } from './backup-format.js';
 import type { BackupSourceOptions, PlainBackup } from './backup-source.js';
 
@@ -111,10 +112,11 @@ export async function restoreFrom(
   const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
   const limits = { timeoutMs, ...(signal && { signal }) };
   return withPlainBackup(source, options, async (backup) => {
+    const request = { ...limits, query: await dataSizeQuery(backup.file) };
     // The daemon verifies the file too, so without a callback there is no reason to read it twice.
     await onVerified?.(await checkBackup(backup, signal));
-    await onPreview?.(await requestPreview(client, backup.file, limits));
-    return sendBackup(client, backup.file, limits);
+    await onPreview?.(await requestPreview(client, backup.file, request));
+    return sendBackup(client, backup.file, request);
   });
 }
 

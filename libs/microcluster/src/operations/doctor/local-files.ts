@@ -5,6 +5,7 @@ import { isShortOfInodes } from '../../database/engine/decide-space.js';
 import { MEMORY_FACTORS, usableMemory } from '../../database/engine/memory-model.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
+import { errorMessage } from '../../errors/causes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import { readLostMembers } from '../../state/lost-members.js';
@@ -25,7 +26,7 @@ export interface LocalFilesDeps {
 export interface LocalFiles {
   readonly resources: Pick<
     MemberReport,
-    'disk_free' | 'disk_total' | 'disk_full' | 'disk_lacks_inodes' | 'memory'
+    'disk_free' | 'disk_total' | 'disk_full' | 'disk_lacks_inodes' | 'memory' | 'memory_error'
   >;
   readonly exposedKeys: readonly { readonly name: string; readonly file: string }[];
   readonly lostMembers: readonly { name: string; address: string; fingerprint: string }[];
@@ -71,7 +72,9 @@ export async function lostMembers({
     .map(({ name, address, fingerprint }) => ({ name, address, fingerprint }));
 }
 
-async function memory({ runtime }: LocalFilesDeps): Promise<Pick<MemberReport, 'memory'>> {
+async function memory({
+  runtime,
+}: LocalFilesDeps): Promise<Pick<MemberReport, 'memory' | 'memory_error'>> {
   const { processId } = runtime.isOpen ? runtime.opened : {};
   try {
     const { used, available, total } = await processMemory(process.pid);
@@ -79,8 +82,8 @@ async function memory({ runtime }: LocalFilesDeps): Promise<Pick<MemberReport, '
     const database = await processMemory(processId);
     const limit = Math.floor(usableMemory(database) / MEMORY_FACTORS.database);
     return { memory: { used: used + database.used, available, total, database_limit: limit } };
-  } catch {
-    return {};
+  } catch (error) {
+    return processId === undefined ? {} : { memory_error: errorMessage(error) };
   }
 }
 

@@ -197,6 +197,8 @@ export const memberReportSchema = goObject({
       database_limit: countSchema.optional(),
     })
     .optional(),
+  /** Why the memory of the database process cannot be read. */
+  memory_error: textSchema.optional(),
   /** The last known size of the database in bytes. Absent while it is closed, and in the reports of earlier releases. */
   database_size: countSchema.optional(),
   /** The part of `database_size` that a compaction would release. Absent if the member's engine cannot compact. */

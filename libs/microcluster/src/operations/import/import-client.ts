@@ -6,6 +6,7 @@ import { Readable } from 'node:stream';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { dataSizeQuery } from '../resources/upload-size.js';
 import {
   DATABASE_FILES,
   DATABASE_IMPORT_PATH,
@@ -64,7 +65,11 @@ export async function sendDatabase(
 ): Promise<ImportedDatabase> {
   // Resolve a link, because SQLite keeps the log and the journal next to its target.
   const files = await inspect(await realpath(file).catch(() => file));
+  const [database, ...logs] = files;
+  // The header of the database file knows neither the log nor the excluded tables.
+  const isWhole = logs.every(({ size }) => size === 0) && (options.exclude ?? []).length === 0;
   const query = {
+    ...(isWhole && database !== undefined && (await dataSizeQuery(database.path))),
     ...Object.fromEntries(files.map(({ parameter, size }) => [parameter, String(size)])),
     exclude: JSON.stringify(options.exclude ?? []),
     ...(options.replace === true && { replace: '1' }),

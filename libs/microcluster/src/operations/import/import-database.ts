@@ -46,7 +46,7 @@ export interface DatabaseImportRun extends ImportRun {
   /** This member's features, for their option `afterImport`. */
   readonly features?: readonly Feature[];
   /** Called with the size of the file's data, before anything is written. */
-  readonly requireMemory?: (bytes: number) => Promise<void>;
+  readonly requireRoom?: (bytes: number) => Promise<void>;
 }
 
 /**
@@ -67,7 +67,7 @@ export async function importDatabase(
     // Without the excluded tables, the size is unknown, and only the leader checks it.
     if ((run.exclude ?? []).length === 0) {
       const { total, free } = await readDatabaseSize(source.connection, fileLimits);
-      await run.requireMemory?.(total - free);
+      await run.requireRoom?.(total - free);
     }
     return await inBulkTransaction(engine, signal, async (cluster, limits) => {
       const connections = { file: source.connection, cluster, limits };

@@ -3,9 +3,14 @@ import type { NodeRole } from '@microcluster/dqlite';
 import { fallbackBytes, oldestStoredIndex } from '@microcluster/dqlite/internal';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
+import { readMemoryUsage } from '../../database/engine/database-size.js';
 import { exhaustedBelow } from '../../database/engine/decide-space.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
-import { freeMemoryFor } from '../../database/engine/memory-model.js';
+import {
+  freeMemoryFor,
+  MAX_TRANSACTION_BYTES,
+  MEMORY_FACTORS,
+} from '../../database/engine/memory-model.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import { MicroclusterClientError } from '../../errors/client-error.js';
@@ -103,26 +108,41 @@ export class StorageSurvey {
   }
 
   /**
-   * Checks that every member with a copy that responds has the memory for a transaction of `bytes`. The leader checks
-   * the transaction itself too, but can only say that it has become too large.
+   * Checks that the cluster can take a transaction of `bytes`: by the leader's rule, and by the free memory of every
+   * member with a copy that responds. The leader judges the transaction again, but only when it has been written.
    *
    * @param operation such as "The restore"
-   * @throws MicroclusterError `MEMORY_FULL`
+   * @throws MicroclusterError `MEMORY_FULL` or `CONFLICT`
    */
-  async requireMemory(operation: string, bytes: number, signal: AbortSignal): Promise<void> {
+  async requireRoom(operation: string, bytes: number, signal: AbortSignal): Promise<void> {
+    const { name: engine, sql } = this.deps.runtime.opened;
     // The embedded engine writes a transaction to its file.
-    if (this.deps.runtime.opened.name !== 'dqlite') return;
+    if (engine !== 'dqlite' || !(bytes > 0)) return;
+    const database = Math.ceil(bytes / MIB);
+    const writes = `${operation} writes ${database} MiB in one transaction`;
+    if (bytes > MAX_TRANSACTION_BYTES) {
+      const reason =
+        `${writes}, but a transaction can change at most ${MAX_TRANSACTION_BYTES / MIB} MiB. Nothing was changed. ` +
+        'Load a few tables at a time with "microctl import --exclude"';
+      throw new MicroclusterError('CONFLICT', { reason });
+    }
+    const requireFree = (member: string, required: number, available: number): void => {
+      if (required <= available) return;
+      const [needed, reachable] = [Math.ceil(required / MIB), Math.floor(available / MIB)];
+      const message =
+        `${writes}, for which ${member} needs ${needed} MiB of free memory, but it has only ${reachable} MiB. ` +
+        'Nothing was changed. Give the members more memory, or use a new cluster. If rows were deleted, run ' +
+        '"microctl database compact" first';
+      throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
+    };
     for (const { name, role, storage } of await this.all(signal)) {
       if (typeof storage === 'string' || !hasCopy(role, storage)) continue;
       const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
-      if (required <= storage.memory_available) continue;
-      const [database, needed] = [Math.ceil(bytes / MIB), Math.ceil(required / MIB)];
-      const reachable = Math.floor(storage.memory_available / MIB);
-      const message =
-        `${operation} writes ${database} MiB in one transaction, for which ${name} needs ${needed} MiB of free ` +
-        `memory, but it has only ${reachable} MiB. Nothing was changed. Give the members more memory, or use a new ` +
-        'cluster. If rows were deleted, run "microctl database compact" first';
-      throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
+      requireFree(name, required, storage.memory_available);
     }
+    const { largestTransaction = Infinity } =
+      (await readMemoryUsage(sql, { signal, priority: true })) ?? {};
+    const { transaction: copies } = MEMORY_FACTORS;
+    requireFree('the smallest member', bytes * copies, largestTransaction * copies);
   }
 }

@@ -40,6 +40,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'disk_full',
   'disk_lacks_inodes',
   'memory',
+  'memory_error',
   'database_size',
   'database_free',
   'rejected_write_size',
