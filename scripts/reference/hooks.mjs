@@ -112,9 +112,15 @@ The caller is the client that has requested the operation, such as \`microctl\` 
 
 ${table(['Hook', 'Limit', 'What follows'], LIMITS)}
 
-A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It waits for the hook for \`timeouts.request\`, logs \`hook-still-running\`, and continues while the hook runs in the background. If you pass a timeout explicitly, it waits for half of the remaining time instead. For example, \`microctl init --timeout 10m\` waits about 5 minutes for \`newMember\`, and aborts its signal after 10. With \`--timeout 0\`, the operation waits for \`timeouts.request\`, and the hook has no limit. Without a stated timeout, the limit is 5 minutes. The signal of \`newMember\` also aborts if the join is rolled back.
+A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It stops waiting, logs \`hook-still-running\`, and continues while the hook runs in the background. \`postJoin\` can therefore run before \`newMember\` has ended, and a later error of the hook is only logged. The signal of \`newMember\` also aborts if the join is rolled back.
 
-A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or for half of a short timeout. With \`--timeout 0\`, it has no limit.
+| The caller's timeout | The operation waits for the hook | The hook's signal aborts |
+| --- | --- | --- |
+| Not passed | \`timeouts.request\` | After 5 minutes |
+| For example \`--timeout 10m\` | Half of the remaining time | At the timeout |
+| \`--timeout 0\` | 2.5 minutes | Never |
+
+A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or for three quarters of a short timeout. With \`--timeout 0\`, it has no limit.
 
 A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../how-to/form-automatically.md) has no caller, and waits for the new member's own hooks without a limit.
 `;

@@ -18,6 +18,7 @@ import {
   machines,
   ROWS,
   sizeOf,
+  untilRejected,
   valueOf,
 } from './machines.js';
 
@@ -48,6 +49,18 @@ describe.runIf(canLimitMemory)('with little memory', () => {
     expect(await valueOf(c1, TABLES)).toBe(0);
     await fill(c1, 20);
     expect(limits.map(({ kills }) => kills)).toEqual([0, 0, 0, 0]);
+  });
+
+  it('rejects new rows through a member that is much smaller than the others', async () => {
+    const { cluster, limits } = await machines([400, 2000, 2000].map((memory) => ({ memory })));
+    const [c1, c2] = cluster.members;
+    await form(cluster, cluster.members);
+    await valueOf(c1, CREATE);
+
+    expect(await untilRejected(c1, insertRows(100))).toContain('this member has only 144 MiB');
+
+    await valueOf(c2, insertRows(100));
+    expect(limits[0].kills).toBe(0);
   });
 
   it('warns while a restore over the present data works, and refuses one that would be rolled back', async () => {

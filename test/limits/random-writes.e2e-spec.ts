@@ -13,7 +13,7 @@ const SCHEMA = `CREATE TABLE history (body); CREATE TABLE pairs (key PRIMARY KEY
   ${insertRows(3000, "'small'")}`;
 
 function statementOf(random: Random): string {
-  const bytes = random.pick([100, 4000, 100_000, 2_000_000]);
+  const bytes = random.pick([100, 4000, 100_000, 2_000_000, 15_000_000]);
   const total = random.pick([10_000, 1_000_000, 3_000_000, 7_000_000, 30_000_000, 400_000_000]);
   const rows = Math.min(Math.ceil(total / bytes), 50_000);
   const blob = `${random.pick(['randomblob', 'zeroblob'])}(${bytes})`;

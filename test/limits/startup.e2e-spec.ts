@@ -1,7 +1,7 @@
 /** A full database never leaves the operator without a running member. */
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
-import { sql, WAIT } from '../disk/ballast.js';
+import { sql } from '../disk/ballast.js';
 import { diagnosisOf } from '../disk/members.js';
 import { readiness, untilReady } from '../disk/small-disks.js';
 import { canLimitMemory } from '../support/memory-limit.js';
@@ -39,7 +39,7 @@ describe.each([
 
     for (const [at, hook] of HOOKS.entries()) {
       await restartWith(hook, insertRows(2000));
-      await untilLogged(member, new RegExp(`(application-lacks-room.*${ADVICE}[^]*){${at + 1}}`));
+      await untilLogged(member, new RegExp(`(start-database-full.*${ADVICE}[^]*){${at + 1}}`));
       expect(await readiness(member)).toMatchObject({ status: 503 });
       expect(await sql(member, 'DELETE FROM t WHERE id = 0')).toMatchObject({ status: 200 });
     }
@@ -47,10 +47,10 @@ describe.each([
     await larger.start();
     await cluster.join(larger);
 
+    const rows = Number(await valueOf(member, 'SELECT count(*) FROM t')) - 4000;
     await member.control('sql', 'DELETE FROM t WHERE id <= 4000');
-    await expect.poll(() => sql(member, insertRows(1)), WAIT).toMatchObject({ status: 200 });
-    const rows = Number(await valueOf(member, 'SELECT count(*) FROM t'));
-    await restartWith('onModuleInit', insertRows(2000));
+    expect(await member.exit()).toMatchObject({ code: 1 });
+    member.spawn();
     await untilReady(member);
     expect(await valueOf(member, 'SELECT count(*) FROM t')).toBe(rows + 2000);
   });

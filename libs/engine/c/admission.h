@@ -20,7 +20,7 @@ struct vfsFrame;
 /* What SQLite gets for a rejected frame. The client gets `microcluster_writer.rejection` instead. */
 #define MICROCLUSTER_IOERR_REJECTED (SQLITE_IOERR | (201 << 8))
 
-/* In the order of falling limits. A transaction has the last kind that one of its statements has. */
+/* Ordered from the most to the least permissive. A transaction has the strictest kind of its statements. */
 enum microcluster_write_kind {
 	MICROCLUSTER_NO_WRITE,
 	/* A delete, or a write to a reserved table. An operator needs these to end a shortage. */
@@ -75,12 +75,19 @@ static inline bool microcluster_is_small(struct microcluster_growth growth)
 	return growth.added <= 128 << 10;
 }
 
-static inline bool microcluster_is_exempt(const struct microcluster_commit *c, struct microcluster_growth growth)
+static inline bool microcluster_is_mostly_new(const struct microcluster_commit *c, struct microcluster_growth growth)
 {
-	return c->kind < MICROCLUSTER_UPDATE && microcluster_is_small(growth);
+	return growth.added > (uint64_t)c->n_frames * c->page_size / 2;
 }
 
-/* A small transaction may cross a limit, so that a database is either full or accepts all of them. */
+/* A large delete can add more, for example to a full-text index, but it mainly changes existing pages. */
+static inline bool microcluster_is_exempt(const struct microcluster_commit *c, struct microcluster_growth growth)
+{
+	return (c->kind < MICROCLUSTER_UPDATE && microcluster_is_small(growth)) ||
+	       (c->kind < MICROCLUSTER_SCHEMA_CHANGE && !microcluster_is_mostly_new(c, growth));
+}
+
+/* A small transaction may cross a limit. Otherwise the database would stop just below it, and not be reported as full. */
 static inline uint64_t microcluster_judged_bytes(struct microcluster_growth growth)
 {
 	return growth.before + (microcluster_is_small(growth) ? 0 : growth.added);

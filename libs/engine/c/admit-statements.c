@@ -4,8 +4,8 @@
  */
 #include "../src/leader.h"
 
-/* SQLite instructions between two checks of the memory: a few rows, each of which can be large. */
-#define CHECK_INTERVAL 100
+/* SQLite instructions between two checks of the memory: about one row, which can be large. */
+#define CHECK_INTERVAL 10
 
 static int interrupt_if_too_large(void *argument)
 {
@@ -39,6 +39,10 @@ void microcluster_begin_write(struct exec *req)
 	}
 	w->storage = leader->raft->storage;
 	w->resources = microcluster_measure_resources(leader->raft);
+	if (microcluster_is_vacuum(req->stmt)) {
+		/* A compaction has checked the free memory of every member, and it is how a database shrinks to the limit. */
+		w->resources.unused_memory = MICROCLUSTER_UNLIMITED;
+	}
 	w->kind = req->kind > w->kind ? req->kind : w->kind;
 	microcluster_set_writer(leader->conn, w);
 	if (sqlite3_stmt_readonly(req->stmt)) {

@@ -68,11 +68,11 @@ static uint64_t capacity_of(struct raft *r, unsigned i)
 	return units == 0 ? MICROCLUSTER_UNLIMITED : units * CAPACITY_UNIT;
 }
 
-/* A node that reports nothing counts as having as much as the leader. */
 static uint64_t memory_of(struct raft *r, unsigned i)
 {
-	uint64_t units = (flags_of(r, i) >> MEMORY_SHIFT) & MEMORY_MASK, own = r->storage->memory.usable;
-	return units > 0 ? units * MEMORY_UNIT : own > 0 ? own : MICROCLUSTER_UNLIMITED;
+	bool is_leader = r->configuration.servers[i].id == r->id;
+	uint64_t bytes = is_leader ? r->storage->memory.usable : ((flags_of(r, i) >> MEMORY_SHIFT) & MEMORY_MASK) * MEMORY_UNIT;
+	return bytes == 0 ? MICROCLUSTER_UNLIMITED : bytes;
 }
 
 /* A voter that lags behind the leader's snapshot has nothing, because the others form the quorum. */
@@ -111,7 +111,7 @@ static bool holds_transactions(struct raft *r, unsigned i)
 	return server->id == r->id || (server->role != RAFT_SPARE && silence < OFFLINE_MS);
 }
 
-static uint64_t less(uint64_t amount, uint64_t used)
+static uint64_t remaining(uint64_t amount, uint64_t used)
 {
 	return amount == MICROCLUSTER_UNLIMITED ? amount : amount > used ? amount - used : 0;
 }
@@ -136,7 +136,7 @@ struct microcluster_resources microcluster_measure_resources(struct raft *r)
 	return (struct microcluster_resources){
 		.capacity = or_unlimited(quorum_has(r, capacity_of)),
 		.memory = or_unlimited(quorum_has(r, memory_of)),
-		.unused_memory = less(least, microcluster_held_bytes(s->vfs) + r->log->bytes),
+		.unused_memory = remaining(least, microcluster_held_bytes(s->vfs) + r->log->bytes),
 	};
 }
 
@@ -152,7 +152,7 @@ uint64_t microcluster_anonymous_bytes(void)
 	return is_read ? (resident - shared) * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
-/* Called at each tick, because the data's size costs a search of the WAL. */
+/* Called at each tick and for a report, but not for each write, because the data's size costs a search of the WAL. */
 void microcluster_measure_usage(struct raft *r)
 {
 	struct microcluster_storage *s = r->storage;

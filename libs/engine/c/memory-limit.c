@@ -34,15 +34,20 @@ bool microcluster_fits_heap(struct microcluster_writer *w)
 {
 	uint64_t allocatable = w->storage->memory.allocatable, used = allocatable == 0 ? 0 : (uint64_t)sqlite3_memory_used();
 	/* A small transaction can be in the cache, in a journal and in the WAL. */
-	if (used <= w->initial_heap + 4 * SMALL_TRANSACTION_BYTES || used <= w->measured_heap + MEASURE_EVERY_BYTES) {
+	bool is_small = used <= w->initial_heap + 4 * SMALL_TRANSACTION_BYTES;
+	uint64_t step = used > w->measured_heap ? used - w->measured_heap : 0;
+	if (!is_small && step < MEASURE_EVERY_BYTES) {
 		return true;
 	}
-	/* SQLite's own count omits the log, and the free memory that the allocator keeps. */
-	if (microcluster_anonymous_bytes() <= allocatable + PROCESS_BYTES) {
+	/*
+	 * SQLite's own count omits the log, and the free memory that the allocator keeps. The next row may be as large as the
+	 * last one.
+	 */
+	if (is_small || microcluster_anonymous_bytes() + step <= allocatable + PROCESS_BYTES) {
 		w->measured_heap = used;
 		return true;
 	}
-	return microcluster_reject(w, SQLITE_NOMEM, "the transaction needs more than the %llu MiB of memory that the leader has left",
+	return microcluster_reject(w, SQLITE_NOMEM, "the transaction had used %llu MiB of memory on the leader, which has no more",
 				   (sqlite3_uint64)(used - w->initial_heap) / MIB);
 }
 
@@ -83,7 +88,7 @@ bool microcluster_fits_memory(struct microcluster_writer *w, const struct microc
 		return true;
 	}
 	uint64_t size = microcluster_judged_bytes(c->database);
-	bool copies_rows = c->kind == MICROCLUSTER_SCHEMA_CHANGE && c->database.added > (uint64_t)c->n_frames * c->page_size / 2;
+	bool copies_rows = c->kind == MICROCLUSTER_SCHEMA_CHANGE && microcluster_is_mostly_new(c, c->database);
 	uint64_t needed = c->kind == MICROCLUSTER_INSERT ? (uint64_t)(size * DATABASE_FACTOR)
 			  : copies_rows                  ? (uint64_t)(size * SCHEMA_CHANGE_FACTOR)
 							 : needed_to_restart(size);

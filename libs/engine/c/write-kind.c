@@ -4,6 +4,8 @@
 
 #include "../src/leader.h"
 
+#define USAGE_PRAGMA "PRAGMA microcluster_memory_usage"
+
 /* Each name ends with a line feed. */
 static char *reserved_tables;
 /* Set while this thread prepares a client's statement. */
@@ -44,6 +46,10 @@ void microcluster_note_action(int action, const char *table, const char *databas
 /* Prepares the request's next statement, and sets its kind. */
 int microcluster_prepare(struct exec *req)
 {
+	/* A pragma gets its value when it is prepared. The measurement of the last tick may predate the node's limits. */
+	if (sqlite3_strnicmp(req->sql, USAGE_PRAGMA, sizeof USAGE_PRAGMA - 1) == 0) {
+		microcluster_measure_usage(req->leader->raft);
+	}
 	req->kind = MICROCLUSTER_NO_WRITE;
 	found = &req->kind;
 	int status = sqlite3_prepare_v2(req->leader->conn, req->sql, -1, &req->stmt, &req->tail);

@@ -128,7 +128,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
    *
    * @param options.address the `ip:port` of a member that exists only in the Raft configuration
    * @param options.force continues if a step fails, for example because the member is unreachable. `preRemove` then gets
-   * only `timeouts.request`, unless you pass a longer `timeoutMs`.
+   * only `timeouts.request`, unless you pass `timeoutMs`.
    * @returns the skipped steps with their reasons; usually empty without `force`
    */
   removeClusterMember(

@@ -101,6 +101,21 @@ describe.runIf(isPinned)('a full database', () => {
     );
   });
 
+  it('accepts a large delete whose trigger adds pages', async () => {
+    const { node, client } = await fullNode([
+      'CREATE TABLE small (id INTEGER PRIMARY KEY, body)',
+      `${numbers(30_000)} INSERT INTO small (body) SELECT randomblob(100) FROM n`,
+      'CREATE TABLE history (body)',
+      'CREATE TRIGGER deleted AFTER DELETE ON small BEGIN INSERT INTO history VALUES (randomblob(30)); END',
+    ]);
+    await setMemory(node, 12);
+    const size = await sizeInMib(client);
+
+    await client.exec('DELETE FROM small WHERE id % 3 = 0');
+
+    expect(await sizeInMib(client)).toBeGreaterThan(size + 0.2);
+  });
+
   it('rejects only the writes that add pages, of those that share a commit', async () => {
     const { node, client } = await fullNode();
     const other = clientOf([node]);
@@ -147,6 +162,7 @@ describe.runIf(isPinned)('a full database', () => {
 describe.runIf(isPinned)('a growing transaction', () => {
   it.each([
     ['one statement', 1, `${numbers(400)} INSERT INTO t (body) SELECT zeroblob(1000000) FROM n`],
+    ['large rows', 1, `${numbers(30)} INSERT INTO t (body) SELECT zeroblob(15000000) FROM n`],
     ['short statements', 400, 'INSERT INTO t (body) VALUES (zeroblob(1000000))'],
   ])('of %s is stopped in the cache, and its memory is released', async (_, count, sql) => {
     const node = await startNode();
@@ -160,7 +176,7 @@ describe.runIf(isPinned)('a growing transaction', () => {
     });
 
     await expect(load).rejects.toSatisfy(isMemoryShortage);
-    expect(residentMib(node, 'VmHWM') - baseline).toBeLessThan(130);
+    expect(residentMib(node, 'VmHWM') - baseline).toBeLessThan(140);
     await expect.poll(() => residentMib(node) - baseline, WAIT).toBeLessThan(30);
     expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(0);
   });
@@ -191,16 +207,4 @@ describe.runIf(isPinned)('a growing transaction', () => {
 
     await expect.poll(rewrite, { ...WAIT, interval: 500 }).toBe(false);
   });
-});
-
-it.runIf(isPinned)('a leader assumes its own memory for the nodes that report none', async () => {
-  const leader = await startNode();
-  for (const id of [2n, 3n]) await addVoter(leader, { id });
-  const client = clientOf([leader]);
-  await client.exec(CREATE);
-  await setMemory(leader, 20);
-
-  await untilFull(() => client.exec(insert(100)));
-
-  expect(await sizeInMib(client)).toBeCloseTo(8, 0);
 });

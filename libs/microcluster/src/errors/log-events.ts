@@ -12,8 +12,6 @@ export const WARNING_EVENTS = {
     "The machine has lost the member's IP. Restore it, or [change the address](../how-to/addresses.md).",
   'address-not-announced':
     'This member stopped telling offline members its new address. Fix the cause, and restart the daemon.',
-  'application-lacks-room':
-    'A startup hook failed because the database is full. The member runs without the application. Delete rows with `microctl sql`, and restart it.',
   'application-not-started':
     'A Nest lifecycle hook or a `databaseOpen` hook failed. The next start calls it again.',
   'audit-entry-dropped':
@@ -217,6 +215,8 @@ export const WARNING_EVENTS = {
     'A shutdown hook did not finish while background work awaited a closed database. The queue delivers the job again.',
   'spare-refresh-failed':
     'This spare could not check or replace its copy of the database after a compaction. The next round retries.',
+  'start-database-full':
+    'A startup hook failed because [the database is full](../troubleshooting.md#a-full-database). Delete rows with `microctl sql`.',
   'start-delayed':
     'This member found no quorum within `timeouts.ready`, and keeps waiting. Run `microctl doctor` here and on another member.',
   'start-hooks-slow':

@@ -33,6 +33,8 @@ import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.
 
 /** A dry run prints only its progress and its result, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
+const UNCHECKED =
+  "Warning: the cluster's memory and disk space were not checked, because no member in the state directory has responded";
 const rowsSchema = z.object({
   Results: z.array(
     z.object({ rows: z.array(z.array(z.union([z.string(), z.number()]))).nullish() }),
@@ -93,13 +95,10 @@ async function dryRunIn(
     const name = recorded ?? engine;
     const records = progress.copying(backupContents(file, file, name, signal));
     const limits = name === 'dqlite' ? await limitsOf(stateDir, signal) : undefined;
-    if (name === 'dqlite' && limits === undefined) {
-      progress.begin(
-        'Not checking the limits of memory and disk space, because no member is serving here',
-      );
-    }
     const tryOn = (sql: SqlEngine) => app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
     const dryRun = await withCopy(copy, name, records, signal, tryOn, limits);
+    if (name === 'dqlite' && limits === undefined && hasApplied(dryRun.applied))
+      progress.begin(UNCHECKED);
     return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
   } finally {
     await app.close();

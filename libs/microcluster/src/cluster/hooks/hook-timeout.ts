@@ -64,12 +64,12 @@ export async function runHookWithTimeout(
 /** How long a hook may take, so that the rest of its operation still ends before `deadline`. In milliseconds. */
 export function timeBefore(deadline: number, reserveMs: number): number {
   const leftMs = deadline - performance.now();
-  return Math.round(Math.max(0, leftMs / 2, leftMs - reserveMs));
+  return Math.round(Math.max(0, Math.min(reserveMs, leftMs * 0.75), leftMs - reserveMs));
 }
 
 /**
  * Runs a hook that only learns of a change, and so must not hold up its operation. Waits for half of the caller's
- * remaining time, or for `timeouts.request` without a finite deadline. The hook then keeps running in the background,
+ * remaining time, or for `timeouts.request` if the caller has not stated it. The hook then keeps running in the background,
  * until the caller's timeout.
  *
  * @returns `undefined` if the hook has not finished
@@ -85,7 +85,8 @@ export async function runNotificationHook<T>(
   const leftMs = deadline === undefined ? ASSUMED_TIMEOUT_MS : timeBefore(deadline, 0);
   const waiting = anySignal(caller, leftMs === Infinity ? undefined : timeLimit(leftMs));
   const bounded = anySignal(signal, hookSignal({ timeoutMs, caller: waiting }));
-  const waitMs = Number.isFinite(deadline) ? Math.round(leftMs / 2) : timeoutMs;
+  const statedMs = leftMs === Infinity ? ASSUMED_TIMEOUT_MS : leftMs;
+  const waitMs = deadline === undefined ? timeoutMs : Math.round(statedMs / 2);
   const result = run(bounded);
   if (await untilAbort(result, anySignal(bounded, timeLimit(waitMs)))) return result;
   signal?.throwIfAborted();

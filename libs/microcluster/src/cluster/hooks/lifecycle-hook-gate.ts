@@ -11,7 +11,7 @@ import {
 } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
-import { isLackOfRoom } from '../../errors/lack-of-room.js';
+import { isDatabaseFullError } from '../../errors/database-full.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { QueryBacklog } from './query-backlog.js';
@@ -51,7 +51,7 @@ export class LifecycleHookGate {
   /** The startup hooks that have used the database, or wait for it, and have not succeeded yet. */
   private readonly unfinished = new Set<LifecycleHookCall>();
   private readonly failing = new AbortController();
-  private readonly lackingRoom = new AbortController();
+  private readonly findingDatabaseFull = new AbortController();
   private readonly stopping = new AbortController();
   private hasBegun = false;
   private isOpen = false;
@@ -80,8 +80,8 @@ export class LifecycleHookGate {
   }
 
   /** Aborts instead of {@link failed} when a hook fails because the database is full. That hook stays unfinished. */
-  get lacksRoom(): AbortSignal {
-    return this.lackingRoom.signal;
+  get databaseFull(): AbortSignal {
+    return this.findingDatabaseFull.signal;
   }
 
   /** Records that Nest has created all providers and is about to call their hooks. */
@@ -259,7 +259,7 @@ export class LifecycleHookGate {
     try {
       for (let pending = others(); pending.length > 0; pending = others()) {
         const settled = Promise.all(pending.map((hook) => hook.settled));
-        if (!(await untilAbort(settled, this.lacksRoom))) return;
+        if (!(await untilAbort(settled, this.databaseFull))) return;
       }
     } finally {
       clearTimeout(slow);
@@ -329,9 +329,9 @@ export class LifecycleHookGate {
         failedWith(`Failed to run ${hook.name}`)(error);
       });
     } catch (error) {
-      if (this.unfinished.has(hook) && isLackOfRoom(error)) {
+      if (this.unfinished.has(hook) && isDatabaseFullError(error)) {
         hook.defer();
-        this.lackingRoom.abort(error);
+        this.findingDatabaseFull.abort(error);
         await untilAbort(new Promise(() => undefined), this.stopping.signal);
       }
       if (hook.isDeferred && !this.stopping.signal.aborted) this.failing.abort(error);

@@ -4,7 +4,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
-import { isLackOfRoom } from '../../errors/lack-of-room.js';
+import { isDatabaseFullError } from '../../errors/database-full.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
@@ -59,7 +59,7 @@ export interface DaemonDeps {
   /** The application's Nest lifecycle hooks. */
   readonly hookGate: Pick<
     LifecycleHookGate,
-    'failed' | 'lacksRoom' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
+    'failed' | 'databaseFull' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly clockWatch: Pick<ClockWatch, 'start'>;
@@ -69,12 +69,14 @@ export interface DaemonDeps {
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
+  /** Resolves when a full database has gained room. */
+  readonly untilMoreRoom: (signal: AbortSignal) => Promise<void>;
 }
 
 /** One state machine decides which operations are allowed. Other services consult it through this object. */
 export class Daemon implements DaemonView {
   /** Whether a startup hook has failed because the database is full. */
-  lacksRoom = false;
+  isDatabaseFull = false;
   private startFinished = false;
   private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
@@ -91,12 +93,12 @@ export class Daemon implements DaemonView {
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
 
   constructor(private readonly deps: DaemonDeps) {
-    const { failed, lacksRoom } = deps.hookGate;
+    const { failed, databaseFull } = deps.hookGate;
     addAbortHandler(failed, () => {
       this.failStart(failed.reason);
     });
-    addAbortHandler(lacksRoom, () => {
-      this.stayWithoutApplication(lacksRoom.reason);
+    addAbortHandler(databaseFull, () => {
+      this.stayWithoutApplication(databaseFull.reason);
     });
   }
 
@@ -126,7 +128,7 @@ export class Daemon implements DaemonView {
     const { lifecycle, hookGate, databaseHooks } = this.deps;
     return (
       lifecycle.name === 'ready' &&
-      (hookGate.isHoldingRequests || !databaseHooks.isOpen || this.lacksRoom)
+      (hookGate.isHoldingRequests || !databaseHooks.isOpen || this.isDatabaseFull)
     );
   }
 
@@ -194,7 +196,7 @@ export class Daemon implements DaemonView {
         this.transition({ type: 'uninitialised' });
         await this.openControlSocket();
       }
-      if (!this.lacksRoom) {
+      if (!this.isDatabaseFull) {
         await hooks.run('start', { signal: this.signal }).catch((error: unknown) => {
           if (!this.stayWithoutApplication(error)) throw error;
         });
@@ -218,7 +220,7 @@ export class Daemon implements DaemonView {
     if (lifecycle.name === 'ready') await state.removalMark.clear();
     if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
     if (lifecycle.name === 'ready') await hookGate.open();
-    if (lifecycle.name !== 'ready' || this.lacksRoom) return;
+    if (lifecycle.name !== 'ready' || this.isDatabaseFull) return;
     await databaseHooks.open().catch((error: Error) => {
       if (this.stayWithoutApplication(error)) return;
       this.failStart(error);
@@ -261,13 +263,24 @@ export class Daemon implements DaemonView {
    * @returns whether that is the reason for `error`
    */
   private stayWithoutApplication(error: unknown): boolean {
-    if (this.deps.lifecycle.name !== 'ready' || !isLackOfRoom(error)) return false;
-    this.lacksRoom = true;
+    if (this.deps.lifecycle.name !== 'ready' || !isDatabaseFullError(error)) return false;
+    this.isDatabaseFull = true;
     const advice =
-      `${errorMessage(error)}. The member keeps running without the application. Delete rows with ` +
-      '"microctl sql", or add resources, and then restart the daemon';
-    this.deps.logger.error({ event: 'application-lacks-room', error: advice });
+      `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
+      '"microctl sql", or add resources. The daemon then exits, so that its next start can run the hook again';
+    this.deps.logger.error({ event: 'start-database-full', error: advice });
+    void this.exitWithMoreRoom();
     return true;
+  }
+
+  private async exitWithMoreRoom(): Promise<void> {
+    try {
+      await this.deps.untilMoreRoom(anySignal(this.signal, this.forgotten.signal));
+    } catch {
+      return; // The daemon has stopped, or the member was reset.
+    }
+    const reason = 'The database has more room now, so the next start can run the startup hook';
+    this.requestExit(new MicroclusterError('FAILED', { reason }));
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */
@@ -359,7 +372,7 @@ export class Daemon implements DaemonView {
    */
   async reset(forget: () => Promise<void>, { isRemoval = false } = {}): Promise<void> {
     this.transition({ type: 'reset' });
-    this.lacksRoom = false;
+    this.isDatabaseFull = false;
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
       if (isRemoval) await this.deps.state.removalMark.set();

@@ -1,5 +1,6 @@
 /** Initializes and stops this daemon: `/core/control` (protocol.md, "Endpoints"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../../cluster/certificates/identity-rotation.js';
@@ -11,6 +12,9 @@ import { deadlineOf, TIMEOUT_QUERY } from '../../http/core-router/query-paramete
 import { parseValue } from '../../protocol/parse-body.js';
 import { controlSchema, keyPairSchema } from '../../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+
+/** The timeout of a caller that states none, in milliseconds. It is the default of `microctl shutdown`. */
+const ASSUMED_SHUTDOWN_MS = 120_000;
 
 @Injectable()
 export class ControlEndpoints {
@@ -59,7 +63,10 @@ export class ControlEndpoints {
   })
   async shutdown({ query, signal, afterReply }: CoreRequest): Promise<void> {
     // End a `databaseClose` hook that hangs while the caller still waits for the response.
-    const hookMs = timeBefore(deadlineOf(query) ?? 0, this.args.timeouts.request);
+    const hookMs = timeBefore(
+      deadlineOf(query) ?? performance.now() + ASSUMED_SHUTDOWN_MS,
+      this.args.timeouts.request,
+    );
     const caller = anySignal(signal, timeLimit(hookMs));
     await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)), caller);
   }

@@ -27,7 +27,7 @@ import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
 import { discardUpload } from '../../operations/import/discard-upload.js';
 import { receiveUpload } from '../../operations/import/receive-upload.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
-import { DATA_SIZE, DATA_SIZE_DOC } from '../../operations/resources/upload-size.js';
+import { DATA_SIZE_DOC, statedDataSize } from '../../operations/resources/upload-size.js';
 import {
   BACKUP_SETTINGS_PATH,
   backupDownloadSchema,
@@ -165,18 +165,18 @@ export class BackupEndpoints {
   ): Promise<T> {
     try {
       const combined = anySignal(signal, this.daemon.drained);
-      // A browser states only the length. That says little about the pages of a version 1 backup, which is small.
-      const length = Number(headers['content-length']);
-      const size = Number(query.get(DATA_SIZE) ?? (length > MAX_TRANSACTION_BYTES ? length : 0));
-      await this.survey.requireRoom('The restore', size, combined);
+      // A browser states only the length. A version 1 backup is larger than its pages, but never this large.
+      const [stated, length] = [statedDataSize(query), Number(headers['content-length'])];
+      const size = stated ?? (length > MAX_TRANSACTION_BYTES ? length : 0);
+      await this.survey.requireRoom('restore', size, combined);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
         await receiveUpload(bodyStream ?? Readable.from([]), [{ file, bytes: Infinity }], {
           directory: this.state.path,
           minimumFreeBytes: this.args.minimumFreeBytes,
         });
-        if (!query.has(DATA_SIZE) && (await isSqliteBackup(file))) {
-          await this.survey.requireRoom('The restore', (await stat(file)).size, combined);
+        if (stated === undefined && (await isSqliteBackup(file))) {
+          await this.survey.requireRoom('restore', (await stat(file)).size, combined);
         }
         return work(file, combined);
       });

@@ -27,7 +27,7 @@ import {
 import { importSql } from '../../operations/import/import-sql.js';
 import { receiveUpload } from '../../operations/import/receive-upload.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
-import { DATA_SIZE, DATA_SIZE_DOC } from '../../operations/resources/upload-size.js';
+import { DATA_SIZE_DOC, statedDataSize } from '../../operations/resources/upload-size.js';
 import { Features } from '../../settings/features.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -102,14 +102,14 @@ export class ImportEndpoints {
       suffix,
       bytes: parameter(query, name, z.int().min(0)) ?? (suffix === '' ? Infinity : 0),
     }));
-    await this.survey.requireRoom('The import', Number(query.get(DATA_SIZE)), request.signal);
+    await this.survey.requireRoom('import', statedDataSize(query) ?? 0, request.signal);
     const imported = await this.withUpload(request, parts, (file, run) =>
       importDatabase(this.runtime.observedSql, file, {
         ...run,
         replace,
         exclude,
         features: this.features.all,
-        requireRoom: (bytes) => this.survey.requireRoom('The import', bytes, run.signal),
+        requireRoom: (bytes) => this.survey.requireRoom('import', bytes, run.signal),
       }),
     );
     const { tables, rows } = imported;

@@ -1,6 +1,6 @@
 /**
  * Reports this member's memory to its node, so that the leader can judge each transaction (docs/internals/memory.md).
- * If the leader's engine cannot do that, this guard rejects new rows before the database outgrows the memory.
+ * If the leader cannot do that, or judges by much larger members, this guard rejects new rows through this member.
  */
 import type { SqlExecutor } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
@@ -15,6 +15,7 @@ import {
   allocatableMemory,
   lacksMemory,
   MEMORY_FACTORS,
+  survivesLimitOf,
   usableMemory,
   type MemoryUse,
 } from './memory-model.js';
@@ -110,7 +111,8 @@ export class MemoryGuard {
     if (!this.isMemoryLow && this.spareBytes >= 0) return undefined;
     const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS, priority: true };
     const size = await readDatabaseSize(sql, options);
-    this.leaderJudges = (await readMemoryUsage(sql, options)) !== undefined;
+    const { memory: majority = Infinity } = (await readMemoryUsage(sql, options)) ?? {};
+    this.leaderJudges = survivesLimitOf(majority, reachable);
     return { reachable, database: size.total, reusable: size.free };
   }
 

@@ -46,7 +46,7 @@ it('has the factors of the engine, the manual and the generated manifest', () =>
   const { database, schemaChange, transaction, compaction, dryRun } = MEMORY_FACTORS;
   const rule = `${database} times the database, plus ${recommendedMemory(0) / 1e9} GB`;
   expect(read('libs/engine/c/memory-limit.c')).toContain(
-    `#define DATABASE_FACTOR ${database}\n#define SCHEMA_CHANGE_FACTOR ${schemaChange}\n#define TRANSACTION_FACTOR ${transaction}\n`,
+    `#define DATABASE_FACTOR ${database}\n#define SCHEMA_CHANGE_FACTOR ${schemaChange}\n#define TRANSACTION_FACTOR ${transaction}\n#define RESTART_FACTOR ${MEMORY_FACTORS.restart}\n`,
   );
   const largest = MAX_TRANSACTION_BYTES / MIB;
   expect(read('libs/engine/c/memory-limit.c')).toContain(

@@ -16,6 +16,8 @@ export const MEMORY_FACTORS = {
   database: 2.5,
   /** The limit for a restore or a migration. It is lower, so that a full cluster accepts its own backup. */
   schemaChange: 2.25,
+  /** The database, and a snapshot of it that a restart loads or receives. Updates are rejected beyond it. */
+  restart: 2,
   /** Times the pages that a transaction changes, in addition to the database: once in the WAL, and once in the log. */
   transaction: 2,
   /** Times the data that remains. The leader also holds it in a temporary database, and was measured at 3.1. */
@@ -77,6 +79,11 @@ export function usableMemory(memory: Omit<ProcessMemory, 'used'>): number {
 
 function inSteps(bytes: number): number {
   return Math.max(Math.floor(bytes / STEP_BYTES) * STEP_BYTES, MIN_USABLE_BYTES);
+}
+
+/** Whether a member with `usable` memory can restart with all the rows that members with `majority` accept. */
+export function survivesLimitOf(majority: number, usable: number): boolean {
+  return (majority / MEMORY_FACTORS.database) * MEMORY_FACTORS.restart <= usable;
 }
 
 /** What one transaction may change, if the smallest member has this much of its usable memory left. */

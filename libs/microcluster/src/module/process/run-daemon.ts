@@ -169,7 +169,8 @@ async function run(
       removeSignalHandlers();
       hookGate.ownsProcess = false;
     });
-    manager?.notify({ ready: true });
+    const status = 'The application has not started, because the database is full';
+    manager?.notify({ ready: true, ...(daemon.isDatabaseFull && { status }) });
   } catch (error) {
     // A shutdown that interrupts the startup is not a failure.
     if (stopping === undefined) {

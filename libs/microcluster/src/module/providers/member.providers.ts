@@ -15,6 +15,7 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { untilMoreRoom } from '../../cluster/member/more-room.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
@@ -114,6 +115,8 @@ export const MEMBER_PROVIDERS: Provider[] = [
         interrupted: () => findInterrupted(deps),
         isInitialized: () => isInitialized(deps.state),
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
+        untilMoreRoom: (signal) =>
+          untilMoreRoom(deps.runtime, 2 * deps.args.heartbeatIntervalMs, signal),
       }),
   ),
   provide(ApplicationPeers, { args: DAEMON_ARGS, peers: Peers, runtime: MemberRuntime }),

@@ -4,7 +4,8 @@ import {
   MAX_TRANSACTION_BYTES,
   MEMORY_FACTORS,
 } from '../../database/engine/memory-model.js';
-import { microctl, reportersOf, type Reporter } from './fact-queries.js';
+import { sameAddress } from '../../protocol/address.js';
+import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
 
@@ -39,7 +40,11 @@ function unmeasured({ name, report: { memory_error: error } }: Reporter): Findin
 /** A restore is one transaction, which the smallest member must hold beside the present data. */
 function checkRestore(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   const limitOf = ({ report }: Reporter): number => report.memory?.database_limit ?? 0;
+  const isSpare = ({ address }: Reporter): boolean =>
+    nodesOf(facts)?.some((node) => node.role === 'spare' && sameAddress(node.address, address)) ===
+    true;
   const [smallest] = reporters
+    .filter((reporter) => !isSpare(reporter))
     .filter((reporter) => limitOf(reporter) > 0 && reporter.report.database_size !== undefined)
     .toSorted((a, b) => limitOf(a) - limitOf(b));
   if (smallest === undefined) return [];
@@ -64,6 +69,10 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
   const { database_size: size = 0, database_free: free = 0, memory } = report;
   const limit = memory?.database_limit ?? 0;
   if (memory === undefined || limit === 0 || size < limit * WARNING_SHARE) return [];
+  const fits = size - free <= largestRestore(limit * MEMORY_FACTORS.database, size);
+  const alternative = fits
+    ? ''
+    : ', and a backup of this size can be restored only into a new cluster';
   const [severity, consequence]: [Severity, string] =
     size > limit * RESTORE_SHARE
       ? [
@@ -71,8 +80,8 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
           'it may fail to restart or to catch up, and could not restore a backup of this size',
         ]
       : size >= limit && free < MIB
-        ? ['critical', 'it rejects inserts']
-        : ['warning', 'it rejects inserts when the database is full'];
+        ? ['critical', `it rejects inserts${alternative}`]
+        : ['warning', `it rejects inserts when the database is full${alternative}`];
   const enough = memory.total + (size / WARNING_SHARE - limit) * MEMORY_FACTORS.database;
   const compact = `run: ${microctl(facts, 'database compact')}`;
   return [
@@ -80,7 +89,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       severity,
       check: 'memory',
       member: name,
-      problem: `The database has ${Math.ceil(size / MIB)} MiB, and the memory of ${name} is enough for ${Math.floor(limit / MIB)} MiB; ${consequence}. A restore needs a new cluster, because no backup of this size fits beside the present data`,
+      problem: `The database has ${Math.ceil(size / MIB)} MiB, and the memory of ${name} is enough for ${Math.floor(limit / MIB)} MiB; ${consequence}`,
       repair: `Give ${name} at least ${Math.ceil(enough / MIB) + 1} MiB of memory. Otherwise delete rows, and ${compact}`,
     },
   ];

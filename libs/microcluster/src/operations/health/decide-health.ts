@@ -26,7 +26,7 @@ export interface ReadyFacts {
   /** Whether the start sequence has finished. */
   readonly hasStarted: boolean;
   /** Whether a startup hook has failed because the database is full. */
-  readonly lacksRoom?: boolean | undefined;
+  readonly isDatabaseFull?: boolean | undefined;
   /** Why formation is not complete, if it is not. */
   readonly formation?: string | undefined;
   readonly database: { readonly open: boolean; readonly text: string };
@@ -180,12 +180,12 @@ function eventLoopCheck({ delayMs, timeoutMs }: LiveFacts['eventLoop']): HealthC
       );
 }
 
-function daemonCheck({ isShuttingDown, hasStarted, lacksRoom }: ReadyFacts): HealthCheck {
+function daemonCheck({ isShuttingDown, hasStarted, isDatabaseFull }: ReadyFacts): HealthCheck {
   if (isShuttingDown) return failed('daemon', 'the daemon is shutting down');
-  if (lacksRoom)
+  if (isDatabaseFull)
     return failed(
       'daemon',
-      'a startup hook needs more room in the database; delete rows with "microctl sql", and restart the daemon',
+      'a startup hook needs more room in the database; delete rows with "microctl sql", or add resources',
     );
   return hasStarted
     ? ok('daemon', 'the daemon has started')

@@ -16,7 +16,7 @@ const SMALL_WRITE_BYTES = 64 * 1024;
 
 export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'> &
-    Partial<Pick<Daemon, 'lacksRoom'>>;
+    Partial<Pick<Daemon, 'isDatabaseFull'>>;
   readonly runtime: {
     readonly isOpen: boolean;
     readonly opened: Pick<
@@ -88,7 +88,7 @@ export class ReadinessProbe {
       ...decideReady({
         isShuttingDown: daemon.isShuttingDown() || this.deps.isDraining?.() === true,
         hasStarted: daemon.isReady,
-        lacksRoom: daemon.lacksRoom,
+        isDatabaseFull: daemon.isDatabaseFull,
         formation: this.deps.formation?.waiting,
         database: daemon.databaseStatus(),
         leader,

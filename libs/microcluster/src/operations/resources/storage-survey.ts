@@ -3,7 +3,7 @@ import type { NodeRole } from '@microcluster/dqlite';
 import { fallbackBytes, oldestStoredIndex } from '@microcluster/dqlite/internal';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
-import { readMemoryUsage } from '../../database/engine/database-size.js';
+import { readDatabaseSize, readMemoryUsage } from '../../database/engine/database-size.js';
 import { exhaustedBelow } from '../../database/engine/decide-space.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
 import {
@@ -108,18 +108,22 @@ export class StorageSurvey {
   }
 
   /**
-   * Checks that the cluster can take a transaction of `bytes`: by the leader's rule, and by the free memory of every
-   * member with a copy that responds. The leader judges the transaction again, but only when it has been written.
+   * Checks that the cluster can take a transaction of `bytes`. The leader judges it again, but only when it has been
+   * written. A backup has as many pages as its restore writes, so the leader's rule applies to it here too. An imported
+   * file can have emptier pages, so it must only fit into the free memory of every member with a copy that responds.
    *
-   * @param operation such as "The restore"
    * @throws MicroclusterError `MEMORY_FULL` or `CONFLICT`
    */
-  async requireRoom(operation: string, bytes: number, signal: AbortSignal): Promise<void> {
+  async requireRoom(
+    operation: 'restore' | 'import',
+    bytes: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { name: engine, sql } = this.deps.runtime.opened;
     // The embedded engine writes a transaction to its file.
-    if (engine !== 'dqlite' || !(bytes > 0)) return;
+    if (engine !== 'dqlite' || bytes === 0) return;
     const database = Math.ceil(bytes / MIB);
-    const writes = `${operation} writes ${database} MiB in one transaction`;
+    const writes = `The ${operation} writes ${database} MiB in one transaction`;
     if (bytes > MAX_TRANSACTION_BYTES) {
       const reason =
         `${writes}, but a transaction can change at most ${MAX_TRANSACTION_BYTES / MIB} MiB. Nothing was changed. ` +
@@ -140,9 +144,12 @@ export class StorageSurvey {
       const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
       requireFree(name, required, storage.memory_available);
     }
-    const { largestTransaction = Infinity } =
-      (await readMemoryUsage(sql, { signal, priority: true })) ?? {};
-    const { transaction: copies } = MEMORY_FACTORS;
-    requireFree('the smallest member', bytes * copies, largestTransaction * copies);
+    const options = { signal, priority: true };
+    const limits = operation === 'restore' ? await readMemoryUsage(sql, options) : undefined;
+    if (limits === undefined) return;
+    const { transaction: copies, schemaChange } = MEMORY_FACTORS;
+    requireFree('the smallest member', bytes * copies, limits.largestTransaction * copies);
+    const isMostlyNew = bytes > 2 * (await readDatabaseSize(sql, options)).total;
+    if (isMostlyNew) requireFree('each voter', bytes * schemaChange, limits.memory);
   }
 }

@@ -7,7 +7,7 @@ import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { Type } from '@nestjs/common';
 import type { MigrationInterface } from 'typeorm';
-import { isLackOfRoom } from '../../../errors/lack-of-room.js';
+import { isDatabaseFullError } from '../../../errors/database-full.js';
 import type { Feature } from '../../../settings/features.js';
 import { declarationOf } from '../../../settings/migration-declarations.js';
 import { kindOf } from '../../../settings/migration-marks.js';
@@ -120,7 +120,7 @@ export async function applyMigrations(
     })),
   })).catch((error: unknown) => {
     // The leader judges the migrations together, when they commit.
-    if (error instanceof SchemaUpdateError || !isLackOfRoom(error)) throw error;
+    if (error instanceof SchemaUpdateError || !isDatabaseFullError(error)) throw error;
     throw SchemaUpdateError.failed(
       'external',
       target.external.length,

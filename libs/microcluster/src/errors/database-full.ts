@@ -4,7 +4,7 @@ import { causesOf } from './causes.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
 /** Whether `error`, or one of its causes, is such an error. The write had no effect. */
-export function isLackOfRoom(error: unknown): boolean {
+export function isDatabaseFullError(error: unknown): boolean {
   return [...causesOf(error)].some(
     (cause) =>
       isMicroclusterError(cause, 'MEMORY_FULL', 'DISK_FULL') || isDqliteError(cause, 'DISK_FULL'),
