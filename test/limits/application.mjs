@@ -1,13 +1,15 @@
 #!/usr/bin/env node
 /**
  * An application with the table `t`. `SEED` is a statement that the hook `SEED_HOOK` runs at each start. `MIGRATION` is
- * the script of a second migration, and `SKIP_DRY_RUN` disables its dry run.
+ * the script of a second migration, and `SKIP_DRY_RUN` disables its dry run. With `QUEUE=add`, it adds jobs, and with
+ * `QUEUE=run` it runs them.
  */
 import { Inject, Module } from '@nestjs/common';
 import { MicroclusterModule, runDaemon } from '@microcluster/nest';
+import { ClusterQueueModule, JobHandler, JobQueue } from '@microcluster/services/queue';
 import { DataSource } from 'typeorm';
 
-const { SEED, SEED_HOOK, MIGRATION, SKIP_DRY_RUN } = process.env;
+const { SEED, SEED_HOOK, MIGRATION, SKIP_DRY_RUN, QUEUE } = process.env;
 
 const seed = (hook, manager) => (hook === SEED_HOOK ? manager.query(SEED) : undefined);
 const clusterHook =
@@ -30,6 +32,22 @@ class Seeds {
 }
 Inject(DataSource)(Seeds, undefined, 0);
 
+class Jobs {
+  constructor(queue) {
+    this.queue = queue;
+  }
+
+  async onApplicationBootstrap() {
+    if (QUEUE === 'add')
+      await this.queue.addMany(Array.from({ length: 300 }, () => ({ name: 'job', data: {} })));
+  }
+
+  run() {}
+}
+Inject(JobQueue)(Jobs, undefined, 0);
+const handler = Object.getOwnPropertyDescriptor(Jobs.prototype, 'run');
+if (QUEUE === 'run') JobHandler('job', { concurrency: 50 })(Jobs.prototype, 'run', handler);
+
 const migration = (script) => async (sql) => {
   for (const statement of script.split(';')) await sql.execute(statement);
 };
@@ -45,8 +63,9 @@ Module({
         .map(migration),
       ...(SKIP_DRY_RUN && { updateTrialTimeout: 0 }),
     }),
+    ...(QUEUE ? [ClusterQueueModule.forRoot()] : []),
   ],
-  providers: [Seeds],
+  providers: [Seeds, ...(QUEUE ? [Jobs] : [])],
 })(Application);
 
 await runDaemon(Application, { flags: true });

@@ -1,7 +1,7 @@
 /** A full database never leaves the operator without a running member. */
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
-import { sql } from '../disk/ballast.js';
+import { sql, WAIT } from '../disk/ballast.js';
 import { diagnosisOf } from '../disk/members.js';
 import { readiness, untilReady } from '../disk/small-disks.js';
 import { canLimitMemory } from '../support/memory-limit.js';
@@ -9,6 +9,7 @@ import {
   APPLICATION,
   form,
   insertRows,
+  logOf,
   machines,
   untilLogged,
   untilRejected,
@@ -49,9 +50,50 @@ describe.each([
 
     const rows = Number(await valueOf(member, 'SELECT count(*) FROM t')) - 4000;
     await member.control('sql', 'DELETE FROM t WHERE id <= 4000');
-    expect(await member.exit()).toMatchObject({ code: 1 });
-    member.spawn();
+    await restartWith('onModuleInit', insertRows(2000));
     await untilReady(member);
     expect(await valueOf(member, 'SELECT count(*) FROM t')).toBe(rows + 2000);
+  });
+});
+
+describe.runIf(canLimitMemory)('a member whose memory is full', () => {
+  it('exits once it has the memory that its startup hook needs, and not before', async () => {
+    const { cluster, limits } = await machines([{ memory: 400 }], APPLICATION);
+    const [[member], [limit]] = [cluster.members, limits];
+    await form(cluster, [member]);
+    await untilRejected(member, insertRows(1000));
+    await member.stop();
+    Object.assign(member.nextEnvironment, { SEED_HOOK: 'databaseOpen', SEED: insertRows(3000) });
+    member.spawn();
+    await untilLogged(member, /start-database-full/);
+
+    limit.resize(410);
+    await expect.poll(() => diagnosisOf(member), WAIT).toContain('is enough for 60 MiB');
+    expect(await diagnosisOf(member)).toContain('a startup hook needs more room');
+    limit.resize(600);
+
+    expect(await member.exit()).toMatchObject({ code: 1 });
+    expect(await logOf(member)).toContain('The database is no longer full');
+    await member.start();
+    await untilReady(member);
+  });
+
+  it('runs its waiting jobs after updates have reached their limit', async () => {
+    const { cluster } = await machines([{ memory: 400 }], APPLICATION);
+    const [member] = cluster.members;
+    const jobs = "SELECT count(*) FROM cluster_jobs WHERE state = 'waiting'";
+    member.nextEnvironment['QUEUE'] = 'add';
+    await form(cluster, [member]);
+    await expect.poll(() => valueOf(member, jobs), WAIT).toBe(300);
+    await valueOf(member, insertRows(9000, 'NULL'));
+    const enlarge =
+      'UPDATE t SET body = randomblob(100000) WHERE id = (SELECT min(id) FROM t WHERE body IS NULL)';
+    await untilRejected(member, enlarge);
+
+    await member.stop();
+    member.nextEnvironment['QUEUE'] = 'run';
+    await member.start();
+
+    await expect.poll(() => valueOf(member, jobs), { ...WAIT, timeout: 30_000 }).toBe(0);
   });
 });

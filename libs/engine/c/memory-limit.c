@@ -47,7 +47,7 @@ bool microcluster_fits_heap(struct microcluster_writer *w)
 		w->measured_heap = used;
 		return true;
 	}
-	return microcluster_reject(w, SQLITE_NOMEM, "the transaction had used %llu MiB of memory on the leader, which has no more",
+	return microcluster_reject(w, SQLITE_NOMEM, "the leader ran out of memory after the transaction had used %llu MiB of memory",
 				   (sqlite3_uint64)(used - w->initial_heap) / MIB);
 }
 

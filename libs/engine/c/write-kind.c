@@ -7,26 +7,28 @@
 #define USAGE_PRAGMA "PRAGMA microcluster_memory_usage"
 
 /* Each name ends with a line feed. */
-static char *reserved_tables;
+static char *reserved_tables, *reserved_updates;
 /* Set while this thread prepares a client's statement. */
 static _Thread_local enum microcluster_write_kind *found;
 
-/* Names the tables that may grow in a full database. Call it while no node of this process runs. */
-MICROCLUSTER_EXPORT void microcluster_reserve_tables(const char *names)
+/* Names the tables that may grow in a full database, by any write or by updates. Call it while no node runs. */
+MICROCLUSTER_EXPORT void microcluster_reserve_tables(const char *tables, const char *updates)
 {
 	free(reserved_tables);
-	reserved_tables = strdup(names);
+	free(reserved_updates);
+	reserved_tables = strdup(tables);
+	reserved_updates = strdup(updates);
 }
 
-static bool is_reserved(const char *table)
+static bool is_listed(const char *table, const char *names)
 {
 	size_t length = strlen(table);
-	for (const char *name = reserved_tables, *end; name != NULL && (end = strchr(name, '\n')) != NULL; name = end + 1) {
+	for (const char *name = names, *end; name != NULL && (end = strchr(name, '\n')) != NULL; name = end + 1) {
 		if ((size_t)(end - name) == length && sqlite3_strnicmp(name, table, (int)length) == 0) {
 			return true;
 		}
 	}
-	return sqlite3_strnicmp(table, "sqlite_", 7) == 0;
+	return false;
 }
 
 /* Takes the arguments of an authorizer. */
@@ -36,7 +38,9 @@ void microcluster_note_action(int action, const char *table, const char *databas
 	if (!writes || found == NULL || *found != MICROCLUSTER_NO_WRITE) {
 		return;
 	}
-	if (action == SQLITE_DELETE || is_reserved(table) || sqlite3_stricmp(database, "main") != 0) {
+	bool is_internal = sqlite3_strnicmp(table, "sqlite_", 7) == 0 || sqlite3_stricmp(database, "main") != 0;
+	bool is_reserved = is_listed(table, reserved_tables) || (action == SQLITE_UPDATE && is_listed(table, reserved_updates));
+	if (action == SQLITE_DELETE || is_internal || is_reserved) {
 		*found = MICROCLUSTER_RESERVED;
 	} else {
 		*found = action == SQLITE_INSERT ? MICROCLUSTER_INSERT : MICROCLUSTER_UPDATE;

@@ -33,10 +33,12 @@ export function exitOnStorageError(): void {
 }
 
 /** See `NodeStorage.reservedTables`. No node of this process may be running. Does nothing on other builds. */
-export function reserveTables(names: readonly string[]): void {
-  bindIfPresent<(names: string) => void>('microcluster_reserve_tables', (handle) =>
-    handle.func('void microcluster_reserve_tables(const char *)'),
-  )?.(names.map((name) => `${name}\n`).join(''));
+export function reserveTables(tables: readonly string[], updates: readonly string[]): void {
+  const lines = (names: readonly string[]): string => names.map((name) => `${name}\n`).join('');
+  bindIfPresent<(tables: string, updates: string) => void>(
+    'microcluster_reserve_tables',
+    (handle) => handle.func('void microcluster_reserve_tables(const char *, const char *)'),
+  )?.(lines(tables), lines(updates));
 }
 
 /** Of a `DqliteNode`. */

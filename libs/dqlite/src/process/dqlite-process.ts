@@ -357,9 +357,15 @@ export class DqliteProcess implements NodeHost {
     const deadline = performance.now() + this.#lockWaitMs;
     for (;;) {
       try {
-        const { reservedTables } = this.#storage;
+        const { reservedTables, reservedUpdates } = this.#storage;
         await child.request(
-          { type: 'start', options: run.options, watch: this.#watch, reservedTables },
+          {
+            type: 'start',
+            options: run.options,
+            watch: this.#watch,
+            reservedTables,
+            reservedUpdates,
+          },
           signal,
         );
         return;

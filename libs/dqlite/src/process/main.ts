@@ -87,7 +87,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'start':
       await respond(message.request, async () => {
         reportCrashes();
-        reserveTables(message.reservedTables);
+        reserveTables(message.reservedTables, message.reservedUpdates);
         await runner.start(message.options);
         const { profile, versionNumber } = findLibrary();
         send({ type: 'library', library: { ...profile, versionNumber } });

@@ -50,6 +50,7 @@ export type ToChild =
       readonly options: NodeStartOptions;
       readonly watch: ParentWatch;
       readonly reservedTables: readonly string[];
+      readonly reservedUpdates: readonly string[];
     }
   | { readonly type: 'stop'; readonly request: number }
   | {
@@ -102,6 +103,7 @@ export function parseToChild(value: unknown): ToChild {
         options: parseStartOptions(fields['options']),
         watch: parseWatch(fields['watch']),
         reservedTables: stringsIn(fields, 'reservedTables'),
+        reservedUpdates: stringsIn(fields, 'reservedUpdates'),
       };
     case 'stop':
     case 'catch-up':

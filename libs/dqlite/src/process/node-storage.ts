@@ -28,6 +28,8 @@ export const nodeStorage = new InternalPart<object, NodeStorage>();
 export class NodeStorage extends EventEmitter<Events> {
   /** The tables that may grow while the database is full. Set them before the node starts. */
   reservedTables: readonly string[] = [];
+  /** Like {@link reservedTables}, but only for updates. */
+  reservedUpdates: readonly string[] = [];
   readonly #child: () => DatabaseChild | undefined;
   #failure: StorageEvent | undefined;
   readonly #limits = new Map<string, { child: DatabaseChild; limit: ResourceLimit }>();

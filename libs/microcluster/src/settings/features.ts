@@ -24,6 +24,8 @@ export interface FeatureOptions {
   readonly excludeFromBackup?: readonly string[];
   /** Small tables that accept new rows even while other inserts fail with `MEMORY_FULL`, or at the disks' limit. Default: none. */
   readonly exemptFromMemoryLimit?: readonly string[];
+  /** Tables that accept small updates however full the database is, for example to drain a queue. Default: none. */
+  readonly exemptUpdates?: readonly string[];
   /**
    * Runs before the first pending migration of the application or of any feature, in their transaction. The function
    * that it returns runs after the last one. Use it for schema objects that are derived from the application's tables:
@@ -95,6 +97,7 @@ const optionsSchema = z.strictObject({
   restore: z.enum(['replace', 'keep']).default('replace'),
   excludeFromBackup: z.array(z.string()).default([]),
   exemptFromMemoryLimit: z.array(z.string()).default([]),
+  exemptUpdates: z.array(z.string()).default([]),
   beforeMigrations: z
     .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
     .optional(),

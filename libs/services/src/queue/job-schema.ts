@@ -86,6 +86,7 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
     name: 'queue-operations',
     migrations: [expand(addLongOperations), expand(addDelayStart), expand(addTraceparent)],
     excludeFromBackup: ['cluster_job_waiters'],
+    exemptUpdates: ['cluster_jobs'],
     exemptFromMemoryLimit: ['cluster_job_waiters'],
   },
   IDENTITIES_FEATURE,

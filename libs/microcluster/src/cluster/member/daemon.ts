@@ -69,8 +69,8 @@ export interface DaemonDeps {
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
-  /** Resolves when a full database has gained room. */
-  readonly untilMoreRoom: (signal: AbortSignal) => Promise<void>;
+  /** Resolves when the shortage that has caused `error` has ended. */
+  readonly untilMoreRoom: (error: unknown, signal: AbortSignal) => Promise<void>;
 }
 
 /** One state machine decides which operations are allowed. Other services consult it through this object. */
@@ -267,20 +267,21 @@ export class Daemon implements DaemonView {
     this.isDatabaseFull = true;
     const advice =
       `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
-      '"microctl sql", or add resources. The daemon then exits, so that its next start can run the hook again';
+      '"microctl sql" or add resources, and then restart the daemon';
     this.deps.logger.error({ event: 'start-database-full', error: advice });
-    void this.exitWithMoreRoom();
+    void this.exitWithMoreRoom(error);
     return true;
   }
 
-  private async exitWithMoreRoom(): Promise<void> {
+  private async exitWithMoreRoom(error: unknown): Promise<void> {
     try {
-      await this.deps.untilMoreRoom(anySignal(this.signal, this.forgotten.signal));
+      await this.deps.untilMoreRoom(error, anySignal(this.signal, this.forgotten.signal));
     } catch {
       return; // The daemon has stopped, or the member was reset.
     }
-    const reason = 'The database has more room now, so the next start can run the startup hook';
-    this.requestExit(new MicroclusterError('FAILED', { reason }));
+    const reason =
+      'The database is no longer full, so the daemon exits to run its startup hooks again';
+    this.failStart(new MicroclusterError('FAILED', { reason }));
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */

@@ -147,6 +147,7 @@ export class MemberRuntime {
         onDamage: (found) => this.damageListeners.forEach((listener) => listener(found)),
         memberAddresses: () => this.deps.trust.list().map(({ address }) => address),
         exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
+        exemptUpdates: this.deps.features.all.flatMap((it) => it.exemptUpdates),
         signal,
       },
       async (round) => {

@@ -1,43 +1,43 @@
-/** Notices that a full database has gained room, so that a startup hook which has failed can be tried again. */
+/** Notices when the shortage that has failed a startup hook ends, for example because another program has exited. */
+import { rejectedGrowth } from '@microcluster/dqlite/internal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
-import { readClusterLimits } from '../../database/migrations/dry-run/cluster-limits.js';
+import { readDiskUsage, readMemoryUsage } from '../../database/engine/database-size.js';
+import { causesOf } from '../../errors/causes.js';
+import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberRuntime } from './member-runtime.js';
 
-/** Smaller changes are noise. */
-const MIN_GAIN = { bytes: 4 * 2 ** 20, share: 0.05 };
+const MIB = 2 ** 20;
 
 /**
- * Resolves when the members have had more memory or disk space, or less data, at two polls in a row.
+ * Resolves when the voters have what the leader has asked for in `error`, or when this member's own guard no longer
+ * rejects writes. It does not resolve for a transaction that is too large by itself.
  *
  * @throws the reason of `signal`
  */
 export async function untilMoreRoom(
-  runtime: Pick<MemberRuntime, 'opened'>,
+  { opened }: Pick<MemberRuntime, 'opened'>,
+  error: unknown,
   intervalMs: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const measure = async (): Promise<number[]> => {
-    const { sql, space } = runtime.opened;
-    const { size, ...limits } = await readClusterLimits(sql, Infinity, { signal, internal: true });
-    const ownDisk = space.hasSpace ? Infinity : 0;
-    return [
-      limits.memory,
-      limits.largestTransaction,
-      limits.spareCapacity,
-      size.free - size.total,
-      ownDisk,
-    ];
+  const { sql, space, capacity, memory } = opened;
+  const causes = [...causesOf(error)];
+  const growth = causes.map(rejectedGrowth).find((it) => it !== undefined);
+  const isMemory = causes.some((cause) => isMicroclusterError(cause, 'MEMORY_FULL'));
+  const isGuarded = (): boolean =>
+    isMemory ? memory?.isMemoryLow === true : !space.hasSpace || capacity?.isFull === true;
+  const wasGuarded = isGuarded();
+  const hasRoom = async (): Promise<boolean> => {
+    if (growth === undefined) return wasGuarded && !isGuarded();
+    const options = { signal, internal: true };
+    const available = isMemory
+      ? (await readMemoryUsage(sql, options))?.memory
+      : (await readDiskUsage(sql, options))?.available;
+    // A new leader reports no limit until its followers have responded.
+    return available !== undefined && available !== Infinity && available >= growth.needed * MIB;
   };
-  let before: number[] | undefined;
-  for (let gains = 0; gains < 2; await sleep(intervalMs, { signal })) {
+  do {
+    await sleep(intervalMs, { signal });
     // Without a leader, the next poll decides.
-    const now = await measure().catch(() => undefined);
-    before ??= now;
-    const hasGained = before?.some(
-      (amount, at) =>
-        (now?.[at] ?? amount) - amount >
-        Math.max(MIN_GAIN.bytes, Math.abs(amount) * MIN_GAIN.share),
-    );
-    gains = hasGained ? gains + 1 : 0;
-  }
+  } while (!(await hasRoom().catch(() => false)));
 }

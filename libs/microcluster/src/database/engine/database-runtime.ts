@@ -18,7 +18,7 @@ import type {
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { RepairCause } from '../../state/repair-cause.js';
 import type { CapacityGuard } from './capacity-guard.js';
-import type { WriteGuard } from './guarded-engine.js';
+import type { GrowthGuard, WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
 
 /** How the engine starts. */
@@ -43,6 +43,8 @@ export interface OpenOptions {
   readonly memberAddresses?: () => readonly string[];
   /** Tables that accept new rows while memory is low, or the database is at the limit of the disks. */
   readonly exemptFromMemoryLimit?: readonly string[];
+  /** Tables whose updates are accepted then, but not their new rows. */
+  readonly exemptUpdates?: readonly string[];
   /** Called with each connection of the SQL client to another member, and the fingerprint that its server presented. */
   readonly onDialed?: (stream: Duplex, address: string, fingerprint: string) => void;
   readonly onDamage?: (found: FoundDamage) => void;
@@ -104,8 +106,12 @@ export interface DatabaseRuntime {
   readonly writeLoad: () => WriteLoad;
   /** Whether this member's disk has room for writes. */
   readonly space: WriteGuard;
+  /** Absent for the embedded engine. */
+  readonly memory?: Pick<GrowthGuard, 'isMemoryLow'>;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
-  readonly capacity?: Pick<CapacityGuard, 'bytes' | 'requireRoom' | 'countAsReusable'> | undefined;
+  readonly capacity?:
+    | Pick<CapacityGuard, 'bytes' | 'isFull' | 'requireRoom' | 'countAsReusable'>
+    | undefined;
   /**
    * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
    *

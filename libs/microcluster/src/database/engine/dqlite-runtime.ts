@@ -61,6 +61,7 @@ export async function openDqlite(
   logDatabaseProcess(host, args.logger);
   const storage = nodeStorage.of(host);
   storage.reservedTables = [...TABLE_REGISTRY.names, ...(options.exemptFromMemoryLimit ?? [])];
+  storage.reservedUpdates = options.exemptUpdates ?? [];
   storage.on('replaced', (damage) =>
     options.onDamage?.({ cause: damaged(damage), isReplaced: true }),
   );
@@ -194,6 +195,7 @@ export async function openDqlite(
     }),
     writeLoad: writeLoad.of(client),
     space: guard,
+    memory,
     capacity,
     async compact(signal) {
       const connector = new LeaderConnector({ dial, servers: () => app.knownMembers });

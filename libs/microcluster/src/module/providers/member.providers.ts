@@ -115,8 +115,8 @@ export const MEMBER_PROVIDERS: Provider[] = [
         interrupted: () => findInterrupted(deps),
         isInitialized: () => isInitialized(deps.state),
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
-        untilMoreRoom: (signal) =>
-          untilMoreRoom(deps.runtime, 2 * deps.args.heartbeatIntervalMs, signal),
+        untilMoreRoom: (error, signal) =>
+          untilMoreRoom(deps.runtime, error, deps.args.heartbeatIntervalMs, signal),
       }),
   ),
   provide(ApplicationPeers, { args: DAEMON_ARGS, peers: Peers, runtime: MemberRuntime }),

@@ -185,7 +185,7 @@ function daemonCheck({ isShuttingDown, hasStarted, isDatabaseFull }: ReadyFacts)
   if (isDatabaseFull)
     return failed(
       'daemon',
-      'a startup hook needs more room in the database; delete rows with "microctl sql", or add resources',
+      'a startup hook needs more room in the database; delete rows with "microctl sql" or add resources, and restart the daemon',
     );
   return hasStarted
     ? ok('daemon', 'the daemon has started')

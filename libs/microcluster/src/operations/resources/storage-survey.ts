@@ -130,13 +130,17 @@ export class StorageSurvey {
         'Load a few tables at a time with "microctl import --exclude"';
       throw new MicroclusterError('CONFLICT', { reason });
     }
+    const size = await readDatabaseSize(sql, { signal, priority: true });
+    const isMostlyNew = bytes > 2 * size.total;
+    const advice = isMostlyNew
+      ? ''
+      : ', or use a new cluster. If rows were deleted, run "microctl database compact" first';
     const requireFree = (member: string, required: number, available: number): void => {
       if (required <= available) return;
       const [needed, reachable] = [Math.ceil(required / MIB), Math.floor(available / MIB)];
       const message =
         `${writes}, for which ${member} needs ${needed} MiB of free memory, but it has only ${reachable} MiB. ` +
-        'Nothing was changed. Give the members more memory, or use a new cluster. If rows were deleted, run ' +
-        '"microctl database compact" first';
+        `Nothing was changed. Give the members more memory${advice}`;
       throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
     };
     for (const { name, role, storage } of await this.all(signal)) {
@@ -144,12 +148,11 @@ export class StorageSurvey {
       const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
       requireFree(name, required, storage.memory_available);
     }
-    const options = { signal, priority: true };
-    const limits = operation === 'restore' ? await readMemoryUsage(sql, options) : undefined;
+    const limits =
+      operation === 'restore' ? await readMemoryUsage(sql, { signal, priority: true }) : undefined;
     if (limits === undefined) return;
     const { transaction: copies, schemaChange } = MEMORY_FACTORS;
-    requireFree('the smallest member', bytes * copies, limits.largestTransaction * copies);
-    const isMostlyNew = bytes > 2 * (await readDatabaseSize(sql, options)).total;
     if (isMostlyNew) requireFree('each voter', bytes * schemaChange, limits.memory);
+    requireFree('the smallest member', bytes * copies, limits.largestTransaction * copies);
   }
 }
