@@ -120,7 +120,7 @@ A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It sto
 | For example \`--timeout 10m\` | Half of the remaining time | At the timeout |
 | \`--timeout 0\` | 2.5 minutes | Never |
 
-A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or for three quarters of a short timeout. With \`--timeout 0\`, it has no limit.
+A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or, with a timeout of less than a minute, for three quarters of it and at most \`timeouts.request\`. With \`--timeout 0\`, it has no limit.
 
 A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../how-to/form-automatically.md) has no caller, and waits for the new member's own hooks without a limit.
 `;

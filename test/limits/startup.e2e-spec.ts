@@ -73,7 +73,7 @@ describe.runIf(canLimitMemory)('a member whose memory is full', () => {
     limit.resize(600);
 
     expect(await member.exit()).toMatchObject({ code: 1 });
-    expect(await logOf(member)).toContain('The database is no longer full');
+    expect(await logOf(member)).toContain('exits to run its startup hooks again');
     await member.start();
     await untilReady(member);
   });

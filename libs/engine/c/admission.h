@@ -47,6 +47,8 @@ struct microcluster_writer {
 	uint64_t other_bytes;
 	/* What SQLite had allocated when the transaction began, and when the process's memory was last measured. */
 	uint64_t initial_heap, measured_heap;
+	/* What it had allocated between the last two measurements. */
+	uint64_t last_step;
 	unsigned checks;
 	/* The code is 0 unless the last statement was rejected. */
 	struct {

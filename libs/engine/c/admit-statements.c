@@ -35,6 +35,7 @@ void microcluster_begin_write(struct exec *req)
 	}
 	if (sqlite3_txn_state(leader->conn, "main") != SQLITE_TXN_WRITE) {
 		w->kind = MICROCLUSTER_NO_WRITE;
+		w->last_step = 0;
 		w->initial_heap = w->measured_heap = (uint64_t)sqlite3_memory_used();
 	}
 	w->storage = leader->raft->storage;

@@ -40,11 +40,13 @@ bool microcluster_fits_heap(struct microcluster_writer *w)
 		return true;
 	}
 	/*
-	 * SQLite's own count omits the log, and the free memory that the allocator keeps. The next row may be as large as the
-	 * last one.
+	 * SQLite's own count omits the log, and the free memory that the allocator keeps. After two large rows, leave room
+	 * for a third.
 	 */
-	if (is_small || microcluster_anonymous_bytes() + step <= allocatable + PROCESS_BYTES) {
+	uint64_t next_step = step < w->last_step ? step : w->last_step;
+	if (is_small || microcluster_anonymous_bytes() + next_step <= allocatable + PROCESS_BYTES) {
 		w->measured_heap = used;
+		w->last_step = step >= MEASURE_EVERY_BYTES ? step : w->last_step;
 		return true;
 	}
 	return microcluster_reject(w, SQLITE_NOMEM, "the leader ran out of memory after the transaction had used %llu MiB of memory",

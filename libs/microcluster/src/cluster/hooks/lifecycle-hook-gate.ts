@@ -51,7 +51,7 @@ export class LifecycleHookGate {
   /** The startup hooks that have used the database, or wait for it, and have not succeeded yet. */
   private readonly unfinished = new Set<LifecycleHookCall>();
   private readonly failing = new AbortController();
-  private readonly findingDatabaseFull = new AbortController();
+  private readonly databaseFullController = new AbortController();
   private readonly stopping = new AbortController();
   private hasBegun = false;
   private isOpen = false;
@@ -81,7 +81,7 @@ export class LifecycleHookGate {
 
   /** Aborts instead of {@link failed} when a hook fails because the database is full. That hook stays unfinished. */
   get databaseFull(): AbortSignal {
-    return this.findingDatabaseFull.signal;
+    return this.databaseFullController.signal;
   }
 
   /** Records that Nest has created all providers and is about to call their hooks. */
@@ -331,7 +331,7 @@ export class LifecycleHookGate {
     } catch (error) {
       if (this.unfinished.has(hook) && isDatabaseFullError(error)) {
         hook.defer();
-        this.findingDatabaseFull.abort(error);
+        this.databaseFullController.abort(error);
         await untilAbort(new Promise(() => undefined), this.stopping.signal);
       }
       if (hook.isDeferred && !this.stopping.signal.aborted) this.failing.abort(error);

@@ -59,7 +59,7 @@ export async function withdraw(
   for (const { address, certificate } of addressees) {
     const client = clientOf({ address, certificate }, { identity, args });
     try {
-      await client.removeMember(name, { force: true, signal, timeoutMs, query: {} });
+      await client.removeMember(name, { force: true, signal, timeoutMs });
       return true;
     } catch (error) {
       // The cluster has already removed this member, or never admitted it.

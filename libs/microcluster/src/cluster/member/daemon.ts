@@ -69,8 +69,8 @@ export interface DaemonDeps {
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
-  /** Resolves when the shortage that has caused `error` has ended. */
-  readonly untilMoreRoom: (error: unknown, signal: AbortSignal) => Promise<void>;
+  /** Resolves when it is time to run a startup hook again that has failed with `error`. */
+  readonly untilRetry: (error: unknown, signal: AbortSignal) => Promise<void>;
 }
 
 /** One state machine decides which operations are allowed. Other services consult it through this object. */
@@ -269,19 +269,20 @@ export class Daemon implements DaemonView {
       `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
       '"microctl sql" or add resources, and then restart the daemon';
     this.deps.logger.error({ event: 'start-database-full', error: advice });
-    void this.exitWithMoreRoom(error);
+    void this.exitForRetry(error);
     return true;
   }
 
-  private async exitWithMoreRoom(error: unknown): Promise<void> {
+  /** Only a restart can run the hook again, and a shortage can end without an operator. */
+  private async exitForRetry(error: unknown): Promise<void> {
     try {
-      await this.deps.untilMoreRoom(error, anySignal(this.signal, this.forgotten.signal));
+      await this.deps.untilRetry(error, this.signal);
     } catch {
-      return; // The daemon has stopped, or the member was reset.
+      return; // The daemon has stopped.
     }
     const reason =
-      'The database is no longer full, so the daemon exits to run its startup hooks again';
-    this.failStart(new MicroclusterError('FAILED', { reason }));
+      'The daemon exits to run its startup hooks again, because the database may have room now';
+    if (this.isDatabaseFull) this.failStart(new MicroclusterError('FAILED', { reason }));
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */

@@ -18,7 +18,7 @@ import type {
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { RepairCause } from '../../state/repair-cause.js';
 import type { CapacityGuard } from './capacity-guard.js';
-import type { GrowthGuard, WriteGuard } from './guarded-engine.js';
+import type { WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
 
 /** How the engine starts. */
@@ -106,12 +106,8 @@ export interface DatabaseRuntime {
   readonly writeLoad: () => WriteLoad;
   /** Whether this member's disk has room for writes. */
   readonly space: WriteGuard;
-  /** Absent for the embedded engine. */
-  readonly memory?: Pick<GrowthGuard, 'isMemoryLow'>;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
-  readonly capacity?:
-    | Pick<CapacityGuard, 'bytes' | 'isFull' | 'requireRoom' | 'countAsReusable'>
-    | undefined;
+  readonly capacity?: Pick<CapacityGuard, 'bytes' | 'requireRoom' | 'countAsReusable'> | undefined;
   /**
    * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
    *

@@ -195,7 +195,6 @@ export async function openDqlite(
     }),
     writeLoad: writeLoad.of(client),
     space: guard,
-    memory,
     capacity,
     async compact(signal) {
       const connector = new LeaderConnector({ dial, servers: () => app.knownMembers });

@@ -1,9 +1,9 @@
 /**
  * An SQL engine that rejects new writes while the disk is nearly full. A transaction that began before that may finish.
  *
- * The leader limits the size of the database. For a leader whose engine cannot, this wrapper rejects statements by their
- * verb while the database is at the limit of the memory or of the disks. Deletes pass, because they end all of these
- * conditions.
+ * The leader limits the size of the database. If its engine cannot, or if this member is much smaller than the majority,
+ * this wrapper rejects statements by their verb while the database is at the limit of the memory or of the disks. Deletes
+ * pass, because they end all of these conditions.
  */
 import { isDqliteError } from '@microcluster/dqlite';
 import type {

@@ -15,7 +15,7 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import { untilMoreRoom } from '../../cluster/member/more-room.js';
+import { untilRetry } from '../../cluster/member/startup-retry.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
@@ -115,8 +115,10 @@ export const MEMBER_PROVIDERS: Provider[] = [
         interrupted: () => findInterrupted(deps),
         isInitialized: () => isInitialized(deps.state),
         restart: (signal, waiting) => restartMember(deps, signal, waiting),
-        untilMoreRoom: (error, signal) =>
-          untilMoreRoom(deps.runtime, error, deps.args.heartbeatIntervalMs, signal),
+        untilRetry: (error, signal) =>
+          untilRetry(deps.runtime.opened.sql, error, signal, {
+            intervalMs: deps.args.heartbeatIntervalMs,
+          }),
       }),
   ),
   provide(ApplicationPeers, { args: DAEMON_ARGS, peers: Peers, runtime: MemberRuntime }),
