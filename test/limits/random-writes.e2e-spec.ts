@@ -36,8 +36,9 @@ function statementOf(random: Random): string {
 
 function transactionOf(random: Random): string {
   const statements = Array.from({ length: random.pick([1, 1, 1, 6]) }, () => statementOf(random));
-  if (statements.length === 1) return statements.join();
-  return `BEGIN; SAVEPOINT s; ${statements.join('; ')}; ${random.pick(['COMMIT', 'COMMIT', 'ROLLBACK'])}`;
+  // With an outdated schema, SQLite takes a trigger's IF EXISTS for a read, which needs the write lock beforehand.
+  if (statements.length === 1 && !statements[0].includes('TRIGGER')) return statements[0];
+  return `BEGIN IMMEDIATE; SAVEPOINT s; ${statements.join('; ')}; ${random.pick(['COMMIT', 'COMMIT', 'ROLLBACK'])}`;
 }
 
 it.runIf(canLimitMemory).for(SEEDS)(
