@@ -77,7 +77,7 @@ describe.runIf(canMount)('a database that fills its disks', () => {
     await untilRejected(c1, insertKib(16));
 
     expect(await doctor(c1)).toMatch(/critical.*reached the limit of the voters' disks/);
-    expect((await sql(c1, insertKib(1))).error).toContain('inserts are rejected; delete rows');
+    expect((await sql(c1, insertKib(1))).error).toContain('of disk space on each voter');
     await repeat(c1, 70, UPDATE_ONE_MIB);
     await untilReady(c1);
     await c1.issueToken('larger');
@@ -128,7 +128,7 @@ describe.runIf(canMount)('a database that fills its disks', () => {
 
     const grown = await untilRejected(c1, grow);
 
-    expect((await sql(c1, grow)).error).toContain('updates are rejected');
+    expect((await sql(c1, grow)).error).toContain('of disk space on each voter');
     await repeat(c1, 1, `DELETE FROM t WHERE id <= ${grown / 2}`);
     await expectRecovery(cluster);
   });
