@@ -13,7 +13,8 @@ const SCHEMA = `CREATE TABLE history (body); CREATE TABLE pairs (key PRIMARY KEY
   ${insertRows(3000, "'small'")}`;
 
 function statementOf(random: Random): string {
-  const bytes = random.pick([100, 4000, 100_000, 2_000_000, 15_000_000]);
+  // Larger values can still exhaust the memory within one row (docs/internals/memory.md, "What is not limited").
+  const bytes = random.pick([100, 4000, 100_000, 2_000_000]);
   const total = random.pick([10_000, 1_000_000, 3_000_000, 7_000_000, 30_000_000, 400_000_000]);
   const rows = Math.min(Math.ceil(total / bytes), 50_000);
   const blob = `${random.pick(['randomblob', 'zeroblob'])}(${bytes})`;
@@ -29,7 +30,7 @@ function statementOf(random: Random): string {
     `DELETE FROM t WHERE ${some} AND id % 3 = 0`,
     `CREATE TRIGGER IF NOT EXISTS on_${event} AFTER ${event} ON t BEGIN INSERT INTO history VALUES (randomblob(3000)); END`,
     `DROP TRIGGER IF EXISTS on_${event}`,
-    'CREATE INDEX IF NOT EXISTS bodies ON t (body)',
+    'CREATE INDEX IF NOT EXISTS bodies ON t (substr(body, 1, 4000))',
     'DROP INDEX IF EXISTS bodies',
   ]);
 }
