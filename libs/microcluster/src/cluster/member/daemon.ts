@@ -4,8 +4,6 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
-import { isDatabaseFullError } from '../../errors/database-full.js';
-import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
@@ -21,7 +19,6 @@ import type { HookRunner } from '../hooks/hook-runner.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import type { RunningHooks } from '../hooks/running-hooks.js';
 import type { Waiting } from '../upgrade/upgrade-coordinator.js';
-import type { DaemonState } from './daemon-state.js';
 import {
   databaseStatus,
   type DatabaseStatus,
@@ -29,6 +26,7 @@ import {
   type LifecycleState,
 } from './lifecycle.js';
 import type { MemberRuntime } from './member-runtime.js';
+import { StartupRetry, type StartupRetryDeps } from './startup-retry.js';
 
 /** Starts an initialized member, or resets it if the cluster has removed it. See `restartMember`. */
 export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member' | 'removed'>;
@@ -44,8 +42,7 @@ export interface Rollback {
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
-export interface DaemonDeps {
-  readonly lifecycle: DaemonState;
+export interface DaemonDeps extends StartupRetryDeps {
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close' | 'removalMark'>;
   readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
@@ -63,20 +60,16 @@ export interface DaemonDeps {
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly clockWatch: Pick<ClockWatch, 'start'>;
-  readonly logger: EventLogger;
   /** The rollback of a bootstrap or join that the previous process did not finish, if there is one. */
   readonly interrupted: () => Promise<Rollback | undefined>;
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
-  /** Resolves when it is time to run a startup hook again that has failed with `error`. */
-  readonly untilRetry: (error: unknown, signal: AbortSignal) => Promise<void>;
 }
 
 /** One state machine decides which operations are allowed. Other services consult it through this object. */
 export class Daemon implements DaemonView {
-  /** Whether a startup hook has failed because the database is full. */
-  isDatabaseFull = false;
+  private readonly retry: StartupRetry;
   private startFinished = false;
   private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
@@ -94,11 +87,12 @@ export class Daemon implements DaemonView {
 
   constructor(private readonly deps: DaemonDeps) {
     const { failed, databaseFull } = deps.hookGate;
+    this.retry = new StartupRetry(deps, this.signal, (failure) => this.failStart(failure));
     addAbortHandler(failed, () => {
       this.failStart(failed.reason);
     });
     addAbortHandler(databaseFull, () => {
-      this.stayWithoutApplication(databaseFull.reason);
+      this.retry.schedule(databaseFull.reason);
     });
   }
 
@@ -130,6 +124,11 @@ export class Daemon implements DaemonView {
       lifecycle.name === 'ready' &&
       (hookGate.isHoldingRequests || !databaseHooks.isOpen || this.isDatabaseFull)
     );
+  }
+
+  /** Whether a startup hook has failed because the database is full. */
+  get isDatabaseFull(): boolean {
+    return this.retry.isScheduled;
   }
 
   /** Whether this daemon belongs to a cluster, or a bootstrap or join has begun. */
@@ -198,7 +197,7 @@ export class Daemon implements DaemonView {
       }
       if (!this.isDatabaseFull) {
         await hooks.run('start', { signal: this.signal }).catch((error: unknown) => {
-          if (!this.stayWithoutApplication(error)) throw error;
+          if (!this.retry.schedule(error)) throw error;
         });
       }
       hookGate.failed.throwIfAborted();
@@ -222,7 +221,7 @@ export class Daemon implements DaemonView {
     if (lifecycle.name === 'ready') await hookGate.open();
     if (lifecycle.name !== 'ready' || this.isDatabaseFull) return;
     await databaseHooks.open().catch((error: Error) => {
-      if (this.stayWithoutApplication(error)) return;
+      if (this.retry.schedule(error)) return;
       this.failStart(error);
       throw error;
     });
@@ -254,35 +253,6 @@ export class Daemon implements DaemonView {
       failed.throwIfAborted();
       if (!forgotten.aborted) throw error;
     }
-  }
-
-  /**
-   * Keeps the daemon running if a startup hook has failed because the database is full. After an exit, the operator would
-   * have no member on which to delete rows.
-   *
-   * @returns whether that is the reason for `error`
-   */
-  private stayWithoutApplication(error: unknown): boolean {
-    if (this.deps.lifecycle.name !== 'ready' || !isDatabaseFullError(error)) return false;
-    this.isDatabaseFull = true;
-    const advice =
-      `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
-      '"microctl sql" or add resources, and then restart the daemon';
-    this.deps.logger.error({ event: 'start-database-full', error: advice });
-    void this.exitForRetry(error);
-    return true;
-  }
-
-  /** Only a restart can run the hook again, and a shortage can end without an operator. */
-  private async exitForRetry(error: unknown): Promise<void> {
-    try {
-      await this.deps.untilRetry(error, this.signal);
-    } catch {
-      return; // The daemon has stopped.
-    }
-    const reason =
-      'The daemon exits to run its startup hooks again, because the database may have room now';
-    if (this.isDatabaseFull) this.failStart(new MicroclusterError('FAILED', { reason }));
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */
@@ -374,7 +344,7 @@ export class Daemon implements DaemonView {
    */
   async reset(forget: () => Promise<void>, { isRemoval = false } = {}): Promise<void> {
     this.transition({ type: 'reset' });
-    this.isDatabaseFull = false;
+    this.retry.cancel();
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
       if (isRemoval) await this.deps.state.removalMark.set();
