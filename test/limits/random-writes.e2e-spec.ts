@@ -12,15 +12,21 @@ const STEPS = 120;
 const SCHEMA = `CREATE TABLE history (body); CREATE TABLE pairs (key PRIMARY KEY, body) WITHOUT ROWID;
   ${insertRows(3000, "'small'")}`;
 
+/** SQLite reads a whole key for each comparison, so many small rows would take minutes in an index with large ones. */
+const INDEXES = {
+  prefixes: '(substr(body, 1, 4000))',
+  large_bodies: '(body) WHERE length(body) > 1000000',
+};
+
 function statementOf(random: Random): string {
-  // Larger values can still exhaust the memory within one row (docs/internals/memory.md, "What is not limited").
-  const bytes = random.pick([100, 4000, 100_000, 2_000_000]);
+  const bytes = random.pick([100, 4000, 100_000, 2_000_000, 15_000_000]);
   const total = random.pick([10_000, 1_000_000, 3_000_000, 7_000_000, 30_000_000, 400_000_000]);
   const rows = Math.min(Math.ceil(total / bytes), 50_000);
   const blob = `${random.pick(['randomblob', 'zeroblob'])}(${bytes})`;
   const some = `id IN (SELECT id FROM t ORDER BY id LIMIT ${rows} OFFSET ${random.integer(0, 2000)})`;
   const numbers = `WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})`;
   const event = random.pick(['INSERT', 'UPDATE', 'DELETE']);
+  const index = random.pick(['prefixes', 'large_bodies'] as const);
   return random.pick([
     insertRows(rows, blob),
     `UPDATE t SET body = ${blob} WHERE ${some}`,
@@ -30,8 +36,8 @@ function statementOf(random: Random): string {
     `DELETE FROM t WHERE ${some} AND id % 3 = 0`,
     `CREATE TRIGGER IF NOT EXISTS on_${event} AFTER ${event} ON t BEGIN INSERT INTO history VALUES (randomblob(3000)); END`,
     `DROP TRIGGER IF EXISTS on_${event}`,
-    'CREATE INDEX IF NOT EXISTS bodies ON t (substr(body, 1, 4000))',
-    'DROP INDEX IF EXISTS bodies',
+    `CREATE INDEX IF NOT EXISTS ${index} ON t ${INDEXES[index]}`,
+    `DROP INDEX IF EXISTS ${index}`,
   ]);
 }
 

@@ -15,7 +15,7 @@ FLAGS := -std=c11 -O2 -g1 -fdebug-prefix-map="$(CURDIR)"=. -fPIC -pthread -fvisi
 # The loader looks for the three libraries beside this one first.
 libdqlite.so.0: $(SOURCES:.c=.o)
 	$(CC) -shared -pthread -o $@ $^ -Wl,-soname,$@ -Wl,-rpath,'$$ORIGIN' \
-		-Wl,--gc-sections,--no-undefined,-z,relro,-z,now $(LDFLAGS) -luv -llz4 -lsqlite3
+		-Wl,--gc-sections,--no-undefined,-z,relro,-z,now,-z,nodelete $(LDFLAGS) -luv -llz4 -lsqlite3
 
 # Needs only SQLite's header, so it can run while SQLite compiles.
 .PHONY: objects

@@ -14,6 +14,7 @@ struct leader;
 struct microcluster_storage;
 struct raft;
 struct sqlite3;
+struct sqlite3_stmt;
 struct vfsFrame;
 
 #define MICROCLUSTER_UNLIMITED UINT64_MAX
@@ -45,11 +46,8 @@ struct microcluster_writer {
 	enum microcluster_write_kind kind;
 	/* The size of the node's other databases. */
 	uint64_t other_bytes;
-	/* What SQLite had allocated when the transaction began, and when the process's memory was last measured. */
-	uint64_t initial_heap, measured_heap;
-	/* What it had allocated between the last two measurements. */
-	uint64_t last_step;
-	unsigned checks;
+	/* What it has allocated since the process's memory was last measured, and the least such measurement, or 0. */
+	uint64_t unmeasured_bytes, least_resident;
 	/* The code is 0 unless the last statement was rejected. */
 	struct {
 		int code;
@@ -105,6 +103,7 @@ int microcluster_prepare(struct exec *req);
 
 /* admit-frames.inc.h */
 void microcluster_set_writer(struct sqlite3 *conn, struct microcluster_writer *w);
+struct microcluster_writer *microcluster_writer_of(struct sqlite3 *conn);
 const void *microcluster_page_of(const struct vfsFrame *frame);
 
 /* admit-statements.c */
@@ -112,14 +111,18 @@ void microcluster_begin_write(struct exec *req);
 void microcluster_end_write(struct leader *leader);
 bool microcluster_was_rejected(struct leader *leader);
 
+/* allocator.c */
+int microcluster_step(struct sqlite3_stmt *stmt);
+void microcluster_lift_allocation_limit(void);
+
 /* capacity.c */
 bool microcluster_fits_capacity(struct microcluster_writer *w, const struct microcluster_commit *c);
 void microcluster_credit_compression(struct microcluster_storage *s, bool is_admitted);
 char *microcluster_describe_usage(const struct microcluster_storage *s);
 
 /* memory-limit.c */
-bool microcluster_fits_heap(struct microcluster_writer *w);
-bool microcluster_fits_transaction(struct microcluster_writer *w, uint64_t bytes);
+bool microcluster_fits_heap(struct microcluster_writer *w, uint64_t bytes);
+bool microcluster_fits_transaction(struct microcluster_writer *w, uint32_t count, uint32_t page_size);
 bool microcluster_fits_memory(struct microcluster_writer *w, const struct microcluster_commit *c);
 char *microcluster_describe_memory(struct microcluster_storage *s);
 

@@ -16,6 +16,12 @@ void microcluster_set_writer(sqlite3 *conn, struct microcluster_writer *w)
 	}
 }
 
+/* Call it only while `conn` runs a write. It then has the write lock, unless it is a connection for local reads. */
+struct microcluster_writer *microcluster_writer_of(sqlite3 *conn)
+{
+	return sqlite3_db_readonly(conn, "main") ? NULL : file_of(conn)->database->wal.writer;
+}
+
 const void *microcluster_page_of(const struct vfsFrame *frame)
 {
 	return frame->page;
@@ -53,8 +59,12 @@ static bool microcluster_admit_commit(struct vfsDatabase *d, uint32_t page_size)
 static int microcluster_admit_frame(struct vfsDatabase *d, struct vfsFrame *frame, uint32_t page_size)
 {
 	struct microcluster_writer *w = d->wal.writer;
-	if (w == NULL || (microcluster_fits_transaction(w, (uint64_t)d->wal.n_tx * page_size) &&
-			  (vfsFrameGetDatabaseSize(frame) == 0 || microcluster_admit_commit(d, page_size)))) {
+	bool is_commit = vfsFrameGetDatabaseSize(frame) != 0;
+	if (is_commit) {
+		/* An admitted transaction is replicated, so its statement must no longer fail. */
+		microcluster_lift_allocation_limit();
+	}
+	if (w == NULL || (microcluster_fits_transaction(w, d->wal.n_tx, page_size) && (!is_commit || microcluster_admit_commit(d, page_size)))) {
 		return SQLITE_OK;
 	}
 	/* Without its commit marker, the transaction is discarded when SQLite releases the write lock. */

@@ -29,28 +29,27 @@
  */
 #define MAX_TRANSACTION_MIB 4086
 
-/* Whether the leader has room for the changed pages in SQLite's cache, its journals and its frames. */
-bool microcluster_fits_heap(struct microcluster_writer *w)
+/* Whether the leader has room for `bytes` more in a transaction. SQLite's allocator calls it, so it must not use that. */
+bool microcluster_fits_heap(struct microcluster_writer *w, uint64_t bytes)
 {
-	uint64_t allocatable = w->storage->memory.allocatable, used = allocatable == 0 ? 0 : (uint64_t)sqlite3_memory_used();
+	uint64_t allocatable = w->storage->memory.allocatable;
+	w->unmeasured_bytes += bytes;
+	if (allocatable == 0 || w->unmeasured_bytes < MEASURE_EVERY_BYTES) {
+		return true;
+	}
+	/* SQLite's own count would omit the log, and the free memory that the allocator keeps. */
+	uint64_t resident = microcluster_anonymous_bytes();
+	if (w->least_resident == 0 || resident < w->least_resident) {
+		w->least_resident = resident;
+	}
+	uint64_t used = resident + bytes - w->least_resident;
 	/* A small transaction can be in the cache, in a journal and in the WAL. */
-	bool is_small = used <= w->initial_heap + 4 * SMALL_TRANSACTION_BYTES;
-	uint64_t step = used > w->measured_heap ? used - w->measured_heap : 0;
-	if (!is_small && step < MEASURE_EVERY_BYTES) {
+	if (resident == 0 || used <= 4 * SMALL_TRANSACTION_BYTES || resident + bytes <= allocatable + PROCESS_BYTES) {
+		w->unmeasured_bytes = 0;
 		return true;
 	}
-	/*
-	 * SQLite's own count omits the log, and the free memory that the allocator keeps. After two large rows, leave room
-	 * for a third.
-	 */
-	uint64_t next_step = step < w->last_step ? step : w->last_step;
-	if (is_small || microcluster_anonymous_bytes() + next_step <= allocatable + PROCESS_BYTES) {
-		w->measured_heap = used;
-		w->last_step = step >= MEASURE_EVERY_BYTES ? step : w->last_step;
-		return true;
-	}
-	return microcluster_reject(w, SQLITE_NOMEM, "the leader ran out of memory after the transaction had used %llu MiB of memory",
-				   (sqlite3_uint64)(used - w->initial_heap) / MIB);
+	return microcluster_reject(w, SQLITE_NOMEM, "the leader ran out of memory when the transaction needed %llu MiB of memory",
+				   (sqlite3_uint64)used / MIB);
 }
 
 static uint64_t largest_transaction(uint64_t unused_memory)
@@ -59,9 +58,10 @@ static uint64_t largest_transaction(uint64_t unused_memory)
 	return bytes > SMALL_TRANSACTION_BYTES ? bytes : SMALL_TRANSACTION_BYTES;
 }
 
-/* Whether every node can hold a transaction whose frames have reached `bytes`. */
-bool microcluster_fits_transaction(struct microcluster_writer *w, uint64_t bytes)
+/* Whether every node can hold a transaction whose frames have reached `count`. */
+bool microcluster_fits_transaction(struct microcluster_writer *w, uint32_t count, uint32_t page_size)
 {
+	uint64_t bytes = (uint64_t)count * page_size;
 	sqlite3_uint64 largest = largest_transaction(w->resources.unused_memory);
 	if (bytes > SMALL_TRANSACTION_BYTES) {
 		w->storage->judged.transaction = bytes;
@@ -73,7 +73,7 @@ bool microcluster_fits_transaction(struct microcluster_writer *w, uint64_t bytes
 		return microcluster_reject(w, SQLITE_NOMEM, "the transaction changes more than %llu MiB, so it needs more than the %llu MiB of memory that one node has left",
 					   largest / MIB, largest * TRANSACTION_FACTOR / MIB);
 	}
-	return bytes <= SMALL_TRANSACTION_BYTES || microcluster_fits_heap(w);
+	return bytes <= SMALL_TRANSACTION_BYTES || microcluster_fits_heap(w, page_size);
 }
 
 /* A node that restarts can hold its database, its log and a snapshot from the leader. */

@@ -10,6 +10,7 @@ export default {
     'admission.h',
     'admit-frames.inc.h',
     'admit-statements.c',
+    'allocator.c',
     'rejections.c',
     'write-kind.c',
   ],
@@ -60,6 +61,11 @@ export default {
       before: '\t\t\tleader_trace(leader, "executed query on leader',
       insert: '\t\t\tmicrocluster_end_write(leader);\n',
     },
+    ...['src/gateway.c', 'src/query.c'].map((file) => ({
+      file,
+      find: ' = sqlite3_step(',
+      replace: ' = microcluster_step(',
+    })),
     {
       file: 'src/vfs.c',
       after: '\tstruct microcluster_staging staging;\n',

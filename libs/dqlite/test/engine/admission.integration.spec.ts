@@ -181,6 +181,26 @@ describe.runIf(isPinned)('a growing transaction', () => {
     expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(0);
   });
 
+  it.each([
+    ['one row', 'INSERT INTO t (body) VALUES (randomblob(90000000))'],
+    ['one row that it returns', 'INSERT INTO t (body) VALUES (randomblob(90000000)) RETURNING id'],
+    ['one sort', 'CREATE INDEX padded ON t (zeroblob(15000000) || id)'],
+  ])('is stopped within %s', async (_, sql) => {
+    const node = await startNode();
+    const client = clientOf([node]);
+    await client.exec(CREATE);
+    await client.exec(insert(16));
+    await setMemory(node, 80, 100);
+    const baseline = residentMib(node);
+
+    const write = sql.includes('RETURNING') ? client.query(sql) : client.exec(sql);
+
+    await expect(write).rejects.toSatisfy(isMemoryShortage);
+    expect(residentMib(node, 'VmHWM') - baseline).toBeLessThan(140);
+    await client.exec(insert(1));
+    expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(17);
+  });
+
   it('releases its memory after a rollback', async () => {
     const node = await startNode();
     const connection = await open(node);
