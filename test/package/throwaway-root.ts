@@ -13,10 +13,14 @@ const NAMESPACES = ['--mount', '--pid', '--net', '--uts'];
 const UNSHARE = [...NAMESPACES, '--fork', '--kill-child', 'sh', '-ec'];
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
-/** With `auto-update`, each installation would index all manual pages of this machine again. */
+/**
+ * Starts with the changes in the folder `$2`, if there is one. With `auto-update`, each installation would index all
+ * manual pages of this machine again.
+ */
 const OVERLAY = `
 mount -t tmpfs tmpfs /mnt
 mkdir /mnt/upper /mnt/work /mnt/root
+[ -z "$2" ] || cp -a "$2/." /mnt/upper
 mount -t overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work overlay /mnt/root
 cp /etc/hosts /etc/resolv.conf /mnt/root/etc --remove-destination
 rm -f /mnt/root/var/lib/man-db/auto-update
@@ -44,6 +48,11 @@ ln -s ../systemd-journald.service usr/lib/systemd/system/sysinit.target.wants
 ln -s /dev/null etc/systemd/system/systemd-journald-audit.socket
 tr -d - < /proc/sys/kernel/random/uuid > etc/machine-id
 uname -n > etc/hostname
+echo $$
+exec cat`;
+
+/** Holds a copy of a {@link DISK}. */
+const COPIED_DISK = `${OVERLAY}
 echo $$
 exec cat`;
 
@@ -107,10 +116,18 @@ export class ThrowawayRoot implements AsyncDisposable {
    * @param host provides the network and the host name
    * @param systemd a folder with the unpacked Debian package
    */
-  static async boot(shared: string, host: Host, systemd: string): Promise<ThrowawayRoot> {
-    const disk = await started(
-      host.spawn('unshare', ['--mount', 'sh', '-ec', DISK, shared, systemd]),
-    );
+  static boot(shared: string, host: Host, systemd: string): Promise<ThrowawayRoot> {
+    return ThrowawayRoot.bootFrom(host, [DISK, shared, systemd]);
+  }
+
+  /** Starts another machine from a copy of this one's disk, including its host name and `machine-id`. */
+  bootCopy(shared: string, host: Host): Promise<ThrowawayRoot> {
+    const changes = `/proc/${this.machine?.disk.pid}/root/mnt/upper`;
+    return ThrowawayRoot.bootFrom(host, [COPIED_DISK, shared, '', changes]);
+  }
+
+  private static async bootFrom(host: Host, script: readonly string[]): Promise<ThrowawayRoot> {
+    const disk = await started(host.spawn('unshare', ['--mount', 'sh', '-ec', ...script]));
     const root = new ThrowawayRoot({ host, disk });
     try {
       await root.powerOn();
