@@ -123,7 +123,7 @@ export const GROUPS = {
   limits: {
     about:
       'Full clusters, and operations that do not fit, under real memory limits and on small disks',
-    minutes: 7,
+    minutes: 10,
     files: ['test/limits/'],
     covers: [
       'libs/engine/',

@@ -3,7 +3,8 @@
  *
  * The pages decide whether a transaction needs room, and how much. Its statements only choose the limit that applies.
  * The leader judges on the writer's thread, before SQLite has committed. SQLite then rolls back a rejected transaction
- * by itself, so the connection and the other transactions of a shared commit are not affected.
+ * by itself, so the other transactions of a shared commit are not affected. After a failed allocation, it may roll back
+ * only the statement.
  */
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -68,6 +68,11 @@ export default {
     })),
     {
       file: 'src/vfs.c',
+      after: '\t\tif (new_tx == NULL) {\n',
+      insert: '\t\t\tvfsFrameDestroy(frame);\n',
+    },
+    {
+      file: 'src/vfs.c',
       after: '\tstruct microcluster_staging staging;\n',
       insert: '\tstruct microcluster_writer *writer; /* Set while its statement runs. */\n',
     },

@@ -201,6 +201,20 @@ describe.runIf(isPinned)('a growing transaction', () => {
     expect(await valueOf(client, 'SELECT count(*) FROM t')).toBe(17);
   });
 
+  it('commits nothing if its caller ignores the rejection of one statement', async () => {
+    const node = await startNode();
+    const connection = await open(node);
+    await connection.exec('CREATE TABLE t (body NOT NULL)');
+    await setMemory(node, 80, 100);
+    await connection.exec('BEGIN IMMEDIATE');
+    await connection.exec(insert(1));
+
+    await expect(connection.exec(insert(100_000))).rejects.toSatisfy(isMemoryShortage);
+
+    await expect(connection.exec('COMMIT')).rejects.toThrow();
+    expect(await valueOf(clientOf([node]), 'SELECT count(*) FROM t')).toBe(0);
+  });
+
   it('releases its memory after a rollback', async () => {
     const node = await startNode();
     const connection = await open(node);

@@ -127,6 +127,7 @@ export function failureError(
   }
   const reason = `${message} (code ${code})`;
   const error = new DqliteError('SQL', { address, reason }, details);
+  // After a failed allocation, the transaction may keep its memory until the connection closes.
   const isClosed =
     (code === NOT_FOUND && message !== NO_STATEMENT) || (lacksMemory(code, message) && !isGrowth);
   return { error, broken: isClosed };

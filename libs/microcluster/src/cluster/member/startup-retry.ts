@@ -41,7 +41,7 @@ export class StartupRetry {
     this.isScheduled = true;
     const advice =
       `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
-      '"microctl sql" or add resources, and then restart the daemon';
+      '"microctl sql" or add resources, and then restart the daemon. After ten minutes, it exits for a retry';
     this.deps.logger.error({ event: 'start-database-full', error: advice });
     const reason =
       'The daemon exits to run its startup hooks again, because the database may have room now';
