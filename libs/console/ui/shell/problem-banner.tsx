@@ -5,6 +5,7 @@ import { useOverview } from '../api/overview.js';
 import { isDisconnected } from '../api/session.js';
 import { withCommandName } from '../branding.js';
 import { Notice } from '../components/notice.js';
+import { RepairButton } from '../pages/overview/problems.js';
 import { summarize } from '../pages/overview/summary.js';
 import { href } from './router.js';
 
@@ -26,6 +27,7 @@ export function ProblemBanner(): JSX.Element | null {
           <a class="button small" href={href('overview')}>
             Show the problems
           </a>
+          {worst?.fix && <RepairButton fix={worst.fix} />}
         </div>
       </Notice>
     </section>

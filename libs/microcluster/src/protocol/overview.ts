@@ -123,6 +123,10 @@ export interface ProblemFix {
   readonly description: string;
   /** The scope that the repair requires. */
   readonly scope: string;
+  /** The equivalent command, if it is not `microctl doctor --fix`. */
+  readonly command?: string;
+  /** The side effects, in sentences. Show them before the repair. */
+  readonly warning?: string;
 }
 
 export interface OverviewUpgrade {

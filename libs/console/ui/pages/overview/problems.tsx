@@ -8,6 +8,7 @@ import { withCommandName } from '../../branding.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
 import { Advice } from '../../components/command.js';
+import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Time } from '../../components/time.js';
 import { capitalize, microctl } from '../../format.js';
@@ -47,12 +48,16 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
           <Time value={since} absolute />
         </small>
       </div>
-      {fix !== null && (
-        <ActionButton small icon={Wrench} scope={fix.scope} dialog={<RepairDialog fix={fix} />}>
-          Repair
-        </ActionButton>
-      )}
+      {fix !== null && <RepairButton fix={fix} />}
     </li>
+  );
+}
+
+export function RepairButton({ fix }: { readonly fix: ProblemFix }): JSX.Element {
+  return (
+    <ActionButton small icon={Wrench} scope={fix.scope} dialog={<RepairDialog fix={fix} />}>
+      Repair
+    </ActionButton>
   );
 }
 
@@ -61,13 +66,14 @@ function RepairDialog({ fix }: { readonly fix: ProblemFix }): JSX.Element {
     <ActionDialog
       title="Repair this problem"
       confirm="Repair"
-      command={microctl('doctor', '--fix')}
+      command={fix.command ?? microctl('doctor', '--fix')}
       run={async () => {
         await request('POST', path`core/1.0/doctor/repairs/${fix.id}`);
         return 'Repaired the problem.';
       }}
     >
       <p>The repair will {fix.description}.</p>
+      {fix.warning !== undefined && <Notice tone="warning">{fix.warning}</Notice>}
     </ActionDialog>
   );
 }

@@ -1,5 +1,7 @@
 /** The overview, the doctor, removal plans and recent events. Go Microcluster has no such endpoints. */
 import { Injectable } from '@nestjs/common';
+import { CertificateRotation } from '../../cluster/certificates/certificate-rotation.js';
+import { LocalCertificates } from '../../cluster/certificates/local-certificates.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -11,10 +13,16 @@ import { plannedMembers, planRemovalFromFacts } from '../../operations/doctor/re
 import type { MemberRemovalPlan } from '../../operations/doctor/removal-plan.js';
 import { EVENT_CAPACITY, EventLog } from '../../operations/events/event-log.js';
 import { ClusterStatus, type Snapshot } from '../../operations/status/cluster-status.js';
+import { keyRotationFor } from '../../operations/status/key-rotation.js';
 import { summarize } from '../../operations/status/overview.js';
-import { fixId, problemOf, scopeOfFix } from '../../operations/status/problems.js';
+import {
+  fixId,
+  problemOf,
+  scopeOfFix,
+  type IdentifiedFinding,
+} from '../../operations/status/problems.js';
 import { clusterEventSchema } from '../../protocol/cluster-events.js';
-import type { DoctorReport, Overview, Problem } from '../../protocol/overview.js';
+import type { DoctorReport, Overview, Problem, ProblemFix } from '../../protocol/overview.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -31,6 +39,8 @@ export class StatusEndpoints {
     private readonly state: StateDirectory,
     private readonly peers: Peers,
     private readonly events: EventLog,
+    private readonly certificates: LocalCertificates,
+    private readonly rotation: CertificateRotation,
   ) {}
 
   @CoreRoute('GET', '/core/1.0/overview', {
@@ -42,7 +52,7 @@ export class StatusEndpoints {
     return {
       member: this.identity.name,
       ...summarize(snapshot.facts, snapshot.members),
-      problems: problemsFor(request, snapshot),
+      problems: problemsFor(request, snapshot, (it) => keyRotationFor(it, this.identity)),
     };
   }
 
@@ -68,6 +78,14 @@ export class StatusEndpoints {
   })
   async repair({ params, signal, requireScope, audit }: CoreRequest): Promise<void> {
     const { findings } = await this.status.fresh();
+    const rotation = findings.map((it) => keyRotationFor(it, this.identity)).find(Boolean);
+    if (rotation !== undefined && rotation.id === params['id']) {
+      audit({ target: rotation.description });
+      requireScope(rotation.scope);
+      const pair = await this.certificates.successor('cluster');
+      await this.rotation.replace('cluster', pair, { fanOut: true });
+      return this.status.invalidate();
+    }
     const fix = findings.find((found) => found.fix && fixId(found.fix) === params['id'])?.fix;
     if (fix === undefined) throw new MicroclusterError('REPAIR_NOT_OFFERED', {});
     audit({ target: describeFix(fix) });
@@ -114,9 +132,12 @@ export class StatusEndpoints {
 function problemsFor(
   { hasScope }: CoreRequest,
   { facts, findings, problems }: Snapshot,
+  extraFixFor?: (finding: IdentifiedFinding) => ProblemFix | undefined,
 ): Problem[] {
   const mayReadData = hasScope('data:read');
-  return findings.map((finding) =>
-    problemOf(finding, problems[finding.id]?.since ?? facts.now.toISOString(), mayReadData),
-  );
+  return findings.map((finding) => {
+    const since = problems[finding.id]?.since ?? facts.now.toISOString();
+    const problem = problemOf(finding, since, mayReadData);
+    return { ...problem, fix: extraFixFor?.(finding) ?? problem.fix };
+  });
 }

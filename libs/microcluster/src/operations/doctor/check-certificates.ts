@@ -16,6 +16,8 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 /** The doctor warns this long before a certificate expires. */
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
+export const RENEW_CLUSTER = 'certificates renew --cluster';
+
 export function checkCertificates(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
   const holders = holdersOf(facts);
@@ -139,7 +141,7 @@ export function rotationCommand(
 ): string {
   switch (name) {
     case 'cluster':
-      return `Run: ${microctl(facts, renewable ? 'certificates renew --cluster' : 'certificates set cluster CERTIFICATE KEY')}`;
+      return `Run: ${microctl(facts, renewable ? RENEW_CLUSTER : 'certificates set cluster CERTIFICATE KEY')}`;
     case 'server':
       return `On ${member}, run: microctl certificates renew`;
     default:
