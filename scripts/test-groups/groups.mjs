@@ -49,6 +49,7 @@ export const GROUPS = {
       'test/console/smoke.',
       'test/golden/golden.',
       'test/management/require-scope.',
+      'test/management/reset.',
       'test/management/routes.',
       'test/releases/',
       'test/tour/upgrade.',

@@ -71,6 +71,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'DELETE /core/1.0/cluster/{name}',
     'DELETE /core/1.0/tokens/{name}',
     'DELETE /core/control/formation',
+    'POST /core/control/reset',
     'GET /core/control/formation/admissions',
     'PUT /core/control/formation/admissions/{name}',
     'POST /core/control/tokens',

@@ -22,7 +22,7 @@ describe('completion', () => {
     expect(await offered('')).toEqual(
       expect.arrayContaining(['init', 'cluster', 'doctor', 'completion', '--state-dir']),
     );
-    expect(await offered('--state-dir', '/x', 'cluster', 're')).toEqual(['remove']);
+    expect(await offered('--state-dir', '/x', 'cluster', 'rem')).toEqual(['remove']);
     expect(await offered('cluster', 'remove', 'c3', '--d')).toEqual(['--dry-run']);
   });
 

@@ -1,4 +1,5 @@
 /** Daemons of `setup-application.mjs`, and the requests of their setup pages. */
+import { execFileSync } from 'node:child_process';
 import { rm, writeFile } from 'node:fs/promises';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { overTls } from '../../../scripts/demo/requests.mjs';
@@ -34,6 +35,17 @@ export class Appliance {
     return overTls(this.consoleAddress, tls, method, path, body, 120_000);
   }
 
+  requestAs(token: string, method: string, path: string, body?: object) {
+    const options = { rejectUnauthorized: false, headers: { authorization: `Bearer ${token}` } };
+    return overTls(this.consoleAddress, options, method, path, body, 120_000);
+  }
+
+  /** @returns the session's token */
+  async logIn(name = ADMINISTRATOR.user): Promise<string> {
+    const login = { name, password: ADMINISTRATOR.password };
+    return (await this.request('POST', '/core/1.0/sessions', login)).metadata.token;
+  }
+
   post(operation: string, fields: object = {}, from?: string) {
     return this.request(
       'POST',
@@ -55,6 +67,16 @@ export class Appliance {
 
   async isOpen(): Promise<boolean> {
     return (await this.request('GET', '/core/1.0/setup')).metadata.open;
+  }
+
+  /** Installs a self-signed certificate that the daemon has not generated. */
+  async installCertificate(name: 'cluster' | 'management'): Promise<void> {
+    const [certificate, key] = ['crt', 'key'].map((type) => `${this.daemon.stateDir}.${type}`);
+    const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 300';
+    const subject = '-subj /O=Example -addext subjectAltName=DNS:db.example';
+    const files = ['-out', certificate, '-keyout', key];
+    execFileSync('openssl', [...`${request} ${subject}`.split(' '), ...files], { stdio: 'pipe' });
+    await this.daemon.control('certificates', 'set', name, certificate, key);
   }
 
   /** Creates one of the application's control files. */

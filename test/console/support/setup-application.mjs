@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /**
  * An appliance with the setup page, whose own pages come first. A test controls it with files beside its state directory:
- * while `.hold` exists, the last hook of a bootstrap or join waits; while `.fail` exists, it throws; and `.failpoint`
- * names the step after which the process kills itself once.
+ * while `.hold` exists, the last hook of a bootstrap or join and an unforced `preRemove` wait; while `.fail` exists, they
+ * throw; and `.failpoint` names the step after which the process kills itself once. `.hooks` lists the hooks of removals.
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Global, Inject, Module } from '@nestjs/common';
 import { ConsoleModule, ConsolePage } from '@microcluster/console';
@@ -17,6 +17,16 @@ const stateDir = process.argv[process.argv.indexOf('--state-dir') + 1];
 async function lastHook({ signal }) {
   while (existsSync(`${stateDir}.hold`)) await sleep(50, undefined, { signal });
   if (existsSync(`${stateDir}.fail`)) throw new Error('The disk <b>sdb</b> is missing');
+}
+
+async function preRemove(context, { force }) {
+  appendFileSync(`${stateDir}.hooks`, `preRemove ${force}\n`);
+  // A rollback must not wait for the file that holds its join.
+  if (!force || !existsSync(`${stateDir}.hold`)) await lastHook(context);
+}
+
+function databaseClose({ state }) {
+  if (state.wasRemoved) appendFileSync(`${stateDir}.hooks`, 'removed\n');
 }
 
 function failpoint(point) {
@@ -76,7 +86,7 @@ Module({
     MicroclusterModule.forRoot({
       version: '1.0.0',
       migrations,
-      hooks: { postBootstrap: lastHook, postJoin: lastHook },
+      hooks: { postBootstrap: lastHook, postJoin: lastHook, preRemove, databaseClose },
     }),
     ConsoleModule.forRoot({
       users: true,

@@ -123,6 +123,14 @@ export function defineCluster(
         return removeMember(settings, name, options, withProgramName);
       }),
     );
+  leaf(cluster, 'reset <name>', 'Delete a cluster that has only this member, with all data', '5m')
+    .option('-f, --force', 'reset it even if a hook fails')
+    .option('-y, --yes', 'skip the confirmation prompt; required if there is no terminal')
+    .action(
+      lazy(async () => (await import('../commands/reset.js')).resetMember, {
+        needs: 'state-directory',
+      }),
+    );
   leaf(cluster, 'transfer-leadership [name]', 'Make another voter the leader', '1m')
     .addHelpText('after', '\nWithout a name, the daemon chooses a voter that is online.')
     .action(

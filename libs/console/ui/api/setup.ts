@@ -1,9 +1,9 @@
 /** The setup of a machine that is not in a cluster yet. */
 import type { SetupState, SetupStatus } from '@microcluster/nest/client';
 import { signal } from '@preact/signals';
-import { ApiError, APPLICATION_TIMEOUT_MS, request } from './client.js';
+import { ApiError, APPLICATION_TIMEOUT_MS, request, token } from './client.js';
 import { Resource } from './resource.js';
-import { logIn, logoutNotice } from './session.js';
+import { logIn, logoutNotice, sessionCheck } from './session.js';
 import { stored } from './storage.js';
 
 const PATH = 'core/1.0/setup';
@@ -11,6 +11,9 @@ const POLL_MS = 1_000;
 const STATUS_TIMEOUT_MS = 10_000;
 
 export const setupCode = stored('setup-code', 'sessionStorage');
+
+/** The setup link that a reset in this tab has returned. */
+export const resetLink = stored('reset-link', 'sessionStorage');
 
 /** Why the machine has rejected the last code. */
 export const codeError = signal<ApiError | undefined>(undefined);
@@ -27,6 +30,18 @@ export function enterCode(code: string): void {
   codeError.value = undefined;
   setupCode.set(code);
   setup.refresh();
+}
+
+/** Discards the session, which has ended with its cluster. @param link `undefined` without a setup page */
+export function continueAfterReset(name: string, link: string | undefined): void {
+  logoutNotice.value =
+    link === undefined
+      ? `${name} was reset. To create or join a cluster, use a shell on that machine.`
+      : `${name} is being reset. Its setup page appears in a moment.`;
+  resetLink.set(link);
+  if (link !== undefined) enterCode(link);
+  token.set(undefined);
+  sessionCheck.set(null);
 }
 
 /**

@@ -21,6 +21,7 @@ import { LeaderEndpoints } from './operations/leader.endpoints.js';
 import { MoveEndpoints } from './operations/move.endpoints.js';
 import { RemovalEvidenceEndpoints } from './operations/removal-evidence.endpoints.js';
 import { ReportEndpoints } from './operations/report.endpoints.js';
+import { ResetEndpoints } from './auth/reset.endpoints.js';
 import { ServerCertificatesEndpoints } from './operations/server-certificates.endpoints.js';
 import { ServerEndpoints } from './cluster/server.endpoints.js';
 import { SessionsEndpoints } from './auth/sessions.endpoints.js';
@@ -47,6 +48,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ApiTokensEndpoints,
   UsersEndpoints,
   SetupEndpoints,
+  ResetEndpoints,
   CredentialPeersEndpoints,
   FormationEndpoints,
   TruststoreEndpoints,

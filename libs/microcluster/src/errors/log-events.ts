@@ -147,7 +147,7 @@ export const WARNING_EVENTS = {
     "The management server's certificate could not be read or renewed. The daemon keeps the previous one, and retries every minute.",
   'management-file-failed': 'A `@ManagementFiles()` method threw.',
   'member-reaped': 'The leader removed a member that never completed its join. Join it again.',
-  'member-reset': 'This member was removed, and has moved its state aside.',
+  'member-reset': 'This member was removed or reset, and has deleted its state or moved it aside.',
   'member-reset-failed':
     'This member was removed, but could not move its state aside. Fix the cause, and restart the daemon.',
   'member-shows-unknown-certificate':
@@ -184,6 +184,8 @@ export const WARNING_EVENTS = {
     'A repair of the database could not be completed or recorded. Check the disk and its free space. If the daemon exits, its next start continues the repair.',
   'requests-rejected':
     'A public server has rejected `count` requests with 503, because [writers are waiting](../how-to/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
+  'reset-hook-failed':
+    'A `preRemove` hook failed or timed out during a forced reset. The reset continued, so check what the hook has left.',
   'rollback-failed':
     'A failed bootstrap or join was not fully rolled back. Restart the daemon to finish.',
   'rollback-hook-failed':

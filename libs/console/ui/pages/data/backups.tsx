@@ -6,7 +6,7 @@ import type { Json } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
-import { Button } from '../../components/button.js';
+import { Button, type ButtonProps } from '../../components/button.js';
 import { Command } from '../../components/command.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
@@ -56,7 +56,6 @@ export function Backups(): JSX.Element {
 }
 
 function BackupPanel(): JSX.Element {
-  const current = download.value;
   return (
     <Panel title="Back up">
       <div class="padded stack">
@@ -64,23 +63,33 @@ function BackupPanel(): JSX.Element {
           A backup is a consistent copy of the database, taken while the cluster keeps working. It
           contains the application’s data, and none of the cluster’s keys, tokens or sessions.
         </p>
-        <div class="actions">
-          <Button
-            variant="primary"
-            icon={DownloadIcon}
-            busy={current !== undefined && isActive(current)}
-            disabled={isDisconnected.value || isDatabaseDown.value}
-            onClick={() => void downloadBackup()}
-          >
-            Download a backup
-          </Button>
-        </div>
-        <div class="stack outcome" aria-live="polite">
-          {current !== undefined && <DownloadState {...current} />}
-        </div>
+        <BackupButton variant="primary" />
         <Command text={microctl('backup')} />
       </div>
     </Panel>
+  );
+}
+
+/** The button, and the progress of its download. */
+export function BackupButton(props: Pick<ButtonProps, 'variant'>): JSX.Element {
+  const current = download.value;
+  return (
+    <>
+      <div class="actions">
+        <Button
+          {...props}
+          icon={DownloadIcon}
+          busy={current !== undefined && isActive(current)}
+          disabled={isDisconnected.value || isDatabaseDown.value}
+          onClick={() => void downloadBackup()}
+        >
+          Download a backup
+        </Button>
+      </div>
+      <div class="stack outcome" aria-live="polite">
+        {current !== undefined && <DownloadState {...current} />}
+      </div>
+    </>
   );
 }
 

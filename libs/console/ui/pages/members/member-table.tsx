@@ -1,8 +1,8 @@
 import type { LeaderReply, Overview, OverviewMember } from '@microcluster/nest/client';
-import { Crown, Server, Trash2 } from 'lucide-preact';
+import { Crown, RotateCcw, Server, Trash2 } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { request } from '../../api/client.js';
-import { can } from '../../api/session.js';
+import { can, session } from '../../api/session.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
 import { Empty } from '../../components/states.js';
@@ -11,6 +11,7 @@ import { Time } from '../../components/time.js';
 import { capitalize, count, formatBytes, microctl } from '../../format.js';
 import { roleName, StatusBadge } from '../overview/headline.js';
 import { RemoveMemberDialog } from './remove-member.js';
+import { ResetMemberDialog } from './reset-member.js';
 
 export function MemberTable({ overview }: { readonly overview: Overview }): JSX.Element {
   const { leader, members } = overview;
@@ -131,6 +132,16 @@ function Actions(props: {
           scope="members"
           dialog={<RemoveMemberDialog name={name} />}
         />
+      )}
+      {members.length === 1 && session.value?.granted.includes('admin') && (
+        <ActionButton
+          small
+          icon={RotateCcw}
+          label={`Reset ${name}`}
+          dialog={<ResetMemberDialog name={name} />}
+        >
+          Reset
+        </ActionButton>
       )}
     </>
   );

@@ -78,6 +78,11 @@ export class Setup {
     });
   }
 
+  /** Whether the machine shows the setup page while it is not in a cluster. */
+  get isEnabled(): boolean {
+    return this.deps.isEnabled;
+  }
+
   /** Whether the setup code works. The first call that finds the setup finished deletes its files. */
   async isOpen(): Promise<boolean> {
     const { isEnabled, lifecycle, code, state } = this.deps;

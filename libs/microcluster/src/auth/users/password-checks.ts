@@ -5,7 +5,9 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { SerialQueue } from '../../async/serial-queue.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { userNamed, type UserRecord } from '../../database/tables/users-table.js';
+import { inField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { Actor } from '../../http/access/actor.js';
 import { networkOf } from '../../http/authorization/failed-attempts.js';
 import type { Guesser, LoginLimits } from './login-limits.js';
 import type { PasswordHasher } from './password-hasher.js';
@@ -43,6 +45,22 @@ export class PasswordChecks {
     } finally {
       this.pending.splice(this.pending.indexOf(guesser), 1);
     }
+  }
+
+  /**
+   * Checks the password of a user who is logged in, before a dangerous change.
+   *
+   * @throws MicroclusterError `FORBIDDEN` in the form's `field`; the errors of {@link check}
+   */
+  async confirm(
+    { name, owner }: { readonly name: string; readonly owner?: Actor['owner'] },
+    { field, password }: { readonly field: string; readonly password: string },
+    { source, signal }: { readonly source: string; readonly signal: AbortSignal },
+  ): Promise<UserRecord> {
+    const { isRight, user } = await this.check({ name, source, isKnown: true }, password, signal);
+    if (isRight && user.id === owner?.id) return user;
+    const reason = 'The current password is wrong';
+    throw inField(field, new MicroclusterError('FORBIDDEN', { reason }));
   }
 
   /** Runs for one guess at a time, so that concurrent guesses cannot exceed a limit, and only wrong ones count. */

@@ -1,7 +1,6 @@
 /** Starts and ends the sessions of built-in users, and lets a user change the password. */
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { userNamed, type UserRights } from '../../database/tables/users-table.js';
-import { inField } from '../../errors/field-error.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
@@ -20,7 +19,7 @@ import type { UserAccounts } from './user-accounts.js';
 /** @internal */
 export interface UserLoginsDeps {
   readonly server: Pick<ManagementServer, 'hasUsers'>;
-  readonly checks: Pick<PasswordChecks, 'check'>;
+  readonly checks: Pick<PasswordChecks, 'check' | 'confirm'>;
   readonly limits: Pick<LoginLimits, 'countSession'>;
   readonly accounts: Pick<UserAccounts, 'changeOwnPassword'>;
   readonly sessions: Pick<Sessions, 'issue'>;
@@ -115,12 +114,8 @@ export class UserLogins {
         'Only a user who has logged in with a password can change it; set a new one with `microctl users change`',
       );
     }
-    const guesser = { name, source, isKnown: true };
-    const { isRight, user } = await checks.check(guesser, change.current_password, signal);
-    if (!isRight || user.id !== owner.id) {
-      const reason = 'The current password is wrong';
-      throw inField('current_password', new MicroclusterError('FORBIDDEN', { reason }));
-    }
+    const typed = { field: 'current_password', password: change.current_password };
+    const user = await checks.confirm({ name, owner }, typed, { source, signal });
     return deviceTokenOf(await accounts.changeOwnPassword(user, change.password, id, signal));
   }
 }

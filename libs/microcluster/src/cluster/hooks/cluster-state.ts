@@ -87,7 +87,7 @@ export class ClusterState {
   }
 
   /**
-   * Whether the cluster has removed this machine. It stays `true` across restarts, until a bootstrap or join has
+   * Whether this machine was removed or reset. It stays `true` across restarts, until a bootstrap or join has
    * completed. It is `false` with an empty state directory, and on a member that only cannot reach the others. To clean
    * up after a removal, check it in both `@OnDatabaseClose()` and `@OnStart()`.
    */

@@ -59,7 +59,7 @@ export interface HookArguments {
   /** On the leader after each heartbeat round, with the roles by member name. The next round waits for the hook. */
   heartbeat: [context: HookContext, roles: ReadonlyMap<string, RoleChange>];
   /**
-   * On a member that is about to be removed. A failure aborts the removal, unless the removal is forced. It also runs,
+   * On a member that is about to be removed or reset. A failure aborts that, unless it is forced. It also runs,
    * with `force`, when a bootstrap or join is rolled back after every `preInit` hook has accepted the machine.
    */
   preRemove: [context: HookContext, options: { readonly force: boolean }];

@@ -26,10 +26,14 @@ export class MemberReset {
     });
   }
 
-  /** Waits for responses that the reset would interrupt, then wipes the member. Concurrent calls share one reset. */
-  run(): Promise<void> {
+  /**
+   * Waits for responses that the reset would interrupt, then wipes the member. Concurrent calls share one reset.
+   *
+   * @param beforeWipe runs when the member accepts no more work, but still has its state
+   */
+  run(beforeWipe?: () => Promise<void>): Promise<void> {
     this.isRequested = true;
-    return this.once();
+    return this.once(beforeWipe);
   }
 
   /**
@@ -48,20 +52,24 @@ export class MemberReset {
     }
   }
 
-  private once(): Promise<void> {
-    this.running ??= this.reset().finally(() => {
+  private once(beforeWipe?: () => Promise<void>): Promise<void> {
+    this.running ??= this.reset(beforeWipe).finally(() => {
       this.running = undefined;
       this.isRequested = false;
     });
     return this.running;
   }
 
-  private async reset(): Promise<void> {
+  private async reset(beforeWipe?: () => Promise<void>): Promise<void> {
     const { daemon, state, logger, responses } = this.deps;
     await responses.wait();
     if (!daemon.accepts({ type: 'reset' })) return;
     const keepAs = this.isRequested ? undefined : asideName(currentDate());
-    await daemon.reset(() => forgetMember(this.deps, keepAs), { isRemoval: true });
+    const forget = async (): Promise<void> => {
+      await beforeWipe?.();
+      await forgetMember(this.deps, keepAs);
+    };
+    await daemon.reset(forget, { isRemoval: true });
     const kept = keepAs === undefined ? {} : { stateKeptIn: path.join(state.path, keepAs) };
     logger.warn({ event: 'member-reset', ...kept });
   }

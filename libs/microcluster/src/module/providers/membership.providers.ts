@@ -16,6 +16,7 @@ import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
 import { RemovalWatch } from '../../cluster/start/removal-watch.js';
 import { MemberReset } from '../../cluster/removal/member-reset.js';
+import { OnlyMemberReset } from '../../cluster/removal/only-member-reset.js';
 import { PendingResponses } from '../../cluster/removal/pending-responses.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { RemovalCalls } from '../../cluster/removal/removal-calls.js';
@@ -113,6 +114,17 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     daemon: Daemon,
     runtime: MemberRuntime,
     responses: PendingResponses,
+  }),
+  provide(OnlyMemberReset, {
+    args: DAEMON_ARGS,
+    logger: LOGGER,
+    identity: MemberIdentity,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    coreTables: CoreTables,
+    hooks: HookRunner,
+    queue: MembershipQueue,
+    reset: MemberReset,
   }),
   provide(RemovalWatch, {
     args: DAEMON_ARGS,
