@@ -1,16 +1,22 @@
 /** Issues a join token, and shows it until the new member has joined. */
+import type { OverviewMember } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import { request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
+import { useResource } from '../../api/resource.js';
 import { HAS_SETUP } from '../../branding.js';
-import { ActionDialog } from '../../components/action.js';
+import { ActionButton, ActionDialog } from '../../components/action.js';
+import { Button } from '../../components/button.js';
 import { Command, Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Field } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { QrCode } from '../../components/qr-code.js';
 import { count, microctl } from '../../format.js';
+import { freeName, isSameName } from './free-name.js';
+import { RemoveMemberDialog } from './remove-member.js';
 
 const LIFETIMES_IN_HOURS = [1, 3, 24];
 const NANOSECONDS_PER_HOUR = 3_600e9;
@@ -19,10 +25,13 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   const name = useSignal(props.name ?? '');
   const hours = useSignal(3);
   const trimmed = name.value.trim();
+  const members = useOverview().data?.members;
+  const holder = members?.find((member) => isSameName(member.name, trimmed));
   return (
     <ActionDialog
       title="Add a member"
       confirm="Create token"
+      disabled={members === undefined || holder !== undefined}
       command={microctl('tokens', 'add', trimmed || 'NAME', '--expire-after', `${hours.value}h`)}
       run={async () => {
         const body = { name: trimmed, expire_after: hours.value * NANOSECONDS_PER_HOUR };
@@ -31,7 +40,10 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
       }}
     >
       <p>A new machine joins with a single-use token.</p>
-      <Field label="Name" hint="The name of the new member, usually its host name.">
+      <Field
+        label="Name"
+        hint="The name of the new member, usually its host name. Each member needs its own."
+      >
         <input
           required
           value={name.value}
@@ -40,6 +52,9 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
           onInput={(event) => (name.value = event.currentTarget.value)}
         />
       </Field>
+      {holder !== undefined && (
+        <NameTaken holder={holder} onChoose={(free) => (name.value = free)} />
+      )}
       <Field label="Expires after">
         <select
           value={hours.value}
@@ -56,10 +71,51 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   );
 }
 
+/** Machines from one disk image have the same host name, and a replacement often gets the name of a dead machine. */
+function NameTaken(props: {
+  readonly holder: OverviewMember;
+  readonly onChoose: (name: string) => void;
+}): JSX.Element {
+  const { name, status } = props.holder;
+  const members = useOverview().data?.members ?? [];
+  const tokens = useResource<{ name: string }[] | null>('core/control/tokens').data ?? [];
+  const free = freeName(
+    name,
+    [...members, ...tokens].map((it) => it.name),
+  );
+  const isOffline = status === 'offline';
+  return (
+    <Notice tone="critical">
+      <p>
+        {name} is already a member. Choose another name, which need not be the host name.
+        {isOffline && ` ${name} is offline. To replace it under the same name, remove it first.`}
+      </p>
+      <div class="actions">
+        <Button small onClick={() => props.onChoose(free)}>
+          Use {free}
+        </Button>
+        {isOffline && (
+          <ActionButton
+            small
+            dialog={
+              <RemoveMemberDialog name={name} replacement={<AddMemberDialog name={name} />} />
+            }
+          >
+            Remove {name}
+          </ActionButton>
+        )}
+      </div>
+    </Notice>
+  );
+}
+
 export function JoinDialog(props: { readonly name: string; readonly token: string }): JSX.Element {
   const { name, token } = props;
   const member = useOverview().data?.members.find((known) => known.name === name);
-  const hasJoined = member?.status === 'online' && member.role !== 'PENDING';
+  const isMember = member !== undefined && member.role !== 'PENDING';
+  // The API also issues a token for a member's name. That member has not joined with it.
+  const [isTaken] = useState(isMember);
+  const hasJoined = !isTaken && isMember && member.status === 'online';
   return (
     <Dialog title={`Join token for ${name}`} wide>
       {!hasJoined && (
@@ -84,6 +140,10 @@ export function JoinDialog(props: { readonly name: string; readonly token: strin
       <div role="status">
         {hasJoined ? (
           <Notice tone="good">{name} has joined the cluster.</Notice>
+        ) : isTaken ? (
+          <Notice tone="warning">
+            {name} is already a member. A new machine needs another name.
+          </Notice>
         ) : (
           <Notice>Waiting for {name} to join. You can close this dialog.</Notice>
         )}

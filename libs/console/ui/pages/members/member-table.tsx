@@ -10,6 +10,7 @@ import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { capitalize, count, formatBytes, microctl } from '../../format.js';
 import { roleName, StatusBadge } from '../overview/headline.js';
+import { AddMemberDialog } from './add-member.js';
 import { RemoveMemberDialog } from './remove-member.js';
 import { ResetMemberDialog } from './reset-member.js';
 
@@ -130,7 +131,7 @@ function Actions(props: {
           icon={Trash2}
           label={`Remove ${name}`}
           scope="members"
-          dialog={<RemoveMemberDialog name={name} />}
+          dialog={<RemoveMemberDialog name={name} replacement={<AddMemberDialog name={name} />} />}
         />
       )}
       {members.length === 1 && session.value?.granted.includes('admin') && (

@@ -12,10 +12,16 @@ import { Field } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Loaded } from '../../components/states.js';
 import { microctl } from '../../format.js';
-import { AddMemberDialog } from './add-member.js';
 import { AdmitDialog, useRemovedMembers } from './removed-members.js';
 
-export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Element {
+interface RemovalProps {
+  readonly name: string;
+  /** The dialog that adds a member with the same name. It also opens this one, so it cannot be imported. */
+  readonly replacement: VNode;
+}
+
+export function RemoveMemberDialog(props: RemovalProps): JSX.Element {
+  const { name } = props;
   const plan = useResource<MemberRemovalPlan>(path`core/1.0/cluster/${name}/removal-plan`);
   const overview = useOverview().data;
   const isServing = overview?.member === name;
@@ -45,7 +51,7 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
       danger
       disabled={plan.data === undefined || plan.error !== undefined || typed.value.trim() !== name}
       command={microctl('cluster', 'remove', name, ...(force ? ['--force'] : []))}
-      run={() => remove(name, force)}
+      run={() => remove(props, force)}
     >
       <Loaded resource={plan}>
         {({ steps, warnings }) => (
@@ -88,24 +94,26 @@ export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Ele
   );
 }
 
-async function remove(name: string, force: boolean): Promise<string | VNode> {
+async function remove(props: RemovalProps, force: boolean): Promise<string | VNode> {
+  const { name } = props;
   const { skipped = [] } = await request<RemovalReply>(
     'DELETE',
     path`core/1.0/cluster/${name}?force=${force ? 1 : 0}`,
     { timeoutMs: APPLICATION_TIMEOUT_MS },
   );
   return force || skipped.length > 0 ? (
-    <RemovedDialog name={name} skipped={skipped} />
+    <RemovedDialog {...props} skipped={skipped} />
   ) : (
     `Removed ${name}.`
   );
 }
 
 /** A forced removal is usually the first half of a replacement, so this offers the second. */
-function RemovedDialog(props: {
-  readonly name: string;
-  readonly skipped: readonly SkippedStep[];
-}): JSX.Element {
+function RemovedDialog(
+  props: RemovalProps & {
+    readonly skipped: readonly SkippedStep[];
+  },
+): JSX.Element {
   const { name, skipped } = props;
   const needsAdmission = useRemovedMembers()?.includes(name);
   return (
@@ -127,7 +135,7 @@ function RemovedDialog(props: {
         <ActionButton
           variant="primary"
           disabled={needsAdmission === undefined}
-          dialog={needsAdmission ? <AdmitDialog name={name} /> : <AddMemberDialog name={name} />}
+          dialog={needsAdmission ? <AdmitDialog name={name} /> : props.replacement}
         >
           Replace {name}
         </ActionButton>
