@@ -10,6 +10,15 @@ import { EXPECTED_SCOPES } from '../management/expected-scopes.js';
 import { eventually } from '../support/eventually.js';
 import { Hosts, ipIn, type Host } from '../support/hosts.js';
 import {
+  click,
+  createCluster,
+  logIn,
+  openPage,
+  PASSWORD,
+  setVirtualAddress,
+  startJoin,
+} from './dns-browser.js';
+import {
   ADDRESS,
   boot,
   browser,
@@ -26,7 +35,6 @@ import type { ThrowawayRoot } from './throwaway-root.js';
 
 const TIMEOUT_MS = 900_000;
 const WAIT_MS = 120_000;
-const PASSWORD = 'correct horse battery';
 const PROTECTED = Object.entries(EXPECTED_SCOPES)
   .flatMap(([scope, routes]) => (scope === 'public' ? [] : routes))
   .filter((route) => !route.includes('volumes'));
@@ -71,22 +79,7 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
     await project[Symbol.asyncDispose]();
   });
 
-  async function open(url: string): Promise<Page> {
-    const page = await chromium.newPage({ ignoreHTTPSErrors: true });
-    page.setDefaultTimeout(WAIT_MS);
-    await page.goto(url);
-    return page;
-  }
-
-  const click = (page: Page, name: string) =>
-    page.getByRole('button', { name, exact: true }).last().click();
-
-  async function logIn(page: Page): Promise<void> {
-    await page.getByLabel('Name', { exact: true }).fill('alice');
-    await page.getByLabel('Password').fill(PASSWORD);
-    await click(page, 'Log in');
-    await page.getByRole('navigation').first().waitFor();
-  }
+  const open = (url: string) => openPage(chromium, url);
 
   /** Sends every request that could read or change something, without a credential and with a wrong code. */
   async function expectClosedToVisitors({ host }: Machine): Promise<void> {
@@ -113,23 +106,12 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
     return admin.getByRole('figure', { name: 'Join token' }).locator('code').innerText();
   }
 
-  async function startJoin(page: Page, token: string): Promise<void> {
-    await click(page, 'Join a cluster');
-    await page.getByLabel('Join token').fill(token);
-    await click(page, 'Join cluster');
-  }
-
   async function expectJoined({ host }: Machine): Promise<void> {
     await expect(admin.getByRole('dialog')).toShow(`${host.name} has joined`);
     await click(admin, 'Close');
   }
 
-  async function setAddress(address: string): Promise<void> {
-    await click(admin, 'Set virtual address');
-    await admin.getByLabel('Address', { exact: true }).fill(address);
-    await admin.getByLabel('No other device uses this address').check();
-    await click(admin, 'Set address');
-  }
+  const setAddress = (address: string) => setVirtualAddress(admin, address);
 
   async function holdersOf(address: string): Promise<Machine[]> {
     const shown = await Promise.all(
@@ -175,10 +157,7 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
   it('creates the cluster, and logs its administrator in', async () => {
     const [first] = machines;
     admin = await open(first.link);
-    await admin.getByLabel('Administrator').fill('alice');
-    await admin.getByLabel('Password', { exact: true }).fill(PASSWORD);
-    await admin.getByLabel('Repeat the password').fill(PASSWORD);
-    await click(admin, 'Create cluster');
+    await createCluster(admin);
     await expectClosedToVisitors(first);
 
     await expect(admin.getByRole('region', { name: 'Next steps' })).toShow('2 more members');
