@@ -86,7 +86,7 @@ export function ownIps(
 }
 
 /** Node cannot list the interfaces in a sandbox that forbids netlink sockets, such as a hardened systemd unit. */
-function interfaces(): ReturnType<typeof networkInterfaces> {
+export function interfaces(): ReturnType<typeof networkInterfaces> {
   try {
     return networkInterfaces();
   } catch {
