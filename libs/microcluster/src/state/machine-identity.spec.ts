@@ -38,7 +38,7 @@ async function identityOf({ cards = {}, namespace = cards, files }: Machine) {
   }
   const up = Object.entries(namespace).filter(([, { isDown }]) => !isDown);
   const interfaces = () => Object.fromEntries(up.map(([name, card]) => [name, [card]]));
-  return readMachineIdentity(scratch, { root, interfaces, env: {} });
+  return readMachineIdentity(scratch, { root, interfaces });
 }
 
 const virtual = (id: number): Card => ({ mac: `02:00:00:00:00:0${id}` });
@@ -84,7 +84,10 @@ describe('the identity of a machine', () => {
     [
       'unknown',
       "Docker's address",
-      (id) => ({ cards: { eth0: virtual(id) }, files: { '.dockerenv': '' } }),
+      (id) => ({
+        cards: { eth0: virtual(id) },
+        files: { 'proc/self/mountinfo': '9 1 8:1 /a /etc/hostname rw' },
+      }),
     ],
     ['unknown', 'nothing that can be read', () => ({})],
   ])('is "%s" after a change of %s', async (expected, _change, machine) => {

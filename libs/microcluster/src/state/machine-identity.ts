@@ -4,6 +4,8 @@
  */
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { z } from 'zod';
 import { interfaces } from '../protocol/member-address.js';
 
@@ -21,11 +23,10 @@ export type MachineIdentity = z.output<typeof machineIdentitySchema>;
 
 /** What the identity is read from. Tests supply another machine's. */
 export interface MachineSources {
-  /** The directory that contains `sys`, `proc` and `run`. */
+  /** The directory that contains `sys` and `proc`. */
   readonly root: string;
   /** The interfaces that are up, with their MAC addresses. */
   readonly interfaces: () => NodeJS.Dict<readonly { readonly mac: string }[]>;
-  readonly env: NodeJS.ProcessEnv;
 }
 
 interface NetworkCard {
@@ -37,19 +38,23 @@ interface NetworkCard {
 }
 
 const SERIAL_FILES = ['serial', 'device/serial', 'device/wwid', 'device/cid'];
-const CONTAINER_FILES = ['.dockerenv', 'run/.containerenv'];
+/** The kernel may ask the disk for its serial number, and a disk can hang. */
+const SERIAL_TIMEOUT_MS = 5_000;
 const UPLINK_NAME = /^(?:en|eth|wl|host)/;
 
 /** @throws a system error if `stateDir` cannot be read. Anything else that cannot be read is left out. */
 export async function readMachineIdentity(
   stateDir: string,
-  sources: MachineSources = { root: '/', interfaces, env: process.env },
+  sources: MachineSources = { root: '/', interfaces },
 ): Promise<MachineIdentity> {
   const { ino, birthtimeNs, ctimeNs } = await stat(stateDir, { bigint: true });
   // Without a creation time, Node reports zero or the time of the last change.
   const hasBirthTime = birthtimeNs !== 0n && birthtimeNs !== ctimeNs;
   const disks = await entriesOf(path.join(sources.root, 'sys/block'));
-  const serials = disks.flatMap((disk) => SERIAL_FILES.map((file) => textOf(disk, file)));
+  const deadline = timeLimit(SERIAL_TIMEOUT_MS);
+  const serials = disks
+    .flatMap((disk) => SERIAL_FILES.map((file) => textOf(disk, file)))
+    .map(async (serial) => ((await untilAbort(serial, deadline)) ? serial : ''));
   return {
     cards: (await stableCards(sources)).map(({ mac }) => mac).toSorted(),
     disks: (await Promise.all(serials)).filter((serial) => serial !== '').toSorted(),
@@ -84,10 +89,8 @@ async function stableCards(sources: MachineSources): Promise<readonly NetworkCar
     const permanent = cards.filter(({ device, isPermanent }) => device && isPermanent);
     return prefer(permanent, ({ device = '' }) => !device.includes('/usb'));
   }
-  // Docker, Podman and Kubernetes assign a new MAC address at each start.
-  if (sources.env['KUBERNETES_SERVICE_HOST'] !== undefined) return [];
-  for (const file of CONTAINER_FILES)
-    if (await stat(path.join(sources.root, file)).catch(() => undefined)) return [];
+  // Docker, Podman and Kubernetes mount this file, and assign a new MAC address at each start.
+  if ((await textOf(sources.root, 'proc/self/mountinfo')).includes(' /etc/hostname ')) return [];
   return prefer(cards, ({ name }) => UPLINK_NAME.test(name));
 }
 
