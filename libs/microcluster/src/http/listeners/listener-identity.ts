@@ -12,6 +12,8 @@ export interface ListenerIdentity {
   address: string;
   /** Whether its connections use TLS. */
   readonly isTls: boolean;
+  /** Whether the connection sent plain HTTP to the management server's TLS port. It reaches no route. */
+  readonly redirectsToTls?: boolean;
   /** Aborts when the listener stops accepting connections. Responses then include `Connection: close`. */
   readonly draining: AbortSignal;
   /** Whether it is a public server, which serves the application to any client as plain Nest would. */

@@ -102,6 +102,7 @@ export class Listener {
               if (this.trackMember(secure)) this.untrusted.release(raw);
               this.serve(raw, secure);
             },
+            onPlainHttp: isManagement ? (raw) => this.redirect(raw) : undefined,
             onDqlite:
               onDqlite === undefined
                 ? undefined
@@ -270,9 +271,15 @@ export class Listener {
     return true;
   }
 
-  private serve(raw: Socket, stream: Socket | TLSSocket): void {
+  /** Uses the listener's HTTP server, so that its limits and timeouts apply. */
+  private redirect(raw: Socket): void {
+    this.serve(raw, raw, { ...this.identity, isTls: false, redirectsToTls: true });
+    raw.resume();
+  }
+
+  private serve(raw: Socket, stream: Socket | TLSSocket, identity = this.identity): void {
     this.connections.wrap(raw, stream);
-    markSocket(stream, this.identity);
+    markSocket(stream, identity);
     this.http.emit('connection', stream);
   }
 }

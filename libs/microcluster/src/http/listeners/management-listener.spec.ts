@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { DQLITE_ALPN } from '@microcluster/dqlite/internal';
 import { afterEach, assert, beforeEach, expect, it, vi } from 'vitest';
@@ -106,4 +107,18 @@ it('requests no client certificate, and passes no connection to the database', a
   client.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
   while (received.length === 0) await new Promise(setImmediate);
   expect(received.map(({ socket }) => (socket as TLSSocket).getPeerCertificate())).toEqual([{}]);
+});
+
+it('disconnects a client that sends plain HTTP too slowly to the TLS port', async () => {
+  vi.useRealTimers();
+  await listeners.closeAll();
+  const application = { http: createServer(), options: {}, dispatch, refusalOfUpgrade: () => 404 };
+  listeners = new ListenerSet(
+    { application, dispatch, dispatchUpgrade: () => undefined },
+    { limits: { headersTimeoutMs: 50, checkIntervalMs: 10 } },
+  );
+  await listeners.openManagement({ address: '127.0.0.1:0', keyPair: await generateKeyPair() });
+  const client = await open();
+  client.write('G');
+  expect(await text(client)).toContain('408 Request Timeout');
 });

@@ -37,6 +37,8 @@ export interface TlsHandlers {
    * treated like any other.
    */
   onDqlite: ((raw: Socket, head: Buffer) => void) | undefined;
+  /** Called for a connection that starts with an HTTP method. Default: its handshake fails. */
+  readonly onPlainHttp?: ((raw: Socket) => void) | undefined;
 }
 
 /**
@@ -73,7 +75,7 @@ export class TlsTerminator {
       const { alpn, head } = await readClientHello(raw, {
         deadlineMs: this.limits.clientHelloTimeoutMs,
       });
-      const { onDqlite, isRecipient } = this.handlers;
+      const { onDqlite, onPlainHttp, isRecipient } = this.handlers;
       const recipient = recipientIn(alpn);
       if (recipient !== undefined && isRecipient?.(recipient) === false) {
         raw.end(WRONG_RECIPIENT_ALERT, () => raw.destroy());
@@ -84,7 +86,9 @@ export class TlsTerminator {
         return;
       }
       raw.unshift(head);
-      this.startHandshake(raw);
+      if (onPlainHttp !== undefined && /[A-Z]/.test(head.toString('latin1', 0, 1)))
+        onPlainHttp(raw);
+      else this.startHandshake(raw);
     } catch {
       // Log nothing for a health probe, a scanner or a slow client, which need no action from an operator.
       raw.destroy();

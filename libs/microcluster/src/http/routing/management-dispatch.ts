@@ -7,8 +7,10 @@ import type { DaemonView } from '../access/daemon-view.js';
 import { requestContext } from '../access/request-context.js';
 import { isAllowedHost } from '../authorization/browser-checks.js';
 import type { CoreRouter } from '../core-router/core-router.js';
+import { listenerOf } from '../listeners/listener-identity.js';
 import { recordRoute } from '../listeners/request-observer.js';
 import { isCorePath, requestTarget } from '../listeners/request-target.js';
+import { redirectToTls } from './redirect-to-tls.js';
 
 /** The response of a `@ManagementFiles()` method. */
 export interface ManagementFile {
@@ -50,7 +52,9 @@ export class ManagementDispatch {
     for (const [name, value] of DEFAULT_HEADERS) response.setHeader(name, value);
     const target = requestTarget(request);
     const host = target.authority ?? request.headers.host;
-    if (!isAllowedHost(host, this.site?.names() ?? [])) {
+    const names = this.site?.names() ?? [];
+    if (listenerOf(request)?.redirectsToTls === true) redirectToTls(request, response, names);
+    else if (!isAllowedHost(host, names)) {
       const error = new MicroclusterError('HOST_NOT_ALLOWED', { host: quoted(host ?? '') });
       if (request.headers.accept?.includes('text/html')) explainToBrowser(response, error);
       else respondWithError(response, error);
