@@ -33,12 +33,18 @@ export class TrustedProxies {
     if (forwardedFor === undefined || this.entries.length === 0) return peer;
     let client = peer;
     for (const hop of String(forwardedFor).split(',').toReversed()) {
-      const ip = withoutMapping(hop.trim().replace(WITH_PORT, '$1$2').replace(/%.*/, ''));
-      if (isIP(ip) === 0 || !this.networks.check(client, familyOf(client))) break;
+      const ip = clientIpIn(hop);
+      if (ip === undefined || !this.networks.check(client, familyOf(client))) break;
       client = ip;
     }
     return client;
   }
+}
+
+/** The IP in an entry of `X-Forwarded-For` or in Fastify's `request.ip`, which can be any text that a client has sent. */
+export function clientIpIn(text: string | undefined): string | undefined {
+  const ip = withoutMapping(String(text).trim().replace(WITH_PORT, '$1$2').replace(/%.*/, ''));
+  return isIP(ip) === 0 ? undefined : ip;
 }
 
 /** A dual-stack socket reports an IPv4 address as an IPv6 one. */

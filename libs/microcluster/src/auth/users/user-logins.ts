@@ -5,6 +5,7 @@ import { badRequest, MicroclusterError } from '../../errors/microcluster-error.j
 import type { Actor } from '../../http/access/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import { parseValue } from '../../protocol/parse-body.js';
+import { clientIpIn } from '../../protocol/trusted-proxies.js';
 import { passwordLoginSchema, type PasswordChange } from '../../protocol/users.js';
 import type { CredentialStore } from '../credentials/credential-store.js';
 import type { CredentialSync } from '../credentials/credential-sync.js';
@@ -57,8 +58,11 @@ export class UserLogins {
       readonly password: string;
       readonly deviceToken?: string | undefined;
     },
-    { source, signal }: { readonly source: string; readonly signal?: AbortSignal },
+    client: { readonly source: string; readonly signal?: AbortSignal },
   ): Promise<UserLogin> {
+    // Otherwise, all IPv4 clients of a dual-stack server would share the limit of one IPv6 network.
+    const source = clientIpIn(client.source) ?? client.source;
+    const { signal } = client;
     const { server, store, checks, limits, sessions, actors, audit } = this.deps;
     requireUsers(server);
     const { name, password } = parseValue(passwordLoginSchema, login, 'login');

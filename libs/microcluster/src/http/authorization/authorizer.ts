@@ -44,6 +44,7 @@ export class Authorizer {
    *
    * @param scope the scope of the route
    * @param closed aborts when the response has ended
+   * @param source the client's IP, if the application's `trustProxy` decides it
    * @throws MicroclusterError `UNAUTHENTICATED` unless the route is public or the request has a valid credential
    */
   async authenticate(
@@ -51,8 +52,8 @@ export class Authorizer {
     target: RequestTarget,
     scope: string,
     closed: AbortSignal,
+    source = this.clientOf(request),
   ): Promise<Identified> {
-    const source = this.clientOf(request);
     if (scope === PUBLIC) return { actor: ANONYMOUS_ACTOR, source, isAudited: true };
     const listener = listenerOf(request);
     const assumed = listener?.assumedActor;
@@ -76,10 +77,9 @@ export class Authorizer {
    * @param error a 401 error
    * @returns the error to respond with
    */
-  countFailure(request: IncomingMessage, error: unknown): unknown {
+  countFailure(request: IncomingMessage, error: unknown, source = this.clientOf(request)): unknown {
     if (error instanceof NoCredentialError) return error;
     const reason = messageOf(error);
-    const source = this.clientOf(request);
     const count = this.failures.add(source, performance.now());
     if (count === 1 || count === MAX_FAILED_ATTEMPTS + 1) {
       this.deps.logger.warn({ event: 'authentication-failed', source, count, reason });

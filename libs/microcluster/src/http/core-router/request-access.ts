@@ -40,6 +40,7 @@ export class RequestAccess {
   private readonly aborted = new AbortController();
   /** Aborts when the response has ended. Only a request that needs a credential has one. */
   private closing: AbortController | undefined;
+  private clientIp: string | undefined;
   private hasReachedHandler = false;
   private isRecorded = false;
   /** Replaces the entry that was written when the handler began. */
@@ -63,16 +64,22 @@ export class RequestAccess {
   /**
    * Authenticates a request by its credential, and checks the route's scope.
    *
+   * @param clientIp the address that an application's handler sees
    * @throws MicroclusterError 401 or 403
    */
-  async authorize(request: IncomingMessage, target: RequestTarget): Promise<void> {
+  async authorize(
+    request: IncomingMessage,
+    target: RequestTarget,
+    clientIp?: string,
+  ): Promise<void> {
     const { authorizer, route } = this;
     if (authorizer === undefined || route.scope === undefined) {
       throw new MicroclusterError('NOT_FOUND', {});
     }
+    this.clientIp = clientIp;
     this.closing = new AbortController();
     const { signal: closed } = this.closing;
-    this.caller = await authorizer.authenticate(request, target, route.scope, closed);
+    this.caller = await authorizer.authenticate(request, target, route.scope, closed, clientIp);
     closed.throwIfAborted();
     this.requireScope(route.scope);
     if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, closed);
@@ -164,7 +171,7 @@ export class RequestAccess {
     if (isMicroclusterError(error, 'TOO_MANY_LOGINS'))
       response.setHeader('Retry-After', WINDOW_MS / 1_000);
     if (!this.isUnauthenticated || statusOf(error) !== 401) return error;
-    const counted = authorizer?.countFailure(response.req, error) ?? error;
+    const counted = authorizer?.countFailure(response.req, error, this.clientIp) ?? error;
     if (counted === error) response.setHeader('WWW-Authenticate', 'Bearer');
     // Close the connection, so that each further attempt costs the client a new one.
     else response.setHeader('Connection', 'close').setHeader('Retry-After', WINDOW_MS / 1_000);

@@ -7,6 +7,7 @@ import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import type { FastifyReply } from 'fastify';
 import { describeError } from '../../errors/error-mapping.js';
 import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-response.js';
+import { clientIpIn } from '../../protocol/trusted-proxies.js';
 import { withIdentity, type IdentifiedActor } from '../access/actor.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { targetOf } from '../access/proxy-target.interceptor.js';
@@ -75,7 +76,7 @@ export class ProtectedRequest {
     const header = raw.headers.authorization;
     try {
       if (caller.listener === UNIX_LISTENER || caller.peer !== undefined) access.adopt(raw, caller);
-      else await access.authorize(raw, requestTarget(raw));
+      else await access.authorize(raw, requestTarget(raw), clientIpIn(this.reply.request.ip));
       this.checked = { header };
       this.openEntry();
     } catch (error) {
