@@ -60,6 +60,8 @@ export const SLOW_UNIT_TESTS = [
   'libs/microcluster/src/http/routing/user-routes.spec.ts',
   'libs/microcluster/src/http/routing/user-streams.spec.ts',
   'libs/microcluster/src/microcluster.spec.ts',
+  'libs/microcluster/src/module/client-address.spec.ts',
+  'libs/microcluster/src/module/copied-secrets.spec.ts',
   'libs/microcluster/src/module/draining.spec.ts',
   'libs/microcluster/src/module/exception-filters.spec.ts',
   'libs/microcluster/src/module/lifecycle.spec.ts',

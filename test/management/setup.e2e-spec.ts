@@ -1,6 +1,7 @@
 /** The routes of the setup page on real daemons: the code, interruptions, failures and the audit log. */
 import { execFileSync } from 'node:child_process';
-import { readdir, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { ADMINISTRATOR, startAppliances, type Appliance } from '../console/support/appliances.js';
 
@@ -18,6 +19,18 @@ async function auditOf({ daemon }: Appliance): Promise<string[]> {
     ({ actor, action, target, outcome }) => `${actor}: ${action} ${target} ${outcome}`,
   );
 }
+
+it('gives a member a new key, because an undetected copy of the disk may have the old one', async () => {
+  await using machines = await startAppliances(1);
+  const [machine] = machines;
+  const key = () => readFile(`${machine.daemon.stateDir}/server.key`, 'utf8');
+  const before = await key();
+  await machine.link();
+
+  expect((await machine.bootstrap({ name: hostname() })).status).toBe(200);
+
+  expect(await key()).not.toBe(before);
+});
 
 describe('the setup code', () => {
   it('is needed from the first request on, survives a restart, and ends with the membership', async () => {

@@ -14,6 +14,7 @@ import { loadKeyPair, loadOrGenerateKeyPair } from '../state/certificates/key-pa
 import { STATE_LAYOUT } from '../state/layout.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
+import { discardCopiedSecrets } from './copied-secrets.js';
 
 /** Opens the state directory, and completes a pending recovery. */
 export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory> {
@@ -51,6 +52,7 @@ export async function loadIdentity(
   logger: EventLogger,
 ): Promise<MemberIdentity> {
   await requireMemberKeyPair(state);
+  const mayBeCopy = await discardCopiedSecrets(state, logger);
   await warnAboutReadableKeys(state.path, logger);
   const server = await loadOrGenerateKeyPair(state.path, 'server', { commonName: hostname() });
   const cluster = await loadKeyPair(state.path, 'cluster');
@@ -60,6 +62,7 @@ export async function loadIdentity(
     server,
     ...(cluster === undefined ? {} : { cluster }),
   });
+  identity.mayBeCopy = mayBeCopy;
   identity.previousCertificates = await previousCertificates.load(state.path);
   return identity;
 }

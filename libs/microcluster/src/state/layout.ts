@@ -69,6 +69,7 @@ export const STATE_LAYOUT = {
   auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
   removalMark: file('removal.mark', PRIVATE, { scope: 'daemon' }),
   setupCode: file('setup-code', PRIVATE, { scope: 'daemon' }),
+  keyOrigin: file('key-origin.json', PRIVATE, { scope: 'daemon' }),
   setupMark: file('setup.mark', PRIVATE),
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),

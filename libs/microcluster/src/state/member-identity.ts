@@ -12,6 +12,8 @@ export class MemberIdentity {
   address: string;
   /** The key pair that identifies this member to the other members. */
   server: KeyPair;
+  /** Whether {@link server} may have come with a disk image, because no hardware identifies this machine. */
+  mayBeCopy = false;
   /** The key pair that all members share and present on the Core API listener. */
   private clusterPair: KeyPair | undefined;
 

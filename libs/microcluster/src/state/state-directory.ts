@@ -5,6 +5,7 @@ import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/inte
 import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
+import { isPresent } from './file-presence.js';
 import { RemovalMark } from './removal-mark.js';
 import { restoreOwnership } from './restore-ownership.js';
 import { STATE_DIRECTORY_MODE, STATE_LAYOUT } from './layout.js';
@@ -26,6 +27,8 @@ export class StateDirectory {
     /** Absolute path. */
     readonly path: string,
     private readonly lock: StateLock,
+    /** Whether no daemon has opened it before. */
+    readonly isNew: boolean,
   ) {
     this.removalMark = new RemovalMark(this.path);
   }
@@ -47,8 +50,10 @@ export class StateDirectory {
     }
     await createDirectory(root, STATE_DIRECTORY_MODE);
     await rejectInsecurePaths(root, controlGroup);
+    const traces = [STATE_LAYOUT.lock, STATE_LAYOUT.truststore];
+    const found = await Promise.all(traces.map(({ name }) => isPresent(path.join(root, name))));
     const lock = acquireStateLock(root);
-    const state = new StateDirectory(root, lock);
+    const state = new StateDirectory(root, lock, !found.includes(true));
     try {
       state.undeleted = await finishWipe(root);
       await state.removalMark.load();

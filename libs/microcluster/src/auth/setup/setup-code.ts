@@ -28,6 +28,11 @@ const GENERATED = new StateFile({
   onCorrupt: { action: 'ignore' },
 });
 
+/** For a copy of a disk image, before the daemon serves. The vendor's file stays. */
+export function removeGeneratedCode(stateDir: string): Promise<void> {
+  return GENERATED.remove(stateDir);
+}
+
 export interface SetupCodeDeps {
   /** The state directory. */
   readonly directory: string;

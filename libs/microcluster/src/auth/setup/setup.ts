@@ -204,7 +204,11 @@ export class Setup {
     const { signal } = operation.canceled;
     return this.audited(operation, { action, target: control.name }, async () => {
       try {
-        await membership.initialize(control, signal, { beforeStep, mustBeReachable: true });
+        await membership.initialize(control, signal, {
+          beforeStep,
+          mustBeReachable: true,
+          renewsKey: true,
+        });
       } catch (error) {
         // The interrupted step fails with an error of its own, which can claim an unknown outcome despite the rollback.
         throw signal.aborted && lifecycle.name === 'not-initialised' ? signal.reason : error;

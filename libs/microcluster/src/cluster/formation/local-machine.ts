@@ -25,6 +25,12 @@ const recordFile = new StateFile<FormationRecord>({
   onCorrupt: { action: 'assume', value: { machine: randomUUID(), cluster: 'unknown' } },
 });
 
+/** Gives a copy of a disk image its own ID. A record with a promise or a cluster stays, because safety depends on it. */
+export async function removeUnusedMachineId(stateDir: string): Promise<void> {
+  const record = await recordFile.read(stateDir);
+  if ((record?.promisedTo ?? record?.cluster) === undefined) await recordFile.remove(stateDir);
+}
+
 export interface LocalMachineDeps {
   readonly settings: ParsedFormation;
   readonly stateDir: string;

@@ -6,7 +6,8 @@ import { failedWith } from '../../errors/failed-with.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { backupMarkFile } from '../../state/backup-mark.js';
-import { generateKeyPair } from '../../state/certificates/generate.js';
+import { DEFAULT_ORGANIZATION, generateKeyPair } from '../../state/certificates/generate.js';
+import { isGeneratedPair } from '../../state/certificates/generated-pairs.js';
 import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
@@ -46,6 +47,8 @@ export interface InitializationOptions {
   readonly beforeStep?: (step: Failpoint) => Promise<void>;
   /** Fails a join if the members cannot connect to this machine, even if it listens on its address. */
   readonly mustBeReachable?: boolean;
+  /** Replaces a generated member key, even if this machine does not seem to be a copy of a disk image. */
+  readonly renewsKey?: boolean;
 }
 
 /** The new member's name, address and application-defined configuration. */
@@ -140,7 +143,7 @@ export function firstSteps(
       done: `${operation}:prepared`,
       async run() {
         await state.writeDaemonConfig({ name, address, servers: {} });
-        await ensureServerCertificate(deps, name);
+        await ensureServerCertificate(deps, initialization);
         // With the mark of a lost cluster, the backups of the new one would replace that cluster's backups.
         await backupMarkFile.remove(state.path);
       },
@@ -197,12 +200,17 @@ async function runPreInit(
   await progress.save({ isAccepted: true, cleanupAttempts: CLEANUP_ATTEMPTS });
 }
 
-/** Regenerates the member certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */
+/**
+ * Regenerates the member certificate if it lacks the member's name (protocol.md, "Bootstrap and join"), or if other
+ * machines may have its key.
+ */
 async function ensureServerCertificate(
   { state, identity }: InitializationDeps,
-  name: string,
+  { name, renewsKey = identity.mayBeCopy }: Initialization,
 ): Promise<void> {
-  if (!dnsNamesOf(identity.server.certificate).includes(name)) {
+  const mayBeShared =
+    renewsKey && (await isGeneratedPair(state.path, 'server', DEFAULT_ORGANIZATION));
+  if (mayBeShared || !dnsNamesOf(identity.server.certificate).includes(name)) {
     identity.server = await generateKeyPair({ commonName: name });
     await writeKeyPair(state.path, 'server', identity.server);
   } else await requireUsable(state.path, 'server', identity.server);

@@ -6,6 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { ownIps } from '../../protocol/member-address.js';
 import { isPlausibleTime } from '../../protocol/time.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
+import { removeGeneratedPair } from '../../state/certificates/generated-pairs.js';
 import { describeIncompletePair } from '../../state/certificates/incomplete-pair.js';
 import {
   dnsNamesOf,
@@ -66,6 +67,12 @@ export async function managementKeyPair(
   await (kept.length > 0 ? PREVIOUS.write(state.path, kept) : PREVIOUS.remove(state.path));
   await writeKeyPair(state.path, MANAGEMENT_CERTIFICATE, next);
   return next;
+}
+
+/** Deletes the generated key pair, and the earlier ones to which the server could return. */
+export async function removeGeneratedManagementPairs(stateDir: string): Promise<void> {
+  await PREVIOUS.remove(stateDir);
+  await removeGeneratedPair(stateDir, MANAGEMENT_CERTIFICATE, ORGANIZATION);
 }
 
 /** The DNS names of an operator's certificate, in lowercase. A generated one may still have a name that was withdrawn. */

@@ -33,7 +33,7 @@ export interface CertificateRequest {
 }
 
 /** The organization of a certificate that is generated without an explicit subject. */
-const DEFAULT_ORGANIZATION = 'LXD';
+export const DEFAULT_ORGANIZATION = 'LXD';
 const ECDSA_WITH_SHA384 = '1.2.840.10045.4.3.3';
 /** 127.0.0.1 and ::1 in network order. */
 const LOOPBACK_IPV4 = '\x7f\0\0\x01';
