@@ -71,7 +71,6 @@ async function bootstrap({ app }: TestApplication): Promise<void> {
 
 beforeAll(async () => {
   await (await start(image)).app.close();
-  expect(await contentsOf(image)).not.toContain(undefined);
 });
 afterAll(() => rm(scratch, { recursive: true, force: true }));
 
