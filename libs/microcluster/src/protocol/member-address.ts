@@ -85,6 +85,11 @@ export function ownIps(
     .map(({ address }) => address);
 }
 
+/** The MAC addresses of this machine's interfaces that have an IP. */
+export function ownMacs(): string[] {
+  return Object.values(interfaces()).flatMap((addresses) => addresses?.[0]?.mac ?? []);
+}
+
 /** Node cannot list the interfaces in a sandbox that forbids netlink sockets, such as a hardened systemd unit. */
 export function interfaces(): ReturnType<typeof networkInterfaces> {
   try {

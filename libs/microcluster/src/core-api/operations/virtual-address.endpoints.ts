@@ -3,6 +3,7 @@ import { Socket } from 'node:net';
 import { Injectable } from '@nestjs/common';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { ClusterAddress } from '../../operations/virtual-address/cluster-address.js';
+import { ownMacs } from '../../protocol/member-address.js';
 import { parseForm, parseValue } from '../../protocol/parse-body.js';
 import { withoutMapping } from '../../protocol/trusted-proxies.js';
 import {
@@ -45,7 +46,7 @@ export class VirtualAddressEndpoints {
   async set(request: CoreRequest): Promise<ClusterVirtualAddress> {
     const { address: text } = parseForm(virtualAddressRequestSchema, request.body, 'request');
     request.audit({ target: text });
-    const address = await this.address.check(text, request.signal);
+    const address = await this.address.check(text, request.source, request.signal);
     await this.change(request, address);
     return { address };
   }
@@ -71,7 +72,7 @@ export class VirtualAddressEndpoints {
   })
   async check({ body }: CoreRequest): Promise<AddressCheck> {
     const { address } = parseValue(virtualAddressRequestSchema, body, 'request');
-    return { objection: await this.address.objectionTo(parseVirtualIp(address)) };
+    return { objection: await this.address.objectionTo(parseVirtualIp(address)), macs: ownMacs() };
   }
 
   @CoreRoute('POST', ADDRESS_REFRESH_PATH, {

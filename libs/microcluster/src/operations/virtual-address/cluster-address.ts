@@ -8,7 +8,10 @@ import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { checkField, inField } from '../../errors/field-error.js';
 import { isInvalidValueError } from '../../errors/invalid-value-error.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
+import { Address } from '../../protocol/address.js';
+import { ownIps, ownMacs } from '../../protocol/member-address.js';
 import { parseValue } from '../../protocol/parse-body.js';
+import { withoutMapping } from '../../protocol/trusted-proxies.js';
 import {
   ADDRESS_CHECK_PATH,
   ADDRESS_REFRESH_PATH,
@@ -20,13 +23,14 @@ import { parseVirtualIp, rejectSharedAddress } from '../../settings/virtual-addr
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { findInterface } from './find-interface.js';
 import { findProgram, ipsOf } from './machine.js';
+import { findNeighbor } from './neighbor.js';
 
 /** The timeout of a read, and of a request to another member, in milliseconds. It covers an election. */
 const TIMEOUT_MS = 5_000;
 
 export interface ClusterAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'witness' | 'logger'>;
-  readonly effective: Pick<EffectiveVirtualAddress, 'save'>;
+  readonly effective: Pick<EffectiveVirtualAddress, 'save' | 'ofCluster'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
   readonly lifecycle: Pick<DaemonState, 'name' | 'onTransition'>;
   readonly runtime: Pick<MemberRuntime, 'onRound'>;
@@ -57,11 +61,12 @@ export class ClusterAddress {
   /**
    * Checks an address with all members that respond.
    *
+   * @param client the IP of the administrator's computer, or any other text if the request is local
    * @returns the canonical IP
-   * @throws an error with the status 400 if a member could not hold it, or 409 if a member needs an upgrade
+   * @throws an error with the status 400 if it is in use or a member could not hold it, or 409 if a member needs an upgrade
    */
-  async check(text: string, signal: AbortSignal): Promise<string> {
-    const { identity, peers } = this.deps;
+  async check(text: string, client: string, signal: AbortSignal): Promise<string> {
+    const { identity, peers, effective } = this.deps;
     const address = checkField('address', () => parseVirtualIp(text));
     const ips = await ipsOf([identity.address, ...peers.others().map((member) => member.address)]);
     checkField('address', () => rejectSharedAddress(address, ips));
@@ -69,22 +74,54 @@ export class ClusterAddress {
       inField('address', badRequest(`On ${member}: ${objection}`));
     const own = await this.objectionTo(address);
     if (own !== null) throw reject(identity.name, own);
+    const inUse = (owner: string): Error =>
+      inField('address', badRequest(`The virtual address ${address} belongs to ${owner}`));
+    const isNew = address !== effective.ofCluster && !ownIps().includes(address);
+    const clientIp = Address.tryParse(client, { defaultPort: 1 })?.hostname ?? '';
+    if (isNew && withoutMapping(clientIp) === address) {
+      throw inUse(
+        'the computer that sent this request, which would lose its connection; choose an unused address',
+      );
+    }
     const options = { body: { address }, signal, timeoutMs: TIMEOUT_MS };
-    const replies = await peers.callEach(peers.others(), (client) =>
-      client.request('POST', ADDRESS_CHECK_PATH, options),
-    );
+    const [replies, neighbor] = await Promise.all([
+      peers.callEach(peers.others(), (peer) => peer.request('POST', ADDRESS_CHECK_PATH, options)),
+      isNew ? this.neighborAt(address, signal) : undefined,
+    ]);
     signal.throwIfAborted();
+    let isForeign = neighbor !== undefined && !ownMacs().includes(neighbor);
     for (const { member, ...reply } of replies) {
       if ('answer' in reply) {
-        const { objection } = parseValue(addressCheckSchema, reply.answer, 'check of the address');
+        const { objection, macs } = parseValue(
+          addressCheckSchema,
+          reply.answer,
+          'check of the address',
+        );
         if (objection !== null) throw reject(member.name, objection);
+        // A member may hold the address, or have just released it.
+        isForeign &&= macs?.every((mac) => mac !== neighbor) === true;
       } else if (isUnknownPath(reply.error)) {
         // That member would also copy the table into its backups.
         const reason = `${member.name} runs a release without a virtual address for the whole cluster; upgrade it first, or set MICROCLUSTER_VIRTUAL_ADDRESS on each machine`;
         throw new MicroclusterError('CONFLICT', { reason });
       }
     }
-    return address;
+    if (!isForeign) return address;
+    throw inUse(
+      `another device (${neighbor}); choose an unused address, or disconnect that device and retry in a minute`,
+    );
+  }
+
+  /** Sends nothing if a witness is outside the address's network. */
+  private async neighborAt(address: string, signal: AbortSignal): Promise<string | undefined> {
+    try {
+      const ip = await findProgram('ip', 'iproute2', process.env);
+      await findInterface(ip, address);
+      return await findNeighbor(ip, address, signal);
+    } catch (error) {
+      if (isInvalidValueError(error)) return undefined;
+      throw error;
+    }
   }
 
   /** Why this machine could not hold the address, or `null`. A witness never holds it, and may be in any network. */

@@ -33,27 +33,22 @@ const interfacesSchema = z.array(
  * @throws InvalidValueError if there is none, or if the address is not free for keepalived
  */
 export async function findInterface(ip: string, address: string, wanted?: string): Promise<string> {
-  const family = address.includes(':') ? '-6' : '-4';
-  const query = async (...args: string[]): Promise<unknown> => {
-    const options = { timeout: TIMEOUT_MS };
-    const { stdout } = await promisify(execFile)(ip, ['-json', family, ...args], options);
-    return JSON.parse(stdout || '[]');
-  };
+  const query = (...args: string[]): Promise<unknown> => queryIp(ip, address, ...args);
   const invalid = (reason: string): Error =>
     new InvalidValueError(`The virtual address ${address} ${reason}`);
 
   // On the holder, keepalived has added the address: with a host prefix for IPv4, and as deprecated for IPv6.
-  const assigned = interfacesSchema.parse(await query('address', 'show', 'to', address));
+  const assigned = interfacesSchema.parse(await query('address', 'show', 'to'));
   const isOwn = assigned
     .flatMap(({ addr_info: infos }) => infos)
     .some(
       ({ prefixlen, deprecated }) =>
-        prefixlen !== undefined && (family === '-6' ? !deprecated : prefixlen !== 32),
+        prefixlen !== undefined && (address.includes(':') ? !deprecated : prefixlen !== 32),
     );
   if (isOwn) {
     throw invalid("is this machine's own address; choose an unused address in its network");
   }
-  const routes = routesSchema.parse(await query('route', 'show', 'table', 'all', 'match', address));
+  const routes = routesSchema.parse(await query('route', 'show', 'table', 'all', 'match'));
   // A route without a prefix length is the default route, or leads to a single host.
   const networks = routes
     .filter(({ type, dst, gateway }) => type === 'unicast' && dst.includes('/') && !gateway)
@@ -76,6 +71,13 @@ export async function findInterface(ip: string, address: string, wanted?: string
   throw invalid(
     `is not in a network of the interface ${quoted(wanted)}; set MICROCLUSTER_VIRTUAL_INTERFACE to ${devices.join(' or ')}, or remove it`,
   );
+}
+
+/** Runs `ip` with `args`, followed by `address`, and parses its output. */
+export async function queryIp(ip: string, address: string, ...args: string[]): Promise<unknown> {
+  const words = ['-json', address.includes(':') ? '-6' : '-4', ...args, address];
+  const { stdout } = await promisify(execFile)(ip, words, { timeout: TIMEOUT_MS });
+  return JSON.parse(stdout || '[]');
 }
 
 function prefixOf(network: string): number {
