@@ -154,7 +154,7 @@ async function addSpareAndToken(founder, spare) {
   await waitFor('both members to have a role', TIMEOUT_MS, async () => {
     const rows = await founder.overSocket('GET', '/core/1.0/cluster');
     const roles = rows.map(({ name, role }) => `${name} ${role}`).sort();
-    return roles.join() === 'dqlite voter,spare spare' ? true : undefined;
+    return roles.join() === 'dqlite voter,spare stand-by' ? true : undefined;
   });
 }
 

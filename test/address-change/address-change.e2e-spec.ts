@@ -90,16 +90,16 @@ describe('one member', () => {
 describe('two members', () => {
   beforeAll(() => machines.growTo(2));
 
-  it('lets the only voter move while the spare is offline, and then the spare', async () => {
-    const [voter, spare] = [member(1), member(2)];
-    await spare.daemon.kill();
+  it('lets the only voter move while the stand-by is offline, and then the stand-by', async () => {
+    const [voter, standBy] = [member(1), member(2)];
+    await standBy.daemon.kill();
     await move(voter);
     await writer.progress(3);
-    await spare.daemon.start();
+    await standBy.daemon.start();
     await eventually('the end of the move', TIMEOUT_MS, () => {
       expect(existsSync(join(voter.stateDir, 'moving.json'))).toBe(false);
     });
-    await move(spare);
+    await move(standBy);
     expect(await lostOnceSettled()).toEqual([]);
   });
 });

@@ -14,11 +14,11 @@ it.skipIf(!canCreateHosts)(
       daemon.nextEnvironment['MICROCLUSTER_HANDOVER_TIMEOUT'] = '0s';
       return daemon;
     };
-    const [voter, spare] = [member(1), member(2)];
+    const [voter, standBy] = [member(1), member(2)];
     try {
-      await Promise.all([voter.start(), spare.start()]);
+      await Promise.all([voter.start(), standBy.start()]);
       await voter.bootstrap();
-      await spare.join(await voter.issueToken(spare.name));
+      await standBy.join(await voter.issueToken(standBy.name));
 
       await hosts.changeIps({ n1: ipIn(7, 1) });
       expect(await voter.exit()).toMatchObject({ code: 1 });
@@ -31,14 +31,14 @@ it.skipIf(!canCreateHosts)(
 
       voter.nextEnvironment['MICROCLUSTER_ADDRESS'] = ':8443';
       await voter.start();
-      await write(spare, 'moved');
-      const { metadata } = await spare.request('GET', '/core/1.0/cluster');
+      await write(standBy, 'moved');
+      const { metadata } = await standBy.request('GET', '/core/1.0/cluster');
       expect(metadata).toMatchObject([
         { name: 'n1', address: '198.18.7.1:8443', status: 'ONLINE' },
         { name: 'n2', address: '198.18.0.2:8443', status: 'ONLINE' },
       ]);
     } finally {
-      await Promise.all([voter.destroy(), spare.destroy()]);
+      await Promise.all([voter.destroy(), standBy.destroy()]);
     }
   },
 );

@@ -6,14 +6,14 @@ import { form, online, prepare, restartAs, updatesAt, waiting } from '../upgrade
 it('moves a member while the leader waits for its upgrade', async () => {
   await using cluster = await prepare(2, '1');
   await form(cluster.members);
-  const [leader, spare] = [cluster.member(1), cluster.member(2)];
+  const [leader, standBy] = [cluster.member(1), cluster.member(2)];
   const addresses = [await freeAddress(), await freeAddress()] as const;
   await restartAs(leader, { RELEASE: '2', MICROCLUSTER_ADDRESS: addresses[0] });
   await waiting(leader, 1);
-  await restartAs(spare, { RELEASE: '2', MICROCLUSTER_ADDRESS: addresses[1] });
-  await Promise.all([online(leader), online(spare)]);
+  await restartAs(standBy, { RELEASE: '2', MICROCLUSTER_ADDRESS: addresses[1] });
+  await Promise.all([online(leader), online(standBy)]);
 
-  expect(await updatesAt(spare)).toEqual(['1,2', 2]);
-  const { metadata } = await spare.request('GET', '/core/1.0/cluster');
+  expect(await updatesAt(standBy)).toEqual(['1,2', 2]);
+  const { metadata } = await standBy.request('GET', '/core/1.0/cluster');
   expect(metadata).toMatchObject(addresses.map((address) => ({ address, status: 'ONLINE' })));
 });

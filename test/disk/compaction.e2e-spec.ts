@@ -49,26 +49,19 @@ it('releases the space on voters and stand-bys under writes, and on a member tha
   expect((await c2.tryControl('doctor')).out).not.toContain('database compact');
 });
 
-it('releases the space on a spare that was a voter, also if it is offline', async () => {
-  await using cluster = await DaemonCluster.form(3);
-  await cluster.settled();
-  const leader = await cluster.leader();
-  const [spare, removed] = cluster.members.filter((member) => member !== leader);
-  const untilSpare = () =>
-    cluster.until('a spare', (rows) => rows.some(({ role }) => role === 'spare'), leader);
+it('releases the space on a spare that was a stand-by, also if it is offline', async () => {
+  await using cluster = await DaemonCluster.form(7);
+  const [c1, spare] = [cluster.member(1), cluster.member(4)];
   await deleteBallast(cluster, [spare]);
-  // A cluster of two has one voter.
-  await leader.control('cluster', 'remove', removed.name);
-  await untilSpare();
+  // It hands its role to c7.
   await spare.stop();
 
-  await leader.control('database', 'compact');
+  await c1.control('database', 'compact');
   await spare.start();
 
   await expect.poll(() => storedBytes(spare), WAIT).toBeLessThan(COMPACT_BYTES);
-  await untilSpare();
-  expect(await leader.control('database', 'compact')).toMatch(/^Compacted [^\n]*\n$/);
-  await untilSpare();
+  expect(await spare.log(1_000)).toContain('spare-refreshing');
+  await cluster.until('a spare', (rows) => rows.some(({ role }) => role === 'spare'));
 });
 
 it('keeps all data if every member is killed during a compaction', async () => {

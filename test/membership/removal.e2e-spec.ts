@@ -129,12 +129,12 @@ describe('in a cluster of two', () => {
     if (!other) throw new Error('no other member');
     if (third) await remove(leader, third.name);
     await cluster.until(
-      'a voter and a spare',
+      'a voter and a stand-by',
       (rows) =>
         rows
           .map(({ role }) => role)
           .toSorted()
-          .join() === 'spare,voter',
+          .join() === 'stand-by,voter',
       leader,
     );
     expect((await remove(leader, leader.name)).text).toContain('"status_code":200');

@@ -89,7 +89,7 @@ it(
 
     await pair.until(
       'c1 to be the only voter',
-      ([c1, c2]) => c1.role === 'voter' && c2.role === 'spare',
+      ([c1, c2]) => c1.role === 'voter' && c2.role === 'stand-by',
     );
     await eventually('c1 to lead', TIMEOUT_MS / 2, async () =>
       expect(await pair.leader()).toBe(machine),

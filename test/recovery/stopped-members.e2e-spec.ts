@@ -74,10 +74,8 @@ it('a stopped member is backed up from its files, and restored into a new cluste
   await second.stop();
   await first.stop();
   const file = join(cluster.directory, 'backup.mcb');
-  const spare = await second.tryControl('backup', file);
-  expect(spare.code).toBe(1);
-  expect(spare.err).toContain("has no copy of the cluster's data, because this member is a spare");
-  await first.control('backup', file);
+  await first.control('backup', join(cluster.directory, 'voter.mcb'));
+  await second.control('backup', file);
   await using other = await DaemonCluster.form(1, { engine: 'sqlite' });
   await other.member(1).control('restore', file, '--yes');
   expect(await itemsAt(other.member(1))).toEqual(ITEMS);

@@ -61,9 +61,9 @@ describe('a cluster', () => {
     expect(await listed(first)).toEqual(['of one']);
   });
 
-  it('has one voter and one spare when it has two members', async () => {
+  it('has one voter and one stand-by when it has two members', async () => {
     await joinByToken(second, first);
-    await cluster.until('a voter and a spare', rolesAre('voter', 'spare'));
+    await cluster.until('a voter and a stand-by', rolesAre('voter', 'stand-by'));
     await create(second, 'of two');
     expect(await listed(first)).toEqual(['of one', 'of two']);
   });

@@ -14,6 +14,11 @@ still run, this command creates a second cluster. Both accept writes, and their 
 To check, run the doctor on one of the other machines. If it reaches a quorum, repair the network instead.
 `;
 
+const MAY_LACK_WRITES = `Warning: this member may lack the last writes. A write does not wait for a stand-by, and never reaches
+a spare or a stopped member. If the disk of a voter with newer data is intact, use that voter instead.
+
+`;
+
 const STILL_TRUSTED = `Every member in an edited list stays trusted, and can corrupt the data if it runs without the recovery
 archive. Name lost members with --lost instead.
 `;
@@ -61,7 +66,8 @@ async function recover(
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
   const loss = discardDamagedData ? await lossWarning(settings) : '';
-  const risk = loss + (lost.length > 0 ? RISK : RISK + STILL_TRUSTED);
+  const lag = (await mayLackWrites(settings)) ? MAY_LACK_WRITES : '';
+  const risk = loss + lag + (lost.length > 0 ? RISK : RISK + STILL_TRUSTED);
   // Require confirmation for a name on the command line, which may be a mistake. A list on standard input is deliberate.
   if (!terminal.isInteractive && !isConfirmed && (lost.length > 0 || discardDamagedData)) {
     terminal.err(risk);
@@ -89,6 +95,16 @@ async function recover(
   return withProgress(settings, 'Recovering the cluster', () =>
     app.recoverFromQuorumLoss(edited, { lost, discardDamagedData, signal, onChecked }),
   );
+}
+
+/** A list of two voters is outdated, because one of them has been demoted since. */
+async function mayLackWrites(settings: Settings): Promise<boolean> {
+  const app = await localAppOf(settings);
+  // The recovery itself reports unreadable files.
+  const self = await app.getLogPosition().catch(() => undefined);
+  const members = await app.getDqliteClusterMembers();
+  const voters = members.filter(({ role }) => role === 'voter');
+  return self !== undefined && (voters.length === 2 || voters.every(({ id }) => id !== self.id));
 }
 
 async function lossWarning(settings: Settings): Promise<string> {

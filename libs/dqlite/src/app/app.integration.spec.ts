@@ -34,7 +34,7 @@ describe('a new cluster', () => {
     await using cluster = await TestCluster.of(2);
     const [first, second] = cluster.members;
     if (first === undefined || second === undefined) throw new Error('no members');
-    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'spare']);
+    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'stand-by']);
 
     await cluster.join();
     await eventually('three vote', async () =>

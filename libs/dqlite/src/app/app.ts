@@ -293,6 +293,11 @@ export class DqliteApp {
         if (member !== undefined && role !== 'voter' && !mayStopVoting(members, member)) {
           throw new DqliteError('LAST_VOTER', { id });
         }
+        // libdqlite promotes a stand-by that has the whole log without contacting it.
+        if (role === 'voter' && member?.role === 'stand-by' && !member.online) {
+          const reason = `the stand-by at ${member.address} is offline`;
+          throw new DqliteError('MEMBERSHIP', { address: session.address, reason });
+        }
         await session.assign(id, role);
       });
     await this.#change(signal, (timeout) => retryTransient(timeout, () => change(timeout)));

@@ -289,7 +289,7 @@ describe('removal', () => {
     if (first === undefined) throw new Error('no member');
 
     await expect(first.app.assign(first.app.id, 'spare').catch(codeOf)).resolves.toBe('LAST_VOTER');
-    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'spare']);
+    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'stand-by']);
   });
 });
 

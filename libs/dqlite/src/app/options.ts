@@ -65,7 +65,7 @@ export interface DqliteAppOptions {
   readonly witness?: boolean;
   /**
    * The target number of stand-bys, at least 0. Default 3. A stand-by already has the log when a voter must be
-   * replaced.
+   * replaced. With 0, a cluster of two has only one copy of the data.
    */
   readonly standBys?: number;
   /** Nodes in the same failure domain are expected to fail together. Default 0. */

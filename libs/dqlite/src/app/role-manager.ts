@@ -160,6 +160,10 @@ export class RoleManager {
       try {
         if (loading.length === 0) {
           for (const step of steps) await takeStep(context, session, step);
+          // The only other copy should exist when the join returns, unless the database is large.
+          if (members.length === 2 && steps[0]) {
+            await session.untilLoaded(steps[0].candidates, LOAD_WAIT_MS);
+          }
           return isRepeated || steps.length > 0;
         }
         if (hasWaited) return true;

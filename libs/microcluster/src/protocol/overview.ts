@@ -20,6 +20,8 @@ export interface Overview {
   readonly releases?: OverviewReleases | null;
   /** In bytes. At `limit`, the first member lacks memory and rejects new rows. Earlier releases omit this field. */
   readonly database?: { readonly size: number | null; readonly limit: number | null };
+  /** The names of the running members that have a copy of the data, and are not behind. Earlier releases omit this field. */
+  readonly copies?: readonly string[];
   /** Empty without a virtual address, and longer than one if the members' settings differ. Earlier releases omit this field. */
   readonly virtual_addresses?: readonly OverviewVirtualAddress[];
 }

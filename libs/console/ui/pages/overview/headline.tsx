@@ -8,11 +8,18 @@ import { TONE_ICONS } from '../../components/notice.js';
 import { capitalize, count, microctl } from '../../format.js';
 import { href } from '../../shell/router.js';
 import { membersWithTiles } from './notable-members.js';
-import { describeMember, failuresTolerated, isForming, summarize } from './summary.js';
+import {
+  describeMember,
+  describeOnlyCopy,
+  failuresTolerated,
+  isForming,
+  summarize,
+} from './summary.js';
 
 export function Headline({ overview }: { readonly overview: Overview }): JSX.Element {
   const { initialized, leader, members, quorum } = overview;
   const summary = summarize(overview);
+  const onlyCopy = describeOnlyCopy(overview);
   const shown = membersWithTiles(overview);
   const tone = isDisconnected.value ? 'neutral' : summary.tone;
   const Icon = TONE_ICONS[tone];
@@ -25,6 +32,7 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
           <p class="headline-text" role="status">
             <span>{summary.state}</span> <span>{summary.outlook}</span>
           </p>
+          {onlyCopy !== undefined && <p>{onlyCopy}</p>}
           {initialized && (
             <dl>
               <Fact label="Leader" value={leader ?? 'Unknown'} />

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   describeMember,
+  describeOnlyCopy,
   explainAvailability,
   explainOutage,
   failuresTolerated,
@@ -151,4 +152,14 @@ it.each([
   ],
 ])('explains an unavailable database with the members %s', (states, tone, text) => {
   expect(explainOutage(overviewOf(states))).toEqual({ tone, text });
+});
+
+it.each([
+  ['online', 1, ['n1'], 'Only one copy of the data is current, on n1.'],
+  ['online offline offline', 3, ['n1'], 'Only one copy of the data is reachable, on n1.'],
+  ['online online', 1, ['n1', 'n2'], undefined],
+  ['online', 1, undefined, undefined],
+])('describes the copies of %s, with %i voters and %j', (states, voters, copies, expected) => {
+  const text = describeOnlyCopy({ ...overviewOf(states, { voters }), copies });
+  expect(text?.replace(/ If .*/, '')).toBe(expected);
 });

@@ -40,7 +40,9 @@ export function decideAdjust(
   settled: ReadonlySet<bigint> = new Set(),
 ): RoleStep | undefined {
   if (members.length < 2) return undefined;
-  if (members.length < SMALLEST_REPLICATED_CLUSTER) return shrinkToLeader(members, leaderId);
+  if (members.length < SMALLEST_REPLICATED_CLUSTER) {
+    return shrinkToLeader(members, leaderId) ?? adjustStandBys(members, leaderId, targets.standBys);
+  }
   const votersOnline = onlineHolders(members, 'voter').length;
   const wanted = attainableVoters(members, targets.voters);
   return (

@@ -45,14 +45,14 @@ export function decideAssume(
   targets: RoleTargets,
 ): readonly RoleStep[] {
   const self = members.find(({ id }) => id === selfId);
-  if (members.length < SMALLEST_REPLICATED_CLUSTER || self === undefined) return [];
+  if (members.length < 2 || self === undefined) return [];
   // With a leader that reports the logs, a spare becomes a stand-by on its way to a vote.
   const isCandidate = self.role === 'spare' || (self.role === 'stand-by' && self.log !== undefined);
   if (!isCandidate || isLeaving(self)) return [];
   const voters = onlineHolders(members, 'voter');
   const standBys = onlineHolders(members, 'stand-by');
   const missing = attainableVoters(members, targets.voters) - voters.length;
-  if (missing <= 0) {
+  if (missing <= 0 || members.length < SMALLEST_REPLICATED_CLUSTER) {
     if (self.role === 'stand-by' || standBys.length >= targets.standBys) return [];
     return [{ role: 'stand-by', candidates: [self], reason: 'too few stand-bys are online' }];
   }

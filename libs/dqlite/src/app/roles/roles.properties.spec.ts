@@ -69,10 +69,9 @@ describe('role decisions, through random histories', () => {
         const size = model.members.length;
         const voters = Math.min(wanted.voters, size % 2 === 0 ? size - 1 : size);
         expect(roleCount(model.members, 'voter')).toBe(voters);
-        fc.pre(size >= 3);
         const standBys = Math.min(wanted.standBys, size - voters);
         expect(roleCount(model.members, 'stand-by')).toBe(standBys);
-        expect(domainsShareVoters(model.members)).toBe(true);
+        expect(size < 3 || domainsShareVoters(model.members)).toBe(true);
         expect(model.adjust(), 'a settled cluster is left alone').toBe(0);
       }),
       { numRuns: 2000 },

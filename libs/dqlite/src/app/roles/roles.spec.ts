@@ -52,9 +52,12 @@ describe('adjust, with a leader that reports the logs', () => {
 describe('adjust, with node 1 leading', () => {
   it.each([
     ['v1', 'nothing', 'a single member'],
-    ['v1 p2', 'nothing', 'two members have one voter'],
+    ['v1 p2', 'stand-by<-2', 'the second member keeps a copy'],
+    ['v1 p2-', 'nothing', 'an offline second member is not promoted'],
+    ['v1 p2*!', 'nothing', 'a second member that has handed over is not promoted'],
+    ['v1 s2-', 'nothing', 'an offline second member stays a stand-by'],
     ['v1 v2', 'spare<-2', 'the second voter of two members is demoted'],
-    ['v1 s2', 'nothing', 'two members are left alone otherwise'],
+    ['v1 s2', 'nothing', 'two members have one voter'],
     ['v1 p2 p3', 'voter<-2,3', 'the third member brings the cluster to three voters'],
     ['v1 v2 p3', 'voter<-3', 'a missing voter is added'],
     ['v1 v2 v3', 'nothing', 'three members vote'],
@@ -144,7 +147,8 @@ describe('five voters', () => {
 describe('assume, by node 9', () => {
   it.each([
     ['p9', [], 'alone'],
-    ['v1 p9', [], 'a second member stays a spare'],
+    ['v1 p9', ['stand-by<-9'], 'a second member keeps a copy'],
+    ['v1 s9', [], 'a second member gets no vote'],
     ['v1 v2 v3', [], 'no longer a member'],
     ['v1 p2 v9', [], 'already a voter'],
     ['v1 p2 s9', [], 'already a stand-by'],

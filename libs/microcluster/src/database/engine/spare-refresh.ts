@@ -3,7 +3,7 @@
  * entries, so it would never release that space.
  */
 import type { DqliteApp, DqliteProcess, NodeInfo, SqlExecutor } from '@microcluster/dqlite';
-import { oldestStoredIndex, SMALLEST_REPLICATED_CLUSTER } from '@microcluster/dqlite/internal';
+import { oldestStoredIndex } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -41,11 +41,10 @@ export async function announceCompaction(
 }
 
 /**
- * The spare becomes a stand-by until the leader has sent it a snapshot. It must not delete its files instead, because the
- * leader may promote it at any moment, and relies on the entries that it has acknowledged.
+ * The spare becomes a stand-by, and the leader demotes a surplus one once it has a snapshot. It must not delete its files
+ * instead, because the leader may promote it at any moment, and relies on the entries that it has acknowledged.
  */
 export class SpareRefresh {
-  private isPromoted = false;
   private running: Promise<void> | undefined;
   private readonly closing = new AbortController();
 
@@ -71,21 +70,12 @@ export class SpareRefresh {
   private async step(members: readonly NodeInfo[]): Promise<void> {
     const { app, host, sql, directory, logger } = this.deps;
     const role = members.find(({ id }) => id === app.id)?.role;
-    this.isPromoted &&= role === 'stand-by';
-    if (host.status !== 'running' || (role !== 'spare' && !this.isPromoted)) return;
+    if (host.status !== 'running' || role !== 'spare') return;
     const oldest = await oldestStoredIndex(directory);
     if (oldest === undefined) return;
     const signal = anySignal(this.closing.signal, timeLimit(STEP_TIMEOUT_MS));
-    const isOutdated =
-      oldest <= (await new CompactionTable(sql, { signal, internal: true }).read());
-    if (role === 'spare' && isOutdated) {
-      logger.log({ event: 'spare-refreshing' });
-      await app.assign(app.id, 'stand-by', signal);
-      this.isPromoted = true;
-    } else if (role === 'stand-by' && !isOutdated) {
-      // In a larger cluster, the leader demotes a surplus stand-by itself.
-      if (members.length < SMALLEST_REPLICATED_CLUSTER) await app.assign(app.id, 'spare', signal);
-      this.isPromoted = false;
-    }
+    if (oldest > (await new CompactionTable(sql, { signal, internal: true }).read())) return;
+    logger.log({ event: 'spare-refreshing' });
+    await app.assign(app.id, 'stand-by', signal);
   }
 }

@@ -31,7 +31,7 @@ describe('requireCompactable', () => {
     ],
     ['voter', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2, but only 239 MiB'],
     ['spare', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2'],
-    ['stand-by', { ...ROOMY, memory_available: 499 * MIB }, '500 MiB of memory on c2'],
+    ['voter', { ...ROOMY, memory_available: 499 * MIB }, '500 MiB of memory on c2'],
     ['voter', { ...ROOMY, moves_pages: true, memory_available: 349 * MIB }, '350 MiB of memory'],
   ] as const)('rejects a %s with %j', (role, storage, message) => {
     expect(withSecond(role, storage)).toThrow(message);
@@ -41,8 +41,15 @@ describe('requireCompactable', () => {
     ['voter', 'offline'],
     ['voter', { ...ROOMY, disk_free: 240 * MIB, memory_available: 500 * MIB }],
     ['spare', NO_COPY],
+    ['stand-by', { ...ROOMY, disk_free: 0, memory_available: 0 }],
   ] as const)('accepts a %s with %j', (role, storage) => {
     expect(withSecond(role, storage)).not.toThrow();
+  });
+
+  it('rejects a stand-by without room if there are several voters', () => {
+    const voters = ['c1', 'c2', 'c3'].map((name) => ({ name, role: 'voter', storage: ROOMY }));
+    const standBy = { name: 'c4', role: 'stand-by', storage: { ...ROOMY, memory_available: 0 } };
+    expect(() => requireCompactable(DATA, [...voters, standBy])).toThrow('memory on c4');
   });
 
   it('lets the only voter use its whole disk', () => {

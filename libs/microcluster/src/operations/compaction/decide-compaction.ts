@@ -1,7 +1,7 @@
 /** Decides whether the members can take part in a compaction. Pure. */
 import { freeMemoryFor } from '../../database/engine/memory-model.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { hasCopy, type SurveyedMember } from '../resources/storage-survey.js';
+import { needsRoom, type SurveyedMember } from '../resources/storage-survey.js';
 
 const MIB = 2 ** 20;
 /** A member stores the remaining data as an entry and as a snapshot, before it deletes its old files. */
@@ -29,7 +29,7 @@ export function requireCompactable(data: number, members: readonly CompactionMem
   for (const member of members) requireEngine(member);
   const voters = members.filter(({ role }) => role === 'voter').length;
   for (const { name, role, storage } of members) {
-    if (typeof storage === 'string' || !hasCopy(role, storage)) continue;
+    if (typeof storage === 'string' || !needsRoom(role, storage, members)) continue;
     const kept = role === 'voter' && voters === 1 ? 0 : storage.disk_minimum * MINIMUM_FACTOR;
     requireRoom(name, 'disk space', storage.disk_free, data * DISK_FACTOR + kept);
     const memory = freeMemoryFor('compaction', data, storage.moves_pages === true);

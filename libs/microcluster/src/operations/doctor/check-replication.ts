@@ -1,9 +1,9 @@
 /** Checks that the members store new entries in time, and that the voters reach each other. */
 import { describeLag } from '../../protocol/lagging-node.js';
-import { byName, isUp, nameAt } from './fact-queries.js';
+import { byName, isUp, lacksQuorum, nameAt, nodesOf } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
-import { isLinkBroken, lagOf } from './member-results.js';
+import { currentCopies, isLinkBroken, lagOf } from './member-results.js';
 
 export function checkReplication(facts: Facts): Finding[] {
   return facts.members.flatMap((member): Finding[] => {
@@ -20,6 +20,23 @@ export function checkReplication(facts: Facts): Finding[] {
       },
     ];
   });
+}
+
+/** A single machine is a deliberate layout, so only the overview mentions its one copy. */
+export function checkCopies(facts: Facts): Finding[] {
+  const [only, ...others] = currentCopies(facts);
+  const hasPeers = (nodesOf(facts)?.length ?? 0) > 1;
+  if (only === undefined || others.length > 0 || !hasPeers || lacksQuorum(facts)) return [];
+  return [
+    {
+      severity: 'warning',
+      check: 'replication',
+      member: '',
+      problem: `Only ${only} has a current copy of the data`,
+      repair:
+        'Take a backup, and start or repair the other members. If one stays a spare, upgrade the leader',
+    },
+  ];
 }
 
 /** `checkStorage` reports the cause. */

@@ -22,7 +22,7 @@ import {
   checkReachability,
 } from './check-reachability.js';
 import { checkReadiness } from './check-readiness.js';
-import { checkLinks, checkReplication } from './check-replication.js';
+import { checkCopies, checkLinks, checkReplication } from './check-replication.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkStorage } from './check-storage.js';
@@ -50,6 +50,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkStalls,
   checkReplication,
   checkQuorum,
+  checkCopies,
   checkOverload,
   checkLayout,
   checkUpgrade,

@@ -1,7 +1,7 @@
 /** Judges the members that run by their results: whether they store new entries in time, and whether they serve. Pure. */
 import { sameAddress } from '../../protocol/address.js';
 import type { LaggingNode } from '../../protocol/lagging-node.js';
-import { isReachedByOthers, memberAt, nodesOf, quorumStatus } from './fact-queries.js';
+import { isReachedByOthers, isUp, memberAt, nodesOf, quorumStatus } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { FailedCheck } from './report.js';
 
@@ -46,13 +46,27 @@ export function isLinkBroken(facts: Facts, a: MemberFacts, b: MemberFacts): bool
 
 /** Whether a member that runs would delay or block a commit that needs it. */
 export function isImpaired(facts: Facts, member: MemberFacts): boolean {
-  const { response, summary } = member;
-  // Accept either of the two checks, because one may time out on a busy machine.
-  const isStopped =
+  return isNodeStopped(member) || isLate(member) || lagOf(facts, member) !== undefined;
+}
+
+/** Accepts either of the two checks, because one may time out on a busy machine. */
+function isNodeStopped({ response, summary }: MemberFacts): boolean {
+  return (
     response.kind === 'report' &&
     response.report.node_responds === false &&
-    summary?.node_responds !== true;
-  return isStopped || isLate(member) || lagOf(facts, member) !== undefined;
+    summary?.node_responds !== true
+  );
+}
+
+/** The names of the running voters and stand-bys that are not behind. An only voter has every committed entry. */
+export function currentCopies(facts: Facts): string[] {
+  const isOnlyVoter = quorumStatus(facts)?.voters.length === 1;
+  return (nodesOf(facts) ?? facts.lastNodes).flatMap(({ address, role }) => {
+    const member = memberAt(facts, address);
+    if (role === 'spare' || member === undefined || !isUp(facts, member)) return [];
+    const isBehind = isNodeStopped(member) || lagOf(facts, member) !== undefined;
+    return isBehind && !(isOnlyVoter && role === 'voter') ? [] : [member.name];
+  });
 }
 
 /** The voters that run, and store new entries in time. */

@@ -27,7 +27,7 @@ describe('a removal plan', () => {
   it('keeps one voter when two members remain', () => {
     const plan = planRemoval([member(1), member(2), member(3)], 'c3', '10.0.0.1:1');
     expect(plan.steps).toContain(
-      'c2 is demoted to spare, because a two-member cluster has one voter.',
+      'c2 is demoted to stand-by, because a two-member cluster has one voter.',
     );
     expect(plan.after).toEqual({ members: 2, voters: 1, online: 1, needed: 1 });
     expect(plan.warnings).toEqual(['After the removal, one more voter failure stops the cluster.']);

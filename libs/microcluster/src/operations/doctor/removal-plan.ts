@@ -63,7 +63,7 @@ export function planRemoval(
   const demoted = remaining.length > wanted ? demotion(remaining, leader) : undefined;
   const roleAfter = (member: PlannedMember) => {
     if (promoted.includes(member)) return 'voter';
-    return member === demoted ? 'spare' : member.role;
+    return member === demoted ? 'stand-by' : member.role;
   };
   const final = rest.map((member) => ({ ...member, role: roleAfter(member) }));
   const after = quorumOf(final);
@@ -125,7 +125,7 @@ function warningsOf(
 /** In a larger cluster, the leader also considers failure domains, so the plan names no member. */
 function describeDemotion({ name }: PlannedMember, members: number, voters: number): string {
   return members === 2
-    ? `${name} is demoted to spare, because a two-member cluster has one voter.`
+    ? `${name} is demoted to stand-by, because a two-member cluster has one voter.`
     : `One voter is demoted, because a cluster of ${members} members has ${voters} voters.`;
 }
 

@@ -10,7 +10,7 @@ export async function requireData(database: string): Promise<void> {
 
 export function spareHasNoDataError(database: string): MicroclusterError {
   const reason =
-    `${database} has no copy of the cluster's data, because this member is a spare; use a voter or a stand-by ` +
-    '(see microctl cluster list --local)';
+    `${database} has no copy of the cluster's data, because this member is a spare or has not loaded it yet; ` +
+    'use a voter or a stand-by (see microctl cluster list --local)';
   return new MicroclusterError('CONFLICT', { reason });
 }

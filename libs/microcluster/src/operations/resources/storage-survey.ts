@@ -47,8 +47,16 @@ export interface SurveyedMember {
   readonly storage: MemberStorage | 'offline' | 'unsupported' | 'unknown';
 }
 
-/** A spare has a copy of the database only if it has had another role. */
-export function hasCopy(role: NodeRole, storage: MemberStorage): boolean {
+/**
+ * Whether a member must have room for an operation. A spare has a copy of the database only if it has had another role.
+ * The stand-by of an only voter must not block it.
+ */
+export function needsRoom(
+  role: NodeRole,
+  storage: MemberStorage,
+  members: readonly Pick<SurveyedMember, 'role'>[],
+): boolean {
+  if (role === 'stand-by') return members.filter((it) => it.role === 'voter').length > 1;
   return role !== 'spare' || storage.oldest_index !== undefined;
 }
 
@@ -143,8 +151,9 @@ export class StorageSurvey {
         `Nothing was changed. Give the members more memory${advice}`;
       throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
     };
-    for (const { name, role, storage } of await this.all(signal)) {
-      if (typeof storage === 'string' || !hasCopy(role, storage)) continue;
+    const members = await this.all(signal);
+    for (const { name, role, storage } of members) {
+      if (typeof storage === 'string' || !needsRoom(role, storage, members)) continue;
       const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
       requireFree(name, required, storage.memory_available);
     }

@@ -8,6 +8,7 @@ import {
   row,
   unreachable,
 } from '../doctor/facts.fixture.js';
+import { checkCopies } from '../doctor/check-replication.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
 import type { MemberReport } from '../doctor/report.js';
 import { summarize, updateKnownMembers, type KnownMembers } from './overview.js';
@@ -181,5 +182,28 @@ describe('the members', () => {
         ],
       },
     });
+  });
+});
+
+describe('the copies of the data', () => {
+  const lagging = [{ address: '10.0.0.2:8443', lag_ms: 9_000, missing_bytes: 1 }];
+  const stopped = machine(2, reported(report(2, { ...LEADERLESS, node_responds: false })));
+
+  it.each([
+    ['one member', undefined, [], {}, ['c1'], 0],
+    ['a stand-by', 'stand-by', [up(2, LEADERLESS)], {}, ['c1', 'c2'], 0],
+    ['a spare', 'spare', [up(2, LEADERLESS)], {}, ['c1'], 1],
+    ['an offline stand-by', 'stand-by', [down(2)], {}, ['c1'], 1],
+    ['a stand-by that is behind', 'stand-by', [up(2, LEADERLESS)], { lagging }, ['c1'], 1],
+    ['a stand-by whose node has stopped', 'stand-by', [stopped], {}, ['c1'], 1],
+  ])('with %s', (_, role, others, changes, copies, warnings) => {
+    const nodes = [lastNodes[0], ...(role ? [{ ...lastNodes[1], role }] : [])];
+    const facts = healthy({
+      table: nodes.map((_node, at) => row(at + 1)),
+      members: [up(1, { nodes, ...changes }), ...others],
+    });
+
+    expect(summarize(facts, {}).copies).toEqual(copies);
+    expect(checkCopies(facts)).toHaveLength(warnings);
   });
 });

@@ -19,7 +19,13 @@ import {
   reportersOf,
 } from '../doctor/fact-queries.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
-import { failedChecksOf, isLate, lagOf, reliableVoters } from '../doctor/member-results.js';
+import {
+  currentCopies,
+  failedChecksOf,
+  isLate,
+  lagOf,
+  reliableVoters,
+} from '../doctor/member-results.js';
 import { releaseStateOf } from '../doctor/release-state.js';
 import type { MemberReport } from '../doctor/report.js';
 import { activityIn, upgradeOf } from '../doctor/upgrade-state.js';
@@ -68,6 +74,7 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
     quorum,
     members,
     database: databaseOf(facts, members),
+    copies: currentCopies(facts).toSorted(),
     upgrade: progressOf(facts),
     releases: releasesOf(facts),
     virtual_addresses: virtualAddressesOf(facts),
