@@ -1,14 +1,9 @@
 /** Tests the stand-by of a cluster of two: it has a copy, and the voter never depends on it. */
 import { describe, expect, it } from 'vitest';
 import { timeLimit } from '../time-limit.js';
-import { eventually, rolesOf, TestCluster, type TestMember } from './app.fixture.js';
+import { rolesOf, TestCluster } from './app.fixture.js';
 
 const SETTLE_MS = 15_000;
-
-function untilRoles(cluster: TestCluster, { app }: TestMember, roles: string): Promise<void> {
-  const hasRoles = async () => (await rolesOf(cluster, app)).join(' ') === roles;
-  return eventually(roles, hasRoles, SETTLE_MS);
-}
 
 it('keeps a spare if no stand-by is wanted', async () => {
   await using cluster = await TestCluster.of(2, { standBys: 0 });
@@ -17,7 +12,9 @@ it('keeps a spare if no stand-by is wanted', async () => {
 
   await first.app.assign(second.app.id, 'stand-by');
 
-  await untilRoles(cluster, first, 'voter spare');
+  await expect
+    .poll(() => rolesOf(cluster, first.app), { timeout: SETTLE_MS })
+    .toEqual(['voter', 'spare']);
 });
 
 it.each(['running', 'dead'])('keeps a copy after a %s third member is removed', async (state) => {
@@ -27,7 +24,9 @@ it.each(['running', 'dead'])('keeps a copy after a %s third member is removed', 
 
   await first.app.remove(third.app.id);
 
-  await untilRoles(cluster, first, 'voter stand-by -');
+  await expect
+    .poll(() => rolesOf(cluster, first.app), { timeout: SETTLE_MS })
+    .toEqual(['voter', 'stand-by', '-']);
 });
 
 it('makes the former voter a stand-by when it returns', async () => {
