@@ -23,6 +23,7 @@
 const NAMES = [
   'build',
   'one-vote-per-term',
+  'term-of-only-voter',
   'pre-vote-term',
   'vote-before-promotion',
   'silent-promotee',

@@ -103,12 +103,16 @@ static uint64_t quorum_has(struct raft *r, uint64_t (*amount_of)(struct raft *, 
 	return largest;
 }
 
-/* A spare receives no entry. An offline node receives a large one as part of a snapshot. */
+/*
+ * A spare receives no entry. An offline node receives a large one as part of a snapshot. The stand-by of an only voter
+ * must not limit it.
+ */
 static bool holds_transactions(struct raft *r, unsigned i)
 {
 	const struct raft_server *server = &r->configuration.servers[i];
 	raft_time silence = r->io->time(r->io) - r->leader_state.progress[i].follower.responded_at;
-	return server->id == r->id || (server->role != RAFT_SPARE && silence < OFFLINE_MS);
+	bool counts = server->role != RAFT_SPARE && configurationVoterCount(&r->configuration) > 1;
+	return server->id == r->id || (counts && silence < OFFLINE_MS);
 }
 
 static uint64_t remaining(uint64_t amount, uint64_t used)

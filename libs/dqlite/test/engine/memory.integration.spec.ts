@@ -159,6 +159,21 @@ describe.runIf(isPinned)('a leader that knows the memory of its nodes', () => {
     expect(nodes.flatMap(({ crashes }) => crashes)).toEqual([]);
   });
 
+  it('lets no stand-by limit the transactions of an only voter', async () => {
+    const [leader, standBy] = [await startNode(), await startNode({ id: 2n })];
+    const [client, admin] = [clientOf([leader]), await connect(leader)];
+    await setMemory(standBy, 64);
+    await admin.add(standBy.id, standBy.address);
+    await admin.assign(standBy.id, 'voter');
+    await client.exec(CREATE);
+    await fill(client, 20);
+    await admin.assign(standBy.id, 'stand-by');
+
+    await client.exec(insert(40));
+
+    expect(leader.crashes).toEqual([]);
+  });
+
   it('rejects growth beyond the limit, but not a migration within its tolerance, a delete or new rows in free pages', async () => {
     const node = await startNode();
     const client = clientOf([node]);
