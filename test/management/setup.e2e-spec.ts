@@ -228,6 +228,30 @@ describe('a bootstrap', () => {
 });
 
 describe('a join', () => {
+  it('says what to do on the page about a token or a name that the cluster rejects', async () => {
+    await using machines = await startAppliances(3);
+    const [first, other, machine] = machines;
+    await Promise.all(machines.map((it) => it.link()));
+    await Promise.all([first.bootstrap(), other.bootstrap()]);
+    const errorOf = async (token: string, name = 'c3') => {
+      const { error } = await machine.join(token, { name });
+      expect(error).not.toMatch(/core_|Core[A-Z]|tokens add|microctl/);
+      return error;
+    };
+    const revoked = await first.daemon.issueToken('c3');
+    await first.daemon.control('tokens', 'revoke', 'c3');
+    const { join_addresses } = JSON.parse(atob(revoked));
+    const foreign = await other.daemon.issueToken('c3');
+
+    expect(await errorOf(revoked)).toContain('was revoked or has expired. In the console');
+    expect(await errorOf(revoked.slice(0, 40))).toContain('not a complete join token');
+    const misdirected = btoa(JSON.stringify({ ...JSON.parse(atob(foreign)), join_addresses }));
+    expect(await errorOf(misdirected)).toContain('belongs to another cluster');
+    expect(await errorOf(await first.daemon.issueToken('C1'), 'C1')).toContain('has this name');
+    await other.daemon.stop();
+    expect(await errorOf(foreign)).toContain(`for example at ${other.daemon.address}. Check`);
+  });
+
   it('reports the cause of each failure, and succeeds with the same token afterwards', async () => {
     await using machines = await startAppliances(2);
     const [first, machine] = machines;
@@ -242,7 +266,7 @@ describe('a join', () => {
 
     expect((await machine.join(token, { name: 'other' })).error).toContain('was issued for "c2"');
     await restartAs('1');
-    expect((await machine.join(token)).error).toContain('another schema version');
+    expect((await machine.join(token)).error).toContain('run different releases');
     await restartAs('');
     await machine.set('fail');
     expect((await machine.join(token)).error).toContain('The disk <b>sdb</b> is missing');

@@ -8,6 +8,7 @@ import { Advice } from '../components/command.js';
 import { Notice } from '../components/notice.js';
 import { explainOutage } from '../pages/overview/summary.js';
 import { href } from './router.js';
+import { StartNotice } from './start-notice.js';
 
 const INTERVAL_MS = 2_500;
 
@@ -21,7 +22,8 @@ export function DatabaseBanner(props: {
   if (!isDatabaseDown.value) return null;
   const { tone, text } = explainOutage(overview);
   return (
-    <section aria-label="Database status">
+    <section class="stack" aria-label="Database status">
+      <StartNotice />
       <Notice tone={tone}>
         <p>
           <strong>The database is unavailable on {overview?.member || 'this member'}.</strong>{' '}

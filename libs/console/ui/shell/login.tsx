@@ -13,6 +13,7 @@ import { Loaded } from '../components/states.js';
 import { microctl } from '../format.js';
 import { Brand } from './brand.js';
 import { loginCode } from './router.js';
+import { StartNotice } from './start-notice.js';
 
 const OTHER_WAY = HAS_USERS ? 'Back to the login' : 'Enter another code';
 
@@ -67,6 +68,7 @@ function LoginForm(): JSX.Element {
         if (!isRunning.value) void submit(event.currentTarget);
       }}
     >
+      <StartNotice />
       {linkCode === undefined ? (
         <>
           {logoutNotice.value !== undefined && <Notice>{logoutNotice.value}</Notice>}

@@ -90,6 +90,12 @@ export function ownMacs(): string[] {
   return Object.values(interfaces()).flatMap((addresses) => addresses?.[0]?.mac ?? []);
 }
 
+/** The name of the network interface that has `ip`. */
+export function interfaceOf(ip: string): string | undefined {
+  const all = Object.entries(interfaces());
+  return all.find(([, addresses]) => addresses?.some(({ address }) => address === ip))?.[0];
+}
+
 /** Node cannot list the interfaces in a sandbox that forbids netlink sockets, such as a hardened systemd unit. */
 export function interfaces(): ReturnType<typeof networkInterfaces> {
   try {

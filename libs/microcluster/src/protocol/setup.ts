@@ -17,6 +17,8 @@ export type SetupLink = z.output<typeof setupLinkSchema>;
 export const setupStateSchema = z.object({
   /** Whether the setup code works now. */
   open: z.boolean(),
+  /** Why this member cannot start, and what to do about it. */
+  notice: z.string().optional(),
 });
 export type SetupState = z.output<typeof setupStateSchema>;
 

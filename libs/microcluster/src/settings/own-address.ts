@@ -63,7 +63,7 @@ export async function resolveOwnAddress(
 }
 
 /** Binding also recognizes the IPs that no interface lists, such as 127.0.0.2. */
-async function isLocal({ host, isIpv6 }: Address): Promise<boolean> {
+export async function isLocal({ host, isIpv6 }: Address): Promise<boolean> {
   const bind = (socket: Socket) => once(socket.bind(0, host), 'listening');
   return (await localIpAfter(isIpv6, bind)) !== undefined;
 }

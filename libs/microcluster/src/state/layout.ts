@@ -71,6 +71,7 @@ export const STATE_LAYOUT = {
   setupCode: file('setup-code', PRIVATE, { scope: 'daemon' }),
   keyOrigin: file('key-origin.json', PRIVATE, { scope: 'daemon' }),
   setupMark: file('setup.mark', PRIVATE),
+  networkInterface: file('interface.json', PRIVATE),
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),

@@ -5,7 +5,6 @@ import type { JSX } from 'preact';
 import { ApiError, messageOf } from '../../api/client.js';
 import { runSetup } from '../../api/setup.js';
 import { Button } from '../../components/button.js';
-import { Advice } from '../../components/command.js';
 import { Choice, Field, FieldErrorContext } from '../../components/field.js';
 import { NewPasswordFields, newPasswordIn } from '../../components/new-password.js';
 import { Notice } from '../../components/notice.js';
@@ -80,9 +79,7 @@ export function SetupForm(props: {
         {operation === 'join' ? <TokenField /> : <AdministratorFields />}
       </FieldErrorContext.Provider>
       {failure !== undefined && inField === undefined && (
-        <Notice tone="critical">
-          <Advice text={messageOf(failure)} />
-        </Notice>
+        <Notice tone="critical">{messageOf(failure)}</Notice>
       )}
       <Button type="submit" variant="primary">
         {BUTTONS[operation]}
@@ -118,7 +115,7 @@ function MemberFields(props: {
       <Field
         label="Address"
         name="address"
-        hint="The other machines connect to it. Choose an address that does not change."
+        hint="The other machines connect to it. If it comes from DHCP, reserve it there."
       >
         <select
           name="address"

@@ -1,6 +1,7 @@
 /** Bootstraps or joins a cluster for a client that has the setup code, and adds a new cluster's first user. */
 import { hostname } from 'node:os';
 import { z } from 'zod';
+import { rememberInterface } from '../../cluster/address-change/follow-ip.js';
 import type { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import type { RunningHooks } from '../../cluster/hooks/running-hooks.js';
 import type { Membership } from '../../cluster/join/membership.js';
@@ -9,13 +10,12 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { Failpoint } from '../../cluster/member/failpoints.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { checkField, inField } from '../../errors/field-error.js';
-import { explainCommandError } from '../../errors/hints.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { Authorizer } from '../../http/authorization/authorizer.js';
 import { outcomeOf } from '../../http/authorization/request-audit.js';
 import { decodeJoinToken } from '../../protocol/join-token.js';
-import { parseMemberName } from '../../protocol/member-name.js';
+import { nameFault } from '../../protocol/member-name.js';
 import type { Control } from '../../protocol/schemas.js';
 import type {
   SetupAdministrator,
@@ -28,6 +28,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { StateFile, textFormat } from '../../state/state-file.js';
 import { requireStrongPassword } from '../users/password-rules.js';
 import type { UserAccounts } from '../users/user-accounts.js';
+import { describeFailure, NEW_TOKEN } from './describe-failure.js';
 import { ACTIVITIES, offeredAddresses, type AddressSettings } from './describe-setup.js';
 import type { SetupCode } from './setup-code.js';
 
@@ -66,15 +67,18 @@ interface Operation {
 }
 
 export class Setup {
+  /** Why this member cannot start, and what to do about it. */
+  notice: string | undefined;
   private operation: Operation | undefined;
   private failure: string | undefined;
   /** Whether the setup is known to be over, until the member is reset. */
   private isFinished = false;
 
   constructor(private readonly deps: SetupDeps) {
-    deps.lifecycle.onTransition(({ name }) => {
+    deps.lifecycle.onTransition((state) => {
       this.isFinished = false;
-      if (name === 'ready') void this.tryToFinish();
+      this.notice = deps.isEnabled && state.name === 'starting' ? state.notice : undefined;
+      if (state.name === 'ready') void this.tryToFinish();
     });
   }
 
@@ -120,7 +124,12 @@ export class Setup {
 
   async join(request: SetupJoin, source: string): Promise<void> {
     const member = this.checkMember(request);
-    checkField('token', () => decodeJoinToken(request.token));
+    try {
+      decodeJoinToken(request.token);
+    } catch {
+      const reason = `This is not a complete join token. Copy all of it, and nothing else. ${NEW_TOKEN}`;
+      throw inField('token', badRequest(reason));
+    }
     await this.run('new', source, (operation) =>
       this.initialize(operation, { ...member, bootstrap: false, join_token: request.token }),
     );
@@ -159,7 +168,9 @@ export class Setup {
     name,
     address,
   }: SetupBootstrap | SetupJoin): Pick<Control, 'name' | 'address' | 'config'> {
-    const parsed = checkField('name', () => parseMemberName(name.trim()));
+    const parsed = name.trim();
+    const fault = nameFault(parsed);
+    if (fault !== undefined) throw inField('name', badRequest(fault));
     const offered = offeredAddresses(this.deps.args);
     if (offered.includes(address)) return { name: parsed, address, config: {} };
     throw inField(
@@ -185,7 +196,7 @@ export class Setup {
       await work(this.operation);
     } catch (error) {
       // Drop the status and the reason of a peer's response, which a client would attribute to this machine.
-      this.failure = explainCommandError(error, true);
+      this.failure = describeFailure(error);
       throw new MicroclusterError('FAILED', { reason: this.failure });
     } finally {
       this.operation = undefined;
@@ -199,6 +210,8 @@ export class Setup {
       operation.activity = ACTIVITIES[step] ?? operation.activity;
       // The journal exists by now, so the mark survives only if this very bootstrap completes.
       if (step === 'bootstrap:prepared') await MARK.write(state.path, '');
+      if (step.endsWith(':prepared'))
+        await rememberInterface(state.path, control.address, { isChosen: true });
     };
     const action = control.bootstrap ? 'cluster.bootstrap' : 'cluster.join';
     const { signal } = operation.canceled;

@@ -1,47 +1,40 @@
 /** Ends the daemon when its machine has a new IP, so that the service manager restarts it and the member moves. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { Address } from '../../protocol/address.js';
-import { resolveOwnAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Daemon } from '../member/daemon.js';
-import type { Peers } from '../peers/peers.js';
+import type { MemberRuntime } from '../member/member-runtime.js';
+import { currentAddress, followsIp, type FollowDeps } from './follow-ip.js';
 
-export interface IpWatchDeps {
-  readonly args: Pick<
-    ParsedDaemonArgs,
-    'address' | 'virtualAddress' | 'heartbeatIntervalMs' | 'logger'
-  >;
+export interface IpWatchDeps extends FollowDeps {
+  readonly args: FollowDeps['args'] & Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'logger'>;
   readonly identity: Pick<MemberIdentity, 'address'>;
-  readonly peers: Pick<Peers, 'others'>;
-  readonly daemon: Pick<Daemon, 'databaseStatus' | 'requestExit' | 'signal'>;
+  readonly runtime: Pick<MemberRuntime, 'isOpen'>;
+  readonly daemon: Pick<Daemon, 'requestExit' | 'signal'>;
 }
 
-/** Checks once per heartbeat interval, and only if the configured address has no host. */
+/** Checks once per heartbeat interval, and only if the member follows its IP. */
 export class IpWatch {
   constructor(private readonly deps: IpWatchDeps) {
-    const { address, heartbeatIntervalMs } = deps.args;
-    if (address === undefined || !Address.parse(address).isWildcard) return;
+    if (!followsIp(deps)) return;
     const loop = new BackgroundLoop({
-      round: () => this.check(address),
+      round: () => this.check(),
       onError: () => undefined,
       ref: false,
     });
-    void loop.run(deps.daemon.signal, heartbeatIntervalMs);
+    void loop.run(deps.daemon.signal, deps.args.heartbeatIntervalMs);
   }
 
   /** @returns the milliseconds until the next check, unless the daemon must exit */
-  private async check(configured: string): Promise<number | void> {
-    const { args, daemon, identity, peers } = this.deps;
-    if (!daemon.databaseStatus().transactions) return args.heartbeatIntervalMs;
+  private async check(): Promise<number | void> {
+    const { args, daemon, identity, runtime } = this.deps;
+    // This includes a start that waits for a quorum, which it cannot reach at a lost IP.
+    if (!runtime.isOpen) return args.heartbeatIntervalMs;
     const recorded = identity.address;
-    const others = peers.others().map(({ address }) => address);
     // A machine without any route may get its old IP back.
-    const current = await resolveOwnAddress(configured, { recorded, others }, args).catch(
-      () => recorded,
-    );
-    if (current === recorded) return args.heartbeatIntervalMs;
+    const current = await currentAddress(this.deps, recorded).catch(() => recorded);
+    if (typeof current !== 'string' || current === recorded) return args.heartbeatIntervalMs;
     const reason = `This machine's address has changed from ${recorded} to ${current}. The daemon must restart to move the member; start it if no service manager does`;
     const error = new MicroclusterError('FAILED', { reason });
     args.logger.error({ event: 'ip-changed', error });

@@ -2,11 +2,12 @@
 import type { NodeInfo } from '@microcluster/dqlite';
 import { generateNodeId, setDamagedFilesAside } from '@microcluster/dqlite/internal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { StoppedNode } from '../../database/engine/stopped-node.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { sameAddress } from '../../protocol/address.js';
+import { Address, sameAddress } from '../../protocol/address.js';
 import {
   MOVE_PATH,
   moveReplySchema,
@@ -16,7 +17,6 @@ import {
   type MoveRequest,
 } from '../../protocol/member-move.js';
 import { encodeValue, parseValue } from '../../protocol/parse-body.js';
-import { wantedAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { causeOf, type RepairCause } from '../../state/repair-cause.js';
@@ -28,6 +28,7 @@ import type { Failpoints } from '../member/failpoints.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { Peers } from '../peers/peers.js';
 import { decideAttempt, leaderIn } from './decide-attempt.js';
+import { currentAddress, followsIp, type Delay, type FollowDeps } from './follow-ip.js';
 import {
   collectFindings,
   hostNameObjection,
@@ -35,6 +36,7 @@ import {
   isUnsupported,
 } from './move-checks.js';
 import { moveJournal, type AcceptedMove } from './move-journal.js';
+import { NOTICES } from './notices.js';
 import { isCopy, lacksSupport, wait, type Objection } from './objections.js';
 
 /** The mean pause between two attempts, in milliseconds. */
@@ -42,7 +44,7 @@ const RETRY_MS = 1_000;
 /** The leader may have to copy the database to a member that replaces the mover as a voter. */
 const MOVE_TIMEOUT_MS = 5 * 60_000;
 
-export interface MoveDeps {
+export interface MoveDeps extends FollowDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -60,6 +62,8 @@ export class MemberMove {
   private readonly node: StoppedNode;
   private ownConfiguration: readonly NodeInfo[] | undefined;
   private obstacle: string | undefined;
+  private startTimeout: AbortSignal | undefined;
+  private isOverdue = false;
 
   constructor(private readonly deps: MoveDeps) {
     this.node = new StoppedNode(deps.state.databasePath);
@@ -74,7 +78,7 @@ export class MemberMove {
     const { state, identity } = this.deps;
     const record = await moveJournal.pending(state.path);
     if (record?.phase === 'accepted') await this.switchFiles(record);
-    return !sameAddress(await this.target(identity.address), identity.address);
+    return !(await this.isTarget(identity.address, identity.address));
   }
 
   /** Whether a leader may have removed this member's node for a move that was not completed. */
@@ -89,11 +93,13 @@ export class MemberMove {
    * @throws MicroclusterError `MOVE_REJECTED`, `MEMBER_REMOVED`, or the error of the listener
    */
   async run(signal: AbortSignal, { hasLostNode = false } = {}): Promise<void> {
-    const { identity, logger } = this.deps;
+    const { args, identity, management, logger } = this.deps;
     const from = identity.address;
     let accepted: AcceptedMove | undefined;
+    // The service manager would kill a start that takes too long, and the console with it.
+    if (management.hasSetup) this.startTimeout = timeLimit(args.timeouts.ready);
     while (accepted === undefined) {
-      const to = await this.target(from);
+      const to = await this.awaitTarget(from, signal);
       if (sameAddress(to, from) && !hasLostNode) return;
       accepted = await this.runAt(to, signal);
     }
@@ -137,22 +143,33 @@ export class MemberMove {
 
   /** @returns `undefined` if this machine's address has changed again */
   private async runAt(to: string, signal: AbortSignal): Promise<AcceptedMove | undefined> {
-    const { identity, runtime } = this.deps;
+    const { identity, runtime, management } = this.deps;
     const { name, address: from } = identity;
     const check = { name, from, to };
+    const ips = [Address.parse(from).hostname, Address.parse(to).hostname] as const;
+    const keepsConsole = management.hasSetup && followsIp(this.deps);
+    let rejection: Objection | undefined;
     try {
       identity.address = to;
       await runtime.openListener();
       const request = await this.recordRequest(to);
       do {
-        const outcome = await this.attempt(check, request, signal);
+        // Never retry after a rejection. A copy would take the original's place as soon as that restarts.
+        const outcome = rejection ?? (await this.attempt(check, request, signal));
         if ('phase' in outcome) return outcome;
         signal.throwIfAborted();
         const { kind, reason } = outcome;
-        if (kind === 'reject') throw new MicroclusterError('MOVE_REJECTED', { ...check, reason });
-        this.report(`cannot move this member from ${from} to ${to} yet: ${reason}`);
+        if (kind === 'reject') rejection = outcome;
+        if (rejection && !keepsConsole)
+          throw new MicroclusterError('MOVE_REJECTED', { ...check, reason });
+        this.report({
+          reason: `cannot move this member from ${from} to ${to} yet: ${reason}`,
+          ...(keepsConsole && {
+            notice: NOTICES[rejection ? 'moveRejected' : 'moveDelayed'](...ips),
+          }),
+        });
         await sleep(RETRY_MS * (0.5 + Math.random()), { signal });
-      } while (sameAddress(await this.target(from), to));
+      } while (await this.isTarget(from, to));
       return undefined;
     } finally {
       await runtime.closeListeners({ drainMs: 0, awaitServers: true });
@@ -161,10 +178,18 @@ export class MemberMove {
     }
   }
 
-  private target(recorded: string): Promise<string> {
-    const { args, peers } = this.deps;
-    const others = peers.others().map(({ address }) => address);
-    return wantedAddress(args, { recorded, others });
+  private async isTarget(recorded: string, address: string): Promise<boolean> {
+    const target = await currentAddress(this.deps, recorded);
+    return typeof target === 'string' && sameAddress(target, address);
+  }
+
+  private async awaitTarget(recorded: string, signal: AbortSignal): Promise<string> {
+    for (;;) {
+      const target = await currentAddress(this.deps, recorded);
+      this.report(typeof target === 'string' ? undefined : target);
+      if (typeof target === 'string') return target;
+      await sleep(RETRY_MS, { signal });
+    }
   }
 
   /** Each address gets its own node ID. A leader may have added the ID of any earlier request. */
@@ -254,11 +279,15 @@ export class MemberMove {
     await failpoints.reach('move:switched');
   }
 
-  private report(obstacle: string | undefined): void {
+  private report(delay: Delay | undefined): void {
     const { lifecycle, logger } = this.deps;
-    const event = { type: 'delay', obstacle } as const;
-    if (obstacle === this.obstacle || !lifecycle.accepts(event)) return;
+    const { reason: obstacle, notice } = delay ?? {};
+    const isOverdue = this.startTimeout?.aborted === true;
+    const event = { type: 'delay', obstacle, notice, ...(isOverdue && { isOverdue }) } as const;
+    const isKnown = obstacle === this.obstacle && isOverdue === this.isOverdue;
+    if (isKnown || !lifecycle.accepts(event)) return;
     this.obstacle = obstacle;
+    this.isOverdue = isOverdue;
     if (obstacle !== undefined) logger.warn({ event: 'move-delayed', reason: obstacle });
     lifecycle.transition(event);
   }

@@ -15,6 +15,8 @@ export type LifecycleState =
       readonly name: 'starting';
       /** Why the start cannot continue yet. */
       readonly obstacle?: string;
+      /** The obstacle and its remedy, for a customer who has only the console. */
+      readonly notice?: string;
       /** Set if the start has exceeded its timeout, and waits for other members without one. */
       readonly isOverdue?: true;
       /** Set while the hooks of a bootstrap, a join or its rollback can use the database. */
@@ -38,7 +40,12 @@ export type LifecycleEvent =
   /** The start found no member in the state directory. */
   | { readonly type: 'uninitialised' }
   /** The start cannot continue yet, or, without an obstacle, continues. */
-  | { readonly type: 'delay'; readonly obstacle: string | undefined; readonly isOverdue?: true }
+  | {
+      readonly type: 'delay';
+      readonly obstacle: string | undefined;
+      readonly notice?: string | undefined;
+      readonly isOverdue?: true;
+    }
   /** The database waits until the named members are upgraded, or until failed migrations can be applied. */
   | { readonly type: 'wait'; readonly blockedBy: readonly string[]; readonly failure?: string }
   /** A bootstrap or join has opened the database with this release's schema, and continues with its hooks. */
@@ -88,6 +95,7 @@ export function nextState(
       return {
         name: 'starting',
         ...(event.obstacle !== undefined && { obstacle: event.obstacle }),
+        ...(event.notice !== undefined && { notice: event.notice }),
         ...(event.isOverdue && { isOverdue: true }),
       };
     case 'wait':

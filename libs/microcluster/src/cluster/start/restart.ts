@@ -19,7 +19,9 @@ import { pendingIdentityFile } from '../certificates/pending-identity.js';
 import { guessIdentity, settleIdentity } from '../certificates/settle-identity.js';
 import { forgetMember } from '../member/forget-member.js';
 import { StepRun, type Step } from '../member/steps.js';
+import { followsIp, rememberInterface } from '../address-change/follow-ip.js';
 import { MemberMove, type MoveDeps } from '../address-change/move-member.js';
+import { NOTICES } from '../address-change/notices.js';
 import { announceAddress, claimAddress } from '../address-change/settle-move.js';
 import type { CoreTables } from '../records/core-tables.js';
 import { trustFromTable } from '../records/trust-from-table.js';
@@ -38,8 +40,7 @@ export interface RestartDeps extends MoveDeps {
   readonly upgrades: UpgradeCoordinator;
   readonly coreTables: CoreTables;
   readonly repair: Pick<SelfRepair, 'run'>;
-  readonly management: { readonly isEnabled: boolean };
-  readonly virtualAddress: { readonly current: string | undefined };
+  readonly management: { readonly isEnabled: boolean; readonly hasSetup: boolean };
 }
 
 /**
@@ -97,6 +98,9 @@ function listenerSteps(deps: RestartDeps, move: MemberMove, signal: AbortSignal)
       done: 'restart:address-settled',
       async run() {
         if (await move.resume()) await unlessRemoved(deps, signal, (timeout) => move.run(timeout));
+        if (!deps.management.hasSetup || !followsIp(deps)) return;
+        // Ignore a failure, because a member must start with a full disk. The next start tries again.
+        await rememberInterface(deps.state.path, deps.identity.address).catch(() => undefined);
       },
     },
     { done: 'restart:listening', run: () => deps.runtime.openListener() },
@@ -202,7 +206,7 @@ async function openDatabase(
 /** Only the log gets the certificate faults, because the application's clients can read the obstacle. */
 async function reportOverdue(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const obstacle = 'this member has not reached a quorum yet';
-  const event = { type: 'delay', obstacle, isOverdue: true } as const;
+  const event = { type: 'delay', obstacle, notice: NOTICES.noQuorum(), isOverdue: true } as const;
   if (!deps.lifecycle.accepts(event)) return;
   deps.lifecycle.transition(event);
   const faults = await certificateFaults({ ...deps, probeMs: deps.args.timeouts.probe }, signal);

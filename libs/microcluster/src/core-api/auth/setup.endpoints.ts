@@ -58,7 +58,8 @@ export class SetupEndpoints {
     doc: { summary: 'Report whether this machine accepts its setup code', reply: setupStateSchema },
   })
   async state(): Promise<SetupState> {
-    return { open: await this.setup.isOpen() };
+    const { notice } = this.setup;
+    return { open: await this.setup.isOpen(), ...(notice !== undefined && { notice }) };
   }
 
   @CoreRoute('POST', `${SETUP_PATH}/status`, {

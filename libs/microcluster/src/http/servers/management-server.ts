@@ -7,7 +7,7 @@ import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
-import { ownIps } from '../../protocol/member-address.js';
+import { interfaceOf, isLoopback, ownIps } from '../../protocol/member-address.js';
 import type { ManagementSettings } from '../../settings/management-settings.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -24,6 +24,7 @@ const REFRESH_MS = 60_000;
 export interface ManagementServerDeps {
   readonly settings: ManagementSettings;
   readonly virtualAddress?: string | undefined;
+  readonly listenAddress?: string | undefined;
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
   readonly listeners: Pick<ListenerSet, 'openManagement' | 'addressOf' | 'setKeyPair' | 'has'>;
@@ -196,9 +197,14 @@ export class ManagementServer {
   private reachableHost(bound: Address): string {
     if (!bound.isWildcard) return bound.hostname;
     const member = Address.tryParse(this.deps.identity.address);
-    if (member !== undefined && !member.isWildcard && (bound.isIpv6 || !member.isIpv6)) {
-      return member.hostname;
+    const other = ownIps(this.deps).find((ip) => isIPv4(ip));
+    if (member === undefined || member.isWildcard || (member.isIpv6 && !bound.isIpv6)) {
+      return other ?? '127.0.0.1';
     }
-    return ownIps(this.deps).find((ip) => isIPv4(ip)) ?? '127.0.0.1';
+    // Behind NAT, no interface has the member's IP. Otherwise, the machine has lost it.
+    const isDirect =
+      !member.isHostName && !isLoopback(member.toString()) && this.deps.listenAddress === undefined;
+    const isLost = isDirect && interfaceOf(member.hostname) === undefined;
+    return isLost ? (other ?? member.hostname) : member.hostname;
   }
 }

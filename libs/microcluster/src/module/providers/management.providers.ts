@@ -68,9 +68,20 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
       listeners: ListenerSet,
       lifecycle: DaemonState,
     },
-    ({ args: { management, virtualAddress, logger }, declared, lifecycle, ...deps }) => {
+    ({
+      args: { management, virtualAddress, listenAddress, logger },
+      declared,
+      lifecycle,
+      ...deps
+    }) => {
       const settings = resolveManagement(management, declared);
-      const server = new ManagementServer({ ...deps, settings, virtualAddress, logger });
+      const server = new ManagementServer({
+        ...deps,
+        settings,
+        virtualAddress,
+        listenAddress,
+        logger,
+      });
       // Refresh the certificate, because a bootstrap, a join and a reset change the member's address and `certificates/`.
       lifecycle.onTransition(({ name }) => {
         if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();

@@ -25,6 +25,8 @@ import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js
 import { UpgradeNotices } from '../../cluster/upgrade/upgrade-notices.js';
 import { TargetProxy } from '../../core-api/target-proxy.js';
 import { FORWARD_TO_TARGET } from '../../http/access/proxy-target.interceptor.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -158,7 +160,16 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     coreTables: CoreTables,
     queue: MembershipQueue,
   }),
-  provide(IpWatch, { args: DAEMON_ARGS, identity: MemberIdentity, peers: Peers, daemon: Daemon }),
+  provide(IpWatch, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    peers: Peers,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    management: ManagementServer,
+    virtualAddress: EffectiveVirtualAddress,
+  }),
   provide(
     TargetProxy,
     { identity: MemberIdentity, coreTables: CoreTables, peers: Peers, runtime: MemberRuntime },

@@ -10,6 +10,8 @@ import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { RepairEvents } from '../../operations/events/repair-events.js';
 import { CopyChecker } from '../../operations/verification/copy-checker.js';
 import { Verification } from '../../operations/verification/verification.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
+import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { RepairHistory } from '../../state/repair-history.js';
@@ -28,6 +30,8 @@ const MOVE_DEPS = {
   lifecycle: DaemonState,
   repairs: RepairHistory,
   failpoints: Failpoints,
+  management: ManagementServer,
+  virtualAddress: EffectiveVirtualAddress,
   logger: LOGGER,
 } as const;
 
