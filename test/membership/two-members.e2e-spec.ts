@@ -68,9 +68,9 @@ it('replicates a restore, and repairs a stand-by that has lost its log', async (
 });
 
 it.runIf(hasHistory).each([
-  ['the voter', 0],
-  ['the spare', 1],
-])('gets a stand-by once %s of version 0.5 is upgraded, and keeps it', async (_, first) => {
+  ['stand-by', 'voter', 0, 1],
+  ['spare', 'spare', 1, 0],
+])('has a %s once the %s of version 0.5 is upgraded', async (role, _, first, changes) => {
   const previous = join(await previousRelease(), 'dist/microd/main.js');
   await using cluster = await DaemonCluster.prepare(2, { heartbeat: '500ms' });
   const upgraded = cluster.members[first];
@@ -86,7 +86,7 @@ it.runIf(hasHistory).each([
   upgraded.nextProgram = current;
   await upgraded.start();
 
-  await untilRoles(cluster, 'voter stand-by');
+  await untilRoles(cluster, `voter ${role}`);
   const heartbeats = new Set<string>();
   await expect
     .poll(async () => {
@@ -96,5 +96,5 @@ it.runIf(hasHistory).each([
     }, WAIT)
     .toBeGreaterThan(4);
   const logs = await Promise.all(cluster.members.map((member) => member.log(1_000)));
-  expect(logs.join('\n').match(/database-role-changed/g)).toHaveLength(1);
+  expect(logs.join('\n').match(/database-role-changed/g) ?? []).toHaveLength(changes);
 });

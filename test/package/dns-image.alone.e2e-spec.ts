@@ -102,15 +102,10 @@ describe.runIf(canRun && browser)('copies of a disk image', { timeout: TIMEOUT_M
     return machine;
   }
 
-  async function expectClosedToImage({ host, root }: Machine, members: boolean): Promise<void> {
+  async function expectOwnSecrets({ host, root }: Machine): Promise<void> {
     expect((await keysOf(root)).filter((key) => imageKeys.includes(key))).toEqual([]);
     const url = `https://${host.ip}:8444/core/1.0/setup/status`;
     expect([401, 409]).toContain((await client.request('POST', url, { code: imageCode })).status);
-    if (!members) return;
-    const [key, cert] = ['server.key', 'server.crt'].map((file) => join(hosts.directory, file));
-    const options = ['-sk', '--key', key, '--cert', cert, '-o', '/dev/null', '-w', '%{http_code}'];
-    const users = `https://${host.ip}:8443/core/1.0/users`;
-    expect(await client.run('curl', ...options, users)).toBe('403');
   }
 
   /** Creates the token of the open dialog, and uses it on a setup page. */
@@ -147,7 +142,7 @@ describe.runIf(canRun && browser)('copies of a disk image', { timeout: TIMEOUT_M
     });
 
   it('have their own keys and codes, which a restart keeps', async () => {
-    for (let count = 0; count < 3; count++) await expectClosedToImage(await bootCopy(), false);
+    for (let count = 0; count < 3; count++) await expectOwnSecrets(await bootCopy());
     const [{ root, link }] = machines;
     const keys = await keysOf(root);
 
@@ -237,6 +232,12 @@ describe.runIf(canRun && browser)('copies of a disk image', { timeout: TIMEOUT_M
   });
 
   it("accept neither the image's key nor its code", async () => {
-    for (const machine of machines.toSpliced(1, 1)) await expectClosedToImage(machine, true);
+    const [key, cert] = ['server.key', 'server.crt'].map((file) => join(hosts.directory, file));
+    const options = ['-sk', '--key', key, '--cert', cert, '-o', '/dev/null', '-w', '%{http_code}'];
+    for (const machine of machines.toSpliced(1, 1)) {
+      await expectOwnSecrets(machine);
+      const users = `https://${machine.host.ip}:8443/core/1.0/users`;
+      expect(await client.run('curl', ...options, users)).toBe('403');
+    }
   });
 });

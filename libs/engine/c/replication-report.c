@@ -5,7 +5,8 @@
 #include "../src/raft/progress.h"
 #include "../src/utils.h"
 
-enum { IS_LOADING_SNAPSHOT = 1, HAS_STORED = 2 };
+/* BEGINS_TERMS announces the patch term-of-only-voter. */
+enum { IS_LOADING_SNAPSHOT = 1, HAS_STORED = 2, BEGINS_TERMS = 4 };
 
 /* A shorter silence is ordinary on a slow link, and is too short to make a healthy node look slow. */
 enum { AWAY_MS = 2000 };
@@ -105,7 +106,7 @@ void microcluster_append_replication(struct raft *r, struct cursor *rest, struct
 			lag(r, i, r->io->time(r->io)),
 			missing_bytes(r, p),
 			(p->state == PROGRESS__SNAPSHOT ? IS_LOADING_SNAPSHOT : 0) |
-			    (p->follower.stored.at != 0 ? HAS_STORED : 0),
+			    (p->follower.stored.at != 0 ? HAS_STORED : 0) | BEGINS_TERMS,
 		};
 		for (unsigned j = 0; j < 4; j++) {
 			uint64__encode(&words[j], &cursor);

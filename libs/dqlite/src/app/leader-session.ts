@@ -91,6 +91,15 @@ export class LeaderSession {
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
   }
 
+  /**
+   * Whether the leader can have a stand-by while it is the only voter. After a crash, other builds of libdqlite reuse the
+   * term and the index of an entry that they have sent but not stored, and the stand-by then keeps the wrong entry.
+   */
+  async supportsOnlyStandBy(): Promise<boolean> {
+    const progress = await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS));
+    return progress?.[0]?.beginsTerms === true;
+  }
+
   /** Waits while any of `nodes` is loading the log. Returns false after the timeout, although the nodes keep loading. */
   async untilLoaded(
     nodes: readonly NodeInfo[],

@@ -109,7 +109,10 @@ export class RoleManager {
       ? view.leader.id === id
       : hasVacancyFor(view.members, id, context.options);
     if (!mayChange) return false;
-    const targets = await targetsFor(context, view.members, signal);
+    let targets = await targetsFor(context, view.members, signal);
+    if (view.members.length === 2 && !(await session.supportsOnlyStandBy())) {
+      targets = { ...targets, standBys: 0 };
+    }
     return this.#isReady
       ? (await this.#mayNeedChange(session, view, targets)) &&
           this.#adjust(session, targets, signal)

@@ -112,4 +112,6 @@ export interface ReplicationEntry {
    * this is false for a few round trips, and `lagMs` starts at 0.
    */
   readonly hasStored: boolean;
+  /** @internal Whether the leader begins a new term at its start, even if it is the only voter. */
+  readonly beginsTerms?: boolean;
 }

@@ -211,7 +211,7 @@ describe.runIf(isPinned)('a growing transaction', () => {
 
     await expect(connection.exec(insert(100_000))).rejects.toSatisfy(isMemoryShortage);
 
-    await expect(connection.exec('COMMIT')).rejects.toThrow();
+    await expect(connection.exec('COMMIT')).rejects.toThrow('was lost');
     expect(await valueOf(clientOf([node]), 'SELECT count(*) FROM t')).toBe(0);
   });
 

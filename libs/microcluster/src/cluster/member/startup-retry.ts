@@ -43,17 +43,23 @@ export class StartupRetry {
       `${errorMessage(error)}. The member keeps running, but does not serve the application. Delete rows with ` +
       '"microctl sql" or add resources, and then restart the daemon. After ten minutes, it exits for a retry';
     this.deps.logger.error({ event: 'start-database-full', error: advice });
-    const reason =
-      'The daemon exits to run its startup hooks again, because the database may have room now';
-    this.deps.untilRetry(error, this.stopped).then(
-      () => this.isScheduled && this.exit(new MicroclusterError('FAILED', { reason })),
-      () => undefined, // The daemon has stopped.
-    );
+    void this.exitWhenDue(error);
     return true;
   }
 
   cancel(): void {
     this.isScheduled = false;
+  }
+
+  private async exitWhenDue(failure: unknown): Promise<void> {
+    try {
+      await this.deps.untilRetry(failure, this.stopped);
+    } catch {
+      return; // The daemon has stopped.
+    }
+    const reason =
+      'The daemon exits to run its startup hooks again, because the database may have room now';
+    if (this.isScheduled) this.exit(new MicroclusterError('FAILED', { reason }));
   }
 }
 

@@ -34,7 +34,7 @@ export function checkCopies(facts: Facts): Finding[] {
       member: '',
       problem: `Only ${only} has a current copy of the data`,
       repair:
-        'Take a backup, and start or repair the other members. If one stays a spare, upgrade the leader',
+        'Take a backup, and start or repair the other members. If one stays a spare, upgrade the leader and check that it has the pinned engine',
     },
   ];
 }
