@@ -48,6 +48,25 @@ describe.skipIf(!canCreateHosts)('a machine with the setup page', () => {
     expect(await machine.certificate()).toBe(certificate);
   });
 
+  it('does not move to a fallback address of its interface while the lease is late', async () => {
+    await using network = await createMachines(1);
+    const [machine] = network.machines;
+    const addFallback = () =>
+      machine.host.run('ip', 'address', 'add', '198.19.0.1/24', 'dev', 'eth0');
+    await addFallback();
+    await machine.setUp();
+    await machine.daemon.stop();
+
+    await network.hosts.changeIps({ n1: '' });
+    await addFallback();
+    machine.daemon.spawn();
+
+    await machine.expectNotice('eth0 has no IP');
+    await network.hosts.renumber(0);
+    await machine.expectServing();
+    expect(await machine.daemon.control('cluster', 'list')).toContain(`${ipIn(0, 1)}:8443`);
+  });
+
   it('moves as the first or the second of two members', async () => {
     await using network = await createMachines(2);
     const [first, second] = network.machines;

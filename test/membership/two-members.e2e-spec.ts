@@ -98,3 +98,18 @@ it.runIf(hasHistory).each([
   const logs = await Promise.all(cluster.members.map((member) => member.log(1_000)));
   expect(logs.join('\n').match(/database-role-changed/g) ?? []).toHaveLength(changes);
 });
+
+it.runIf(hasHistory)('has a spare again once the voter is rolled back to version 0.5', async () => {
+  await using cluster = await DaemonCluster.form(2);
+  const [voter] = cluster.members;
+  await untilRoles(cluster, 'voter stand-by');
+
+  await voter.kill();
+  voter.nextProgram = join(await previousRelease(), 'dist/microd/main.js');
+  await voter.start();
+
+  await untilRoles(cluster, 'voter spare');
+  expect((await cluster.member(2).tryControl('doctor')).out).toContain(
+    'Only c1 has a current copy',
+  );
+});

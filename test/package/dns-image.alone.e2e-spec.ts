@@ -171,7 +171,7 @@ describe.runIf(canRun && browser)('copies of a disk image', { timeout: TIMEOUT_M
     await click(mistaken, 'Reset machine');
     for (const page of pages.slice(1)) {
       await enterMemberName(HOST_NAME);
-      await admin.getByRole('button', { name: /^Use / }).click();
+      await admin.getByRole('dialog').getByRole('button', { name: /^Use / }).click();
       await joinFrom(page);
     }
 

@@ -108,7 +108,7 @@ export class RoleManager {
     const mayChange = this.#isReady
       ? view.leader.id === id
       : hasVacancyFor(view.members, id, context.options);
-    if (!mayChange) return false;
+    if (!mayChange) return this.#leaveUnsupportedRole(session, view);
     let targets = await targetsFor(context, view.members, signal);
     if (view.members.length === 2 && !(await session.supportsOnlyStandBy())) {
       targets = { ...targets, standBys: 0 };
@@ -117,6 +117,16 @@ export class RoleManager {
       ? (await this.#mayNeedChange(session, view, targets)) &&
           this.#adjust(session, targets, signal)
       : this.#assume(session, targets, signal);
+  }
+
+  /** A leader of an earlier release does not demote its stand-by, which a rollback or a compaction has left. */
+  async #leaveUnsupportedRole(session: LeaderSession, { members }: ClusterView): Promise<boolean> {
+    const self = members.find(({ id }) => id === this.#options.context.id);
+    if (members.length !== 2 || self?.role !== 'stand-by') return false;
+    if ((await session.supportsOnlyStandBy()) || !(await session.untilLoaded([self], LOAD_WAIT_MS)))
+      return false;
+    await session.assign(self.id, 'spare');
+    return true;
   }
 
   async #join(session: LeaderSession): Promise<void> {

@@ -108,6 +108,14 @@ describe('a copy of an uninitialized machine', () => {
     },
   );
 
+  it('is detected by one card, if all copies share the other, but not by an added card', async () => {
+    const directory = await installed('shared', 'a');
+    moveTo('shared', 'a', 'added');
+    expect(await keptByStart(directory)).toEqual(SECRETS);
+    moveTo('shared', 'b', 'added');
+    expect(await keptByStart(directory)).toEqual([]);
+  });
+
   it("keeps the operator's files, and the promises of a formation", async () => {
     const copy = await copyOf(image);
     for (const name of ['management', 'certificates/web']) {

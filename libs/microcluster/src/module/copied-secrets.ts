@@ -56,8 +56,10 @@ function judge(
 ): ReturnType<typeof compareMachines> {
   // Releases up to 0.5 have recorded nothing. In a new directory, any key is the operator's.
   if (recorded === undefined) return isNew ? 'same' : 'copy';
-  // An image can be built in a container, or on a machine without a network card.
-  if (recorded.cards.length === 0 && current.cards.length > 0) return 'copy';
+  // Copies can share one of two cards, and an image can be built in a container, or on a machine without a card.
+  const hasNewCard = current.cards.some((mac) => !recorded.cards.includes(mac));
+  const hasAllCards = recorded.cards.every((mac) => current.cards.includes(mac));
+  if (hasNewCard && (recorded.cards.length === 0 || !hasAllCards)) return 'copy';
   return compareMachines(recorded, current);
 }
 

@@ -21,7 +21,7 @@ it.each([
   ['/core/1.0/livez?a=%20', own, `${own}/core/1.0/livez?a=%20`],
   ['/', 'Console.example.com:9444', 'console.example.com:9444/'],
   ['/', 'other.example', `${own}/`],
-  ['/', '192.0.2.1:8444', `${own}/`],
+  ['/', '127.0.0.1:9444', '127.0.0.1:9444/'],
   ['/', 'console.example.com:1@other.example', `${own}/`],
   ['//other.example/', own, `${own}//other.example/`],
   ['http://other.example/a', own, `${own}/a`],
@@ -30,6 +30,12 @@ it.each([
   const response = await send(own, `GET ${target} HTTP/1.1\r\nHost: ${host}`);
   expect(response).toMatch(/^HTTP\/1.1 307 /);
   expect(/^Location: (.*)/m.exec(response)?.[1]).toBe(`https://${expected}`);
+});
+
+it('reveals no address to a client behind NAT, and says what to type', async () => {
+  const response = await send(own, 'GET / HTTP/1.1\r\nHost: 192.0.2.1:8444');
+  expect(response).toMatch(/^HTTP\/1.1 400 .*https:\/\//s);
+  expect(response).not.toMatch(/127\.0\.0\.1|192\.0\.2\.1/);
 });
 
 it('serves no route over plain HTTP', async () => {

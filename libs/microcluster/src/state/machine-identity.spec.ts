@@ -77,7 +77,7 @@ describe('the identity of a machine', () => {
     ['same', 'one of two cards', (id) => ({ cards: { eth0: pci(9), eth1: pci(id) } })],
     ['same', 'the link', (id) => ({ cards: { eth0: { ...pci(9), isDown: id === 2 } } })],
     [
-      'same',
+      'unknown',
       'a random address',
       (id) => ({ cards: { eth0: { ...pci(id), isRandom: true } }, files: disk('a') }),
     ],

@@ -67,7 +67,7 @@ export async function readMachineIdentity(
  * One kind of evidence suffices for `copy`, because copies can agree in the others: a hypervisor may give all its
  * guests the same serial number. Adding or removing one of several cards or disks changes nothing.
  *
- * @returns `unknown` if nothing indicates a copy, but no card or disk was recognized either
+ * @returns `unknown` if nothing indicates a copy, but no card was recognized either
  */
 export function compareMachines(
   recorded: MachineIdentity,
@@ -75,11 +75,13 @@ export function compareMachines(
 ): 'same' | 'copy' | 'unknown' {
   const field = recorded.created && current.created ? 'created' : 'inode';
   if (recorded[field] !== current[field]) return 'copy';
-  const matches = (['cards', 'disks'] as const)
-    .filter((kind) => recorded[kind].length > 0 && current[kind].length > 0)
-    .map((kind) => current[kind].some((id) => recorded[kind].includes(id)));
-  if (matches.length === 0) return 'unknown';
-  return matches.includes(false) ? 'copy' : 'same';
+  const [cards, disks] = (['cards', 'disks'] as const).map((kind) =>
+    recorded[kind].length > 0 && current[kind].length > 0
+      ? current[kind].some((id) => recorded[kind].includes(id))
+      : undefined,
+  );
+  if (cards === false || disks === false) return 'copy';
+  return cards ? 'same' : 'unknown';
 }
 
 /** Bridges and USB adapters count only if there is nothing else: they come and go, and copies can share their MAC. */

@@ -33,7 +33,7 @@ export function orderForPromotion(
 
 /**
  * The nodes that could be added to `voters`, best first. Stand-bys come before spares, because they already have the
- * log. A stand-by that is behind could not help to commit an entry.
+ * log. A stand-by that is behind could not help to commit an entry, so it counts only if it is the only node.
  */
 export function voterCandidates(
   members: readonly MemberState[],
@@ -41,7 +41,7 @@ export function voterCandidates(
 ): readonly MemberState[] {
   return [
     ...orderForPromotion(promotable(members, 'stand-by'), voters).filter(
-      ({ log }) => log !== 'behind',
+      ({ log }) => log !== 'behind' || members.length === 1,
     ),
     ...orderForPromotion(promotable(members, 'spare'), voters),
   ];

@@ -277,3 +277,9 @@ describe('guards', () => {
     expect([mayStopVoting(all, first), isVoteRedundant(all, first)]).toEqual([may, spare]);
   });
 });
+
+it('hands over to the second of two members, even if it is behind', () => {
+  const cluster = withLogs(members('v1 s2'), { 2: 'behind' });
+  expect(stepText(decideSuccession(cluster, 1n, 1n))).toBe('voter<-2');
+  expect(decideRemoval(cluster, 1n, 1n).kind).toBe('promote');
+});

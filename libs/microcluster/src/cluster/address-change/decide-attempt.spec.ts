@@ -53,7 +53,7 @@ it.each<[string, Finding, string, string]>([
   ['could not follow', unsupported, 'reject', '"n1" is a Go member or runs an earlier release'],
   ['has excluded it in a recovery', { ...peer, kind: 'distrusts' }, 'wait', 'does not trust'],
 ])('keeps the only voter in place if the spare %s', (_, finding, kind, reason) => {
-  expect(decide(['voter', 'spare'], [finding])).toEqual({
+  expect(decide(['voter', 'spare'], [finding])).toMatchObject({
     kind,
     reason: expect.stringContaining(reason),
   });

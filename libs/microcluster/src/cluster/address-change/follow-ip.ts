@@ -17,12 +17,18 @@ import { jsonFormat, StateFile } from '../../state/state-file.js';
 import type { Peers } from '../peers/peers.js';
 import { NOTICES } from './notices.js';
 
+const recordSchema = z.object({
+  name: z.string(),
+  machine: machineIdentitySchema,
+  isChosen: z.boolean(),
+  /** The interface's other IPs, such as a fallback address. None of them replaces a lease that is only late. */
+  otherIps: z.array(z.string()).default([]),
+});
+
 /** The interface and the machine that last had the member's IP. */
 const INTERFACE = new StateFile({
   entry: STATE_LAYOUT.networkInterface,
-  format: jsonFormat(
-    z.object({ name: z.string(), machine: machineIdentitySchema, isChosen: z.boolean() }),
-  ),
+  format: jsonFormat(recordSchema),
   onCorrupt: { action: 'ignore' },
 });
 
@@ -55,11 +61,13 @@ export async function rememberInterface(
   address: string,
   { isChosen = false } = {},
 ): Promise<void> {
-  const name = interfaceOf(Address.parse(address).hostname);
+  const { hostname } = Address.parse(address);
+  const name = interfaceOf(hostname);
   if (name === undefined) return;
   const before = await INTERFACE.read(stateDir);
   const machine = await readMachineIdentity(stateDir);
-  const record = { name, machine, isChosen: isChosen || before?.isChosen === true };
+  const otherIps = ipsOf(name).filter((ip) => ip !== hostname);
+  const record = { name, machine, isChosen: isChosen || before?.isChosen === true, otherIps };
   if (!isDeepStrictEqual(record, before)) await INTERFACE.write(stateDir, record);
 }
 
@@ -74,25 +82,26 @@ export async function currentAddress(deps: FollowDeps, recorded: string): Promis
   const known = { recorded, others: peers.others().map(({ address }) => address) };
   if (!management.hasSetup) return wantedAddress(args, known);
   const before = Address.parse(recorded);
-  const name = await interfaceToFollow(deps, before);
-  if (name === undefined) {
+  const record = await interfaceToFollow(deps, before);
+  if (record === undefined) {
     return wantedAddress(args, known).catch((error: unknown) => {
       if (!isMicroclusterError(error, 'ADDRESS_GONE', 'NO_OWN_ADDRESS')) throw error;
       const notice = error.code === 'ADDRESS_GONE' ? NOTICES.mayBeCopy : NOTICES.noRoute;
       return { reason: error.message, notice: notice(before.hostname) };
     });
   }
-  const candidates = (interfaces()[name] ?? [])
-    .filter(({ address }) => !isLinkLocal(address) && address !== deps.virtualAddress.current)
-    .map(({ address }) => Address.parse(address, { defaultPort: before.port }))
+  const { name, otherIps } = record;
+  const candidates = ipsOf(name)
+    .filter((ip) => !otherIps.includes(ip) && ip !== deps.virtualAddress.current)
+    .map((ip) => Address.parse(ip, { defaultPort: before.port }))
     .filter(({ isIpv6 }) => isIpv6 === before.isIpv6)
     .map(String);
   // The routes decide only among this interface's IPs. Another interface may get its lease first.
   const routed = await resolveOwnAddress(`0.0.0.0:${before.port}`, known, args).catch(() => '');
-  const reason = `the network interface ${name} has lost ${before.hostname}, and has no other IP`;
+  const reason = `the network interface ${name} has lost ${before.hostname}, and has no new IP`;
   return (
     candidates.find((address) => address === routed) ??
-    candidates[0] ?? { reason, notice: NOTICES.noIp(name) }
+    candidates[0] ?? { reason, notice: NOTICES.noIp(name, before.hostname) }
   );
 }
 
@@ -100,12 +109,16 @@ export async function currentAddress(deps: FollowDeps, recorded: string): Promis
 async function interfaceToFollow(
   { args, state }: FollowDeps,
   before: Address,
-): Promise<string | undefined> {
+): Promise<z.output<typeof recordSchema> | undefined> {
   const listen = Address.parse(args.listenAddress ?? '0.0.0.0', { defaultPort: before.port });
   if (args.address !== undefined || !listen.isWildcard) return undefined;
   if (before.isHostName || (await isLocal(before))) return undefined;
   const record = await INTERFACE.read(state.path);
   if (record === undefined) return undefined;
   const verdict = compareMachines(record.machine, await readMachineIdentity(state.path));
-  return verdict === 'same' || (verdict === 'unknown' && record.isChosen) ? record.name : undefined;
+  return verdict === 'same' || (verdict === 'unknown' && record.isChosen) ? record : undefined;
+}
+
+function ipsOf(name: string): string[] {
+  return (interfaces()[name] ?? []).map(({ address }) => address).filter((ip) => !isLinkLocal(ip));
 }

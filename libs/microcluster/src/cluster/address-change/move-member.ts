@@ -64,6 +64,8 @@ export class MemberMove {
   private obstacle: string | undefined;
   private startTimeout: AbortSignal | undefined;
   private isOverdue = false;
+  /** It lasts until the next start, because a copy would take the original's place as soon as that restarts. */
+  private rejection: Objection | undefined;
 
   constructor(private readonly deps: MoveDeps) {
     this.node = new StoppedNode(deps.state.databasePath);
@@ -148,24 +150,22 @@ export class MemberMove {
     const check = { name, from, to };
     const ips = [Address.parse(from).hostname, Address.parse(to).hostname] as const;
     const keepsConsole = management.hasSetup && followsIp(this.deps);
-    let rejection: Objection | undefined;
     try {
       identity.address = to;
       await runtime.openListener();
       const request = await this.recordRequest(to);
       do {
-        // Never retry after a rejection. A copy would take the original's place as soon as that restarts.
-        const outcome = rejection ?? (await this.attempt(check, request, signal));
+        const outcome = this.rejection ?? (await this.attempt(check, request, signal));
         if ('phase' in outcome) return outcome;
         signal.throwIfAborted();
         const { kind, reason } = outcome;
-        if (kind === 'reject') rejection = outcome;
-        if (rejection && !keepsConsole)
+        if (kind === 'reject' && !outcome.needsUpgrade) this.rejection = outcome;
+        if (kind === 'reject' && !keepsConsole)
           throw new MicroclusterError('MOVE_REJECTED', { ...check, reason });
         this.report({
           reason: `cannot move this member from ${from} to ${to} yet: ${reason}`,
           ...(keepsConsole && {
-            notice: NOTICES[rejection ? 'moveRejected' : 'moveDelayed'](...ips),
+            notice: NOTICES[kind === 'reject' ? 'moveRejected' : 'moveDelayed'](...ips),
           }),
         });
         await sleep(RETRY_MS * (0.5 + Math.random()), { signal });

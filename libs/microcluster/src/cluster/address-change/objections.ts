@@ -5,6 +5,8 @@ import type { MoveCheck, MoveReport } from '../../protocol/member-move.js';
 export interface Objection {
   readonly kind: 'wait' | 'reject';
   readonly reason: string;
+  /** Whether an upgrade of another member ends the rejection. */
+  readonly needsUpgrade?: boolean;
 }
 
 /** How one member responded to a check. */
@@ -42,9 +44,8 @@ export function isTaken(owner: string): Objection {
 }
 
 export function lacksSupport({ name }: Pick<Finding, 'name'>, consequence: string): Objection {
-  return reject(
-    `"${name}" is a Go member or runs an earlier release, and ${consequence}. Upgrade it, or keep the old address`,
-  );
+  const reason = `"${name}" is a Go member or runs an earlier release, and ${consequence}. Upgrade it, or keep the old address`;
+  return { ...reject(reason), needsUpgrade: true };
 }
 
 export function wait(reason: string): Objection {

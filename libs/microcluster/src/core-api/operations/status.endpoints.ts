@@ -2,6 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { CertificateRotation } from '../../cluster/certificates/certificate-rotation.js';
 import { LocalCertificates } from '../../cluster/certificates/local-certificates.js';
+import { Daemon } from '../../cluster/member/daemon.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -41,6 +42,7 @@ export class StatusEndpoints {
     private readonly events: EventLog,
     private readonly certificates: LocalCertificates,
     private readonly rotation: CertificateRotation,
+    private readonly daemon: Daemon,
   ) {}
 
   @CoreRoute('GET', '/core/1.0/overview', {
@@ -52,7 +54,7 @@ export class StatusEndpoints {
     return {
       member: this.identity.name,
       ...summarize(snapshot.facts, snapshot.members),
-      problems: problemsFor(request, snapshot, (it) => keyRotationFor(it, this.identity)),
+      problems: problemsFor(request, snapshot, (it) => this.rotationFor(it)),
     };
   }
 
@@ -78,7 +80,7 @@ export class StatusEndpoints {
   })
   async repair({ params, signal, requireScope, audit }: CoreRequest): Promise<void> {
     const { findings } = await this.status.fresh();
-    const rotation = findings.map((it) => keyRotationFor(it, this.identity)).find(Boolean);
+    const rotation = findings.map((it) => this.rotationFor(it)).find(Boolean);
     if (rotation !== undefined && rotation.id === params['id']) {
       audit({ target: rotation.description });
       requireScope(rotation.scope);
@@ -126,6 +128,11 @@ export class StatusEndpoints {
   recentEvents({ query }: CoreRequest) {
     const limit = integerParameter(query, 'limit', EVENT_CAPACITY) ?? DEFAULT_EVENT_LIMIT;
     return encodeValue(clusterEventSchema.array(), this.events.retained.slice(-limit).toReversed());
+  }
+
+  /** Without its database, this member would replace only its own certificate. */
+  private rotationFor(finding: IdentifiedFinding): ProblemFix | undefined {
+    return this.daemon.databaseStatus().open ? keyRotationFor(finding, this.identity) : undefined;
   }
 }
 

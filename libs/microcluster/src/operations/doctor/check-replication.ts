@@ -25,16 +25,19 @@ export function checkReplication(facts: Facts): Finding[] {
 /** A single machine is a deliberate layout, so only the overview mentions its one copy. */
 export function checkCopies(facts: Facts): Finding[] {
   const [only, ...others] = currentCopies(facts);
-  const hasPeers = (nodesOf(facts)?.length ?? 0) > 1;
-  if (only === undefined || others.length > 0 || !hasPeers || lacksQuorum(facts)) return [];
+  const nodes = nodesOf(facts) ?? [];
+  if (only === undefined || others.length > 0 || nodes.length < 2 || lacksQuorum(facts)) return [];
+  // Some leaders keep a healthy member a spare, which is no fault of that cluster.
+  const isLayout = nodes.length === 2 && nodes.some((it) => it.role === 'spare' && isUp(facts, it));
   return [
     {
-      severity: 'warning',
+      severity: isLayout ? 'info' : 'warning',
       check: 'replication',
       member: '',
       problem: `Only ${only} has a current copy of the data`,
-      repair:
-        'Take a backup, and start or repair the other members. If one stays a spare, upgrade the leader and check that it has the pinned engine',
+      repair: isLayout
+        ? 'Take backups. For a second copy, upgrade the leader, and check that it has the pinned engine'
+        : 'Take a backup, and start or repair the other members',
     },
   ];
 }
