@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { TIMEOUT_MS } from '../addresses/members.js';
 import { eventually } from '../support/eventually.js';
 import { canCreateHosts, ipIn } from '../support/hosts.js';
-import { createMachines } from './machines.js';
+import { createMachines } from './appliances.js';
 
 describe.skipIf(!canCreateHosts)('a machine with the setup page', () => {
   it('follows the IP of the chosen interface, and waits for a lease at boot', async () => {
