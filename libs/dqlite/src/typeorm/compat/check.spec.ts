@@ -133,6 +133,16 @@ describe('the check of TypeORM behavior', () => {
     await expect(checkBehavior()).rejects.toEqual(incompatible('UpdateQueryBuilder.execute()'));
   });
 
+  it('detects that a find waits before it builds its query', async () => {
+    const original = SelectQueryBuilder.prototype['loadRawResults'];
+    replace(SelectQueryBuilder.prototype, 'loadRawResults', async function (this: unknown, runner) {
+      return original.call(this, await runner);
+    });
+    await expect(checkBehavior()).rejects.toEqual(
+      incompatible('the synchronous start of QueryBuilder.execute()'),
+    );
+  });
+
   it.each([
     ['CREATE TABLE', 'createTableSql'],
     ['CREATE INDEX', 'createIndexSql'],

@@ -96,9 +96,11 @@ export const REQUIRED_METHODS: readonly (readonly [
       'createLockExpression',
       'createSelectDistinctExpression',
       'delete',
+      'executeEntitiesAndRawResults',
       'getQueryAndParameters',
       'getSql',
       'insert',
+      'loadRawResults',
       'mergeExpressionMap',
       'obtainQueryRunner',
       'restore',
@@ -209,14 +211,18 @@ function checkMetadata(entity: EntityMetadata): void {
     'beforeInsertListeners',
     'listeners',
     'relations',
+    'tableType',
     'treeType',
   ]);
   requireFields('RelationMetadata', entity.relations[0] ?? {}, [
     'isCascadeInsert',
     'isCascadeUpdate',
     'isLazy',
+    'isManyToOne',
+    'isOneToOneOwner',
     'isWithJoinColumn',
   ]);
+  requireFields('ColumnMetadata', entity.columns[0] ?? {}, ['isSelect', 'isVirtualProperty']);
 }
 
 /** Some fields exist only after the builder method that sets them has been called. */
@@ -233,15 +239,21 @@ function checkExpressionMap(dataSource: DataSource): void {
   requireFields('QueryExpressionMap', expressionMap, [
     'aliases',
     'aliasNamePrefixingEnabled',
+    'allOrderBys',
+    'cache',
     'callListeners',
     'commonTableExpressions',
     'extraReturningColumns',
+    'groupBys',
+    'havings',
     'insertColumns',
     'insertFromSelect',
     'joinAttributes',
+    'limit',
     'locallyGenerated',
     'lockMode',
     'mainAlias',
+    'offset',
     'onIgnore',
     'onUpdate',
     'options',
@@ -253,6 +265,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'selectDistinctOn',
     'selects',
     'skip',
+    'subQuery',
     'take',
     'updateEntity',
     'valuesSet',
@@ -293,7 +306,7 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
   );
 }
 
-/** `generated-values.ts` notices only what a builder reads before its first `await`. */
+/** `generated-values.ts` and the single query of `findOne()` affect only what a builder reads before its first `await`. */
 async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
   let sent = 0;
   const runner = Object.assign(dataSource.driver.createQueryRunner('master'), {
@@ -307,6 +320,7 @@ async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
   const executions = [
     builder().insert().into(SAMPLE).values({ id: 1 }).updateEntity(false).execute(),
     builder().update(SAMPLE).set({ count: 1 }).execute(),
+    builder().from(SAMPLE, SAMPLE).getMany(),
   ];
   const isSynchronous = sent === executions.length;
   await Promise.all(executions);

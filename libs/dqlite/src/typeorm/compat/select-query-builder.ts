@@ -5,6 +5,7 @@ import {
   type InsertQueryBuilder,
   InstanceChecker,
   type ObjectLiteral,
+  type OrderByCondition,
   type QueryRunner,
   type RelationQueryBuilder,
   SelectQueryBuilder,
@@ -23,6 +24,7 @@ import { storedCondition } from './find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
 import { createInsertBuilder } from './ported-insert-builders.js';
 import { disableLocalReads } from './schema-query-runner.js';
+import { singleRowOrder } from './single-row-find.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -33,6 +35,9 @@ const PAGE_IDS = /(?<= IN \()\d{1,15}(?:, \d{1,15}){0,99}(?=\)$)/;
 export class DqliteSelectQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SelectQueryBuilder<Entity> {
+  /** Set only while TypeORM starts a find that needs a single query. */
+  private singleRowOrder: OrderByCondition | undefined;
+
   override insert(): InsertQueryBuilder<Entity> {
     this.expressionMap.queryType = 'insert';
     return createInsertBuilder<Entity>(this);
@@ -85,6 +90,27 @@ export class DqliteSelectQueryBuilder<
     const runner = super.obtainQueryRunner();
     if (this.expressionMap.lockMode === 'optimistic') disableLocalReads(runner);
     return runner;
+  }
+
+  /** Without `take`, TypeORM calls `loadRawResults()` instead of its two queries, before its first `await`. */
+  protected override executeEntitiesAndRawResults(
+    runner: QueryRunner,
+  ): Promise<{ entities: Entity[]; raw: unknown[] }> {
+    this.singleRowOrder = singleRowOrder(this);
+    if (!this.singleRowOrder) return super.executeEntitiesAndRawResults(runner);
+    this.take(undefined);
+    try {
+      return super.executeEntitiesAndRawResults(runner);
+    } finally {
+      this.singleRowOrder = undefined;
+      this.take(1);
+    }
+  }
+
+  /** Uses a clone, as TypeORM's second query does, because a clone does not add the keys of joined entities. */
+  protected override loadRawResults(runner: QueryRunner): Promise<unknown> {
+    if (!this.singleRowOrder) return super.loadRawResults(runner);
+    return this.clone().orderBy(this.singleRowOrder).limit(1).loadRawResults(runner);
   }
 
   /**

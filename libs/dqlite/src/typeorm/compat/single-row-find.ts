@@ -1,0 +1,89 @@
+/**
+ * For `take(1)` with a join, as in `findOne()`, TypeORM selects the key of the first entity, and then the rows with that
+ * key. If no join can multiply rows, one query with `LIMIT 1` and the same order returns the same row.
+ */
+import type { ObjectLiteral, OrderByCondition, SelectQueryBuilder } from 'typeorm';
+import type { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
+import { portedFrom } from '../ported/ported-from.js';
+
+interface QueryColumn {
+  /** The form in `select()` and `orderBy()`: `alias.property`. */
+  readonly path: string;
+  /** The name in the result, in lower case, because SQLite ignores the case. */
+  readonly name: string;
+  readonly isSelected: boolean;
+  /** SQLite can evaluate such an expression for every row that it sorts, whereas TypeORM's first query omits it. */
+  readonly isComputed: boolean;
+}
+
+/** @returns the order of the single query, or undefined if its result or error could differ from TypeORM's */
+export function singleRowOrder(
+  builder: SelectQueryBuilder<ObjectLiteral>,
+): OrderByCondition | undefined {
+  const { expressionMap: map, dataSource } = builder;
+  const { mainAlias, joinAttributes: joins } = map;
+  if (map.take !== 1 || map.skip || joins.length === 0 || !mainAlias?.hasMetadata) return undefined;
+  const { cache } = dataSource.options;
+  const isCached = map.cache ?? (typeof cache === 'object' && cache.alwaysEnabled);
+  if (isCached || portedFrom(dataSource)) return undefined;
+  if (!joins.every(joinsOneRow) || !isPlainSelect(map)) return undefined;
+
+  const columns = columnsOf(map);
+  const selectsOnlyColumns = map.selects.every(
+    ({ selection, aliasName }) =>
+      !aliasName &&
+      (map.aliases.some(({ name }) => name === selection) ||
+        columns.some(({ path }) => path === selection)),
+  );
+  if (!selectsOnlyColumns || columns.some((it) => it.isSelected && it.isComputed)) return undefined;
+
+  const order = { ...map.allOrderBys };
+  for (const key of mainAlias.metadata.primaryColumns)
+    order[`${mainAlias.name}.${key.propertyPath}`] ??= 'ASC';
+  return Object.keys(order).every((path) => isSortable(path, columns)) ? order : undefined;
+}
+
+/** `isMany` is not this test, because it is also false for custom joins and inverse one-to-one relations. */
+function joinsOneRow({ relation }: JoinAttribute): boolean {
+  if (!relation?.isManyToOne && !relation?.isOneToOneOwner) return false;
+  return relation.inverseEntityMetadata.primaryColumns.every((key) =>
+    relation.joinColumns.some(({ referencedColumn }) => referencedColumn === key),
+  );
+}
+
+/** Whether the query reads only the main table and its joins, and returns each of their rows. */
+function isPlainSelect(map: QueryExpressionMap): boolean {
+  const { aliases, groupBys, havings, commonTableExpressions } = map;
+  return (
+    aliases.length === map.joinAttributes.length + 1 &&
+    aliases.every((it) => it.hasMetadata && !it.subQuery && it.metadata.tableType !== 'view') &&
+    groupBys.length + havings.length + commonTableExpressions.length === 0 &&
+    map.limit === undefined &&
+    map.offset === undefined &&
+    !map.selectDistinct &&
+    !map.subQuery
+  );
+}
+
+function columnsOf({ aliases, selects }: QueryExpressionMap): readonly QueryColumn[] {
+  const selections = new Set(selects.map(({ selection }) => selection));
+  return aliases.flatMap(({ name: alias, metadata }) =>
+    metadata.columns.map((column) => {
+      const path = `${alias}.${column.propertyPath}`;
+      return {
+        path,
+        name: `${alias}_${column.databaseName}`.toLowerCase(),
+        isSelected: selections.has(path) || (column.isSelect && selections.has(alias)),
+        isComputed: column.isVirtualProperty || column.type === 'jsonb',
+      };
+    }),
+  );
+}
+
+/** TypeORM sorts by names in the result. It fails for a missing name, and can take another column of the same name. */
+function isSortable(path: string, columns: readonly QueryColumn[]): boolean {
+  const column = columns.find((it) => it.path === path);
+  if (!column?.isSelected) return false;
+  return columns.every((it) => it === column || (it.path !== path && it.name !== column.name));
+}
