@@ -10,7 +10,8 @@
  *   --workers 1,8,64  numbers of concurrent workers
  *   --connections 20  for http and api-tokens: the number of concurrent clients
  *   --members 3,7,20  for cluster-size: the sizes, from 3 to 50
- *   --rows NAME,...   for shop: read, local, save, batch, transaction, mixed, lone
+ *   --rows NAME,...   for shop: read, local, save, batch, transaction, wait, mixed, hot, lone
+ *   --release FOLDER  for shop: compare with this built checkout of another release, instead of PostgreSQL
  *   --networks ...    for shop and load-balancer: loopback, 1ms
  *   --warm-up 5       for shop, items, virtual-address and load-balancer: seconds of load before a route is measured;
  *                     for overload, ten times as long
@@ -19,6 +20,7 @@
  * Only the ratios within one run carry over to another machine.
  */
 import './require-node.mjs';
+import { existsSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -79,6 +81,7 @@ const flags = optionsOf(import.meta.filename, {
   cases: { type: 'string', default: CASES.join(',') },
   members: { type: 'string', default: '3,7,20' },
   rows: { type: 'string', default: ROW_NAMES.join(',') },
+  release: { type: 'string' },
   networks: { type: 'string', default: NETWORK_NAMES.join(',') },
   'warm-up': { type: 'string', default: '5' },
   output: { type: 'string', default: join(root, 'bench-results.json') },
@@ -104,6 +107,10 @@ if (
 const sizes = flags.members.split(',').map(Number);
 if (!sizes.every((size) => isCount(size) && size >= 3 && size <= 50)) {
   exitWithError('--members takes a list of sizes from 3 to 50, such as 3,7,20');
+}
+const { release } = flags;
+if (release !== undefined && !existsSync(join(release, 'node_modules/@microcluster/nest/dist'))) {
+  exitWithError('--release takes the folder of a checkout in which "npm run build" has run');
 }
 const rows = namesOf('rows', ROW_NAMES);
 const networks = namesOf('networks', NETWORK_NAMES);
@@ -140,7 +147,7 @@ if (cases.has('queue')) {
 }
 if (cases.has('shop')) {
   const { measureShop } = await import('./bench/shop-cases.mjs');
-  const options = { networks, rows, rounds, durationMs, warmUpMs, log };
+  const options = { networks, rows, release, rounds, durationMs, warmUpMs, log };
   const measured = await measureShop(directory, options);
   results.push(...measured.results);
   shop = measured.networks;

@@ -5,7 +5,7 @@ import { startChild } from './remote-calls.mjs';
 import { measureInRounds } from './rounds.mjs';
 import { violationsOf } from './shop-invariant.mjs';
 import { ROWS, routesOf } from './shop-rows.mjs';
-import { startClusterShop, startPostgresShop } from './shop-subjects.mjs';
+import { startClusterShop, startPostgresShop, startReleaseShop } from './shop-subjects.mjs';
 
 export const CLIENTS_PROCESS = new URL('shop-clients.mjs', import.meta.url);
 export const CLIENTS = 48;
@@ -13,13 +13,13 @@ export const CLIENTS = 48;
 /**
  * @param {string} directory the folder from `openScratch()`
  * @param {{networks: string[], rows: string[], rounds: number, durationMs: number, warmUpMs: number,
- *   log: (text: string) => void}} options
+ *   release?: string, log: (text: string) => void}} options `release` replaces PostgreSQL as the baseline
  * @returns `results` in the format of `measureInRounds()`, and `networks` with the conditions of each measurement
  * @throws {Error} if a shop violates its invariant
  */
 export async function measureShop(directory, options) {
   const programs = findPostgres();
-  if (programs === undefined) {
+  if (programs === undefined && options.release === undefined) {
     options.log(
       'PostgreSQL is not installed (apt-get install postgresql): the case shop runs without a baseline',
     );
@@ -39,13 +39,15 @@ export async function measureShop(directory, options) {
       const clients = keep(startChild(CLIENTS_PROCESS, {}, { prefix: network.clientPrefix }));
       await clients.started;
       const own = keep(await startClusterShop(directory, machines));
-      const postgres = programs && keep(await startPostgresShop(directory, machines, programs));
+      const baseline = options.release
+        ? keep(await startReleaseShop(directory, machines, options.release))
+        : programs && keep(await startPostgresShop(directory, machines, programs));
       const { result, roundTrips } = await network.whileProbing(() =>
-        measureRows({ network: name, clients, own, postgres }, options),
+        measureRows({ network: name, clients, own, baseline }, options),
       );
       results.push(...result);
       const localReads = await own.localReads();
-      networks.push({ name, postgresVersion: postgres?.version, roundTrips, localReads });
+      networks.push({ name, postgresVersion: baseline?.version, roundTrips, localReads });
     } finally {
       for (const resource of opened.toReversed()) await resource.close();
     }
@@ -53,25 +55,26 @@ export async function measureShop(directory, options) {
   return { results, networks };
 }
 
-async function measureRows({ network, clients, own, postgres }, options) {
+async function measureRows({ network, clients, own, baseline }, options) {
   const { rows, rounds, durationMs, warmUpMs, log } = options;
   const shops = [];
-  for (const shop of postgres === undefined ? [own] : [postgres, own]) {
+  for (const shop of baseline === undefined ? [own] : [baseline, own]) {
     shops.push(await openShop(shop, clients));
   }
-  const comparedWith = postgres && `${postgres.name}, ${network}`;
+  const comparedWith = baseline && `${baseline.name}, ${network}`;
   const warmRoutes = new Set();
   const results = [];
   for (const row of ROWS.filter((entry) => rows.includes(entry.row))) {
     const { operation, consistency, workers = CLIENTS } = row;
-    await own.setConsistency(consistency);
+    for (const shop of [own, baseline]) await shop?.setConsistency?.(consistency);
     const cases = [];
     for (const shop of shops) {
       for (const { title, path } of routesOf(row, shop.name)) {
-        if (!warmRoutes.has(title + path)) {
+        const route = title + path.split('?')[0];
+        if (!warmRoutes.has(route)) {
           const warmUp = { workers: CLIENTS, durationMs: warmUpMs };
           await shop.load({ ...row, path, onlyOn: undefined }, warmUp);
-          warmRoutes.add(title + path);
+          warmRoutes.add(route);
         }
         const name = `${title}, ${network}`;
         cases.push({
@@ -84,7 +87,7 @@ async function measureRows({ network, clients, own, postgres }, options) {
     }
     results.push(...(await measureInRounds(cases, { workers, rounds, log })));
   }
-  await own.setConsistency('leader');
+  for (const shop of [own, baseline]) await shop?.setConsistency?.('leader');
   for (const shop of shops) log(await shop.verify());
   return results;
 }

@@ -1,10 +1,11 @@
 /** The entities and the controllers of a shop, on the framework and on PostgreSQL. */
-import { Controller, Get, Inject, Post } from '@nestjs/common';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Controller, Get, Inject, Post, Query } from '@nestjs/common';
 import { InjectDataSource } from '@nestjs/typeorm';
 import { DataSource, EntitySchema } from 'typeorm';
 
 const CUSTOMERS = 1_000;
-const OPENING_BALANCE = 1_000_000;
+const OPENING_BALANCE = 100_000_000;
 const PRICE = 5;
 
 class Customer {}
@@ -50,6 +51,12 @@ function findPurchase(purchases) {
   return purchases.findOneOrFail({ where: { id: randomId() }, relations: { customer: true } });
 }
 
+/** Rejects a purchase that the customer cannot pay. The wait stands for a call to another service. */
+async function approve(customer, waitMs) {
+  if (customer.balance < PRICE) throw new Error('The balance is too low');
+  if (waitMs !== undefined) await sleep(Number(waitMs));
+}
+
 /** A purchase without a read. The debit changes no row unless the balance suffices. */
 function purchaseStatements(manager) {
   const id = randomId();
@@ -86,9 +93,13 @@ class ShopController {
     return this.customers.save(customer);
   }
 
-  buy() {
+  buy({ id = randomId(), waitMs }) {
     return this.dataSource.transaction(async (manager) => {
-      const customer = await manager.findOneByOrFail(Customer, { id: randomId() });
+      const customer = await manager.findOneOrFail(Customer, {
+        where: { id: Number(id) },
+        lock: { mode: 'pessimistic_write' },
+      });
+      await approve(customer, waitMs);
       await manager.decrement(Customer, { id: customer.id }, 'balance', PRICE);
       return manager.save(manager.create(Purchase, { customer, amount: PRICE }));
     });
@@ -102,8 +113,22 @@ export class ClusterShopController extends ShopController {
     return inserted.identifiers[0];
   }
 
-  buyUnshared() {
-    return this.dataSource.withOptions({ sharedCommit: false }, () => this.buy());
+  buyUnshared(query) {
+    return this.dataSource.withOptions({ sharedCommit: false }, () => this.buy(query));
+  }
+
+  buyOptimistic({ id = randomId(), waitMs }) {
+    return this.dataSource.optimisticTransaction(async (manager, writes) => {
+      const customer = await manager.findOneByOrFail(Customer, { id: Number(id) });
+      await approve(customer, waitMs);
+      const balance = customer.balance - PRICE;
+      const purchase = manager.create(Purchase, { customer, amount: PRICE });
+      writes.add(
+        manager.createQueryBuilder().update(Customer).set({ balance }).where({ id: customer.id }),
+      );
+      writes.add(manager.createQueryBuilder().insert().into(Purchase).values(purchase));
+      return purchase;
+    });
   }
 }
 
@@ -152,10 +177,14 @@ function decorate(controller, routes) {
 
 Inject(DataSource)(ShopController, undefined, 0);
 InjectDataSource('local')(PostgresShopController, undefined, 1);
+Query()(ShopController.prototype, 'buy', 0);
+Query()(ClusterShopController.prototype, 'buyUnshared', 0);
+Query()(ClusterShopController.prototype, 'buyOptimistic', 0);
 decorate(ShopController, { read: Get('read'), rename: Post('rename'), buy: Post('buy') });
 decorate(ClusterShopController, {
   buyBatch: Post('buy-batch'),
   buyUnshared: Post('buy-unshared'),
+  buyOptimistic: Post('buy-optimistic'),
 });
 decorate(PostgresShopController, {
   readStandby: Get('read-standby'),

@@ -5,7 +5,8 @@
  * @property {string} row the name for `--rows`
  * @property {string} operation
  * @property {string} path the route that both shops serve
- * @property {{shop: string, label: string, path: string}} [variant] a second route, which only one shop serves
+ * @property {{shop: string, label: string, path: string}[]} [variants] further routes, which only one shop serves
+ * @property {string} [query] the query string for all routes
  * @property {'local'} [consistency] the default of the members' data sources
  * @property {boolean} [isPost]
  * @property {boolean} [isPurchase]
@@ -15,11 +16,13 @@
  */
 
 const PURCHASE = { isPost: true, isPurchase: true };
-const BUY = { path: '/shop/buy', ...PURCHASE };
+const OPTIMISTIC = { shop: 'cluster', label: 'optimistic', path: '/shop/buy-optimistic' };
+const UNSHARED = { label: 'unshared', path: '/shop/buy-unshared' };
+const BUY = { path: '/shop/buy', ...PURCHASE, variants: [OPTIMISTIC] };
 const READ_LOCAL = {
   path: '/shop/read',
   consistency: 'local',
-  variant: { shop: 'PostgreSQL', label: 'standbys', path: '/shop/read-standby' },
+  variants: [{ shop: 'PostgreSQL', label: 'standbys', path: '/shop/read-standby' }],
 };
 
 /** @type {readonly Row[]} */
@@ -33,21 +36,17 @@ export const ROWS = [
     operation: 'batch()',
     path: '/shop/buy-batch',
     ...PURCHASE,
-    variant: { shop: 'PostgreSQL', label: 'one statement', path: '/shop/buy-in-one-statement' },
+    variants: [{ shop: 'PostgreSQL', label: 'one statement', path: '/shop/buy-in-one-statement' }],
   },
   {
     row: 'transaction',
     operation: 'transaction()',
     ...BUY,
-    variant: { shop: 'cluster', label: 'unshared', path: '/shop/buy-unshared' },
+    variants: [{ shop: 'release', ...UNSHARED }, { shop: 'cluster', ...UNSHARED }, OPTIMISTIC],
   },
-  ...[6, 48].map((readers) => ({
-    row: 'mixed',
-    operation: `transaction() beside ${readers} readers`,
-    ...BUY,
-    workers: 12,
-    readers,
-  })),
+  { row: 'wait', operation: 'transaction() that waits 20 ms', ...BUY, query: '?waitMs=20' },
+  { row: 'mixed', operation: 'transaction() beside 48 readers', ...BUY, workers: 12, readers: 48 },
+  { row: 'hot', operation: 'transaction() on one row', ...BUY, query: '?id=1' },
   { row: 'lone', operation: 'transaction() on leader', ...BUY, workers: 1, onlyOn: 0 },
   { row: 'lone', operation: 'transaction() on follower', ...BUY, workers: 1, onlyOn: 1 },
 ];
@@ -58,9 +57,10 @@ export const ROW_NAMES = [...new Set(ROWS.map(({ row }) => row))];
  * @param {string} shop the name of a shop
  * @returns {{title: string, path: string}[]} the routes of the row that this shop serves
  */
-export function routesOf({ path, variant }, shop) {
-  const routes = [{ title: shop, path }];
-  if (variant?.shop === shop)
-    routes.push({ title: `${shop}, ${variant.label}`, path: variant.path });
-  return routes;
+export function routesOf({ path, variants = [], query = '' }, shop) {
+  const own = variants.filter((variant) => variant.shop === shop);
+  return [
+    { title: shop, path: path + query },
+    ...own.map((variant) => ({ title: `${shop}, ${variant.label}`, path: variant.path + query })),
+  ];
 }

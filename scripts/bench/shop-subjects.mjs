@@ -1,6 +1,7 @@
 /** Starts the shop on the framework and on PostgreSQL, with one process on each of three machines. */
-import { mkdtemp } from 'node:fs/promises';
-import { join } from 'node:path';
+import { cp, mkdtemp, symlink } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { Member } from '../demo/member.mjs';
 import { freeAddresses } from '../demo/ports.mjs';
 import { root } from '../setup.mjs';
@@ -26,8 +27,8 @@ const { execArgv } = process;
  *
  * @param {string} directory an existing directory
  * @param {readonly import('./networks.mjs').Machine[]} machines
- * @param {{heartbeatIntervalMs?: number, maxWriteWaitMs?: number, env?: NodeJS.ProcessEnv, hasProbes?: boolean}} [options]
- *   for the members. With `hasProbes`, they listen on the metrics addresses in `probes`.
+ * @param {{heartbeatIntervalMs?: number, maxWriteWaitMs?: number, env?: NodeJS.ProcessEnv, hasProbes?: boolean,
+ *   program?: URL}} [options] for the members. With `hasProbes`, they listen on the metrics addresses in `probes`.
  *   With `maxWriteWaitMs`, each also holds a lock, and `disruptions()` counts the lost ones and the leader changes.
  * @returns {Promise<Shop & {members: Member[], probes: string[], setConsistency: (level?: string) => Promise<unknown>,
  *   localReads: () => Promise<{answered: number, fallbacks: number}>,
@@ -36,7 +37,7 @@ const { execArgv } = process;
 export async function startClusterShop(
   directory,
   machines,
-  { env: settings, hasProbes, ...options } = {},
+  { env: settings, hasProbes, program = PROCESS, ...options } = {},
 ) {
   const folder = await mkdtemp(join(directory, 'shop-'));
   const ports = await freePorts(3 * machines.length);
@@ -50,7 +51,7 @@ export async function startClusterShop(
   const env = { MICROCLUSTER_ENGINE: 'dqlite', ...settings };
   const children = machines.map(({ prefix }, at) =>
     startChild(
-      PROCESS,
+      program,
       {
         ...listeners[at],
         stateDir: members[at].stateDir,
@@ -83,6 +84,22 @@ export async function startClusterShop(
     await close();
     throw error;
   }
+}
+
+/**
+ * Runs a copy of this shop on the packages of another release.
+ *
+ * @param {string} directory an existing directory
+ * @param {readonly import('./networks.mjs').Machine[]} machines
+ * @param {string} release the folder of a built checkout
+ * @returns {Promise<Shop>}
+ */
+export async function startReleaseShop(directory, machines, release) {
+  const folder = await mkdtemp(join(directory, 'release-'));
+  await cp(join(root, 'scripts'), join(folder, 'scripts'), { recursive: true });
+  await symlink(resolve(release, 'node_modules'), join(folder, 'node_modules'));
+  const program = pathToFileURL(join(folder, 'scripts/bench/shop-process.mjs'));
+  return { ...(await startClusterShop(directory, machines, { program })), name: 'release' };
 }
 
 /**
