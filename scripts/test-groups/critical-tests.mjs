@@ -53,5 +53,6 @@ export const DATABASE_SAFETY_TESTS = [
   'typeorm-contract/consistency.',
   'typeorm-contract/local-reads.',
   'typeorm-contract/nested.spec.',
+  'typeorm-contract/optimistic',
   'typeorm-contract/transactions.',
 ].map((path) => `libs/dqlite/test/${path}`);

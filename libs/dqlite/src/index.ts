@@ -93,4 +93,5 @@ export type {
   BatchStatement,
   BatchWriteBuilder,
 } from './typeorm/batch-types.js';
+export type { OptimisticWrites } from './typeorm/optimistic/optimistic-transactions.js';
 export * from './deprecated.js';

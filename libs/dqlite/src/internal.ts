@@ -70,6 +70,10 @@ export { oldestStoredIndex } from './native/oldest-entry.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';
+export {
+  optimisticTransactionsOf,
+  type OptimisticStats,
+} from './typeorm/optimistic/optimistic-transactions.js';
 export { suggestPortedFrom } from './typeorm/ported/option-checks.js';
 export { shortestSingle } from './typeorm/ported/numbers.js';
 export { portedFrom } from './typeorm/ported/ported-from.js';

@@ -112,21 +112,30 @@ function persist<T>(
 ): Promise<T> {
   const { dataSource, queryRunner } = manager;
   const run = (): Promise<T> =>
-    sharingCommit(manager, (bound) => {
-      disableLocalReads(bound.queryRunner);
-      const actual = method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
-      const saving: Promise<T> = Reflect.apply(EntityManager.prototype[method], bound, actual);
-      // On the application's runner, the committed write could belong to a concurrent call.
-      const own = actual === args || queryRunner ? undefined : bound.queryRunner;
-      if (own === undefined) return saving;
-      // Mark an error that follows the autocommit, because TypeORM's transaction would have been rolled back.
-      return saving.catch((error: unknown) => {
-        throw hasAutocommitted(own) ? errorAfterCommit('The write', error) : error;
-      });
-    });
+    sharingCommit(manager, (bound) =>
+      afterQueuedWrites(bound.queryRunner, () => {
+        disableLocalReads(bound.queryRunner);
+        const actual =
+          method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
+        const saving: Promise<T> = Reflect.apply(EntityManager.prototype[method], bound, actual);
+        // On the application's runner, the committed write could belong to a concurrent call.
+        const own = actual === args || queryRunner ? undefined : bound.queryRunner;
+        if (own === undefined) return saving;
+        // Mark an error that follows the autocommit, because TypeORM's transaction would have been rolled back.
+        return saving.catch((error: unknown) => {
+          throw hasAutocommitted(own) ? errorAfterCommit('The write', error) : error;
+        });
+      }),
+    );
   return participating(queryRunner, () =>
     method === 'remove' ? run() : whilePersisting(dataSource, run),
   );
+}
+
+/** `save()` compares its entities with their rows and reads their ids, so it must see the writes that precede it. */
+function afterQueuedWrites<T>(runner: QueryRunner | undefined, work: () => Promise<T>): Promise<T> {
+  const level = runner instanceof TransactionalQueryRunner ? runner.currentLevel() : undefined;
+  return level?.writes?.send()?.then(work, work) ?? work();
 }
 
 /** Lets the transaction of `work` share its commit. For that, it creates the query runner that TypeORM would create. */

@@ -11,6 +11,7 @@ import {
 } from './compat/batched-builder.js';
 import { parameterizedSql } from './compat/display-sql.js';
 import type { BuiltQuery } from './read-back.js';
+import type { TransactionLevel } from './transaction-level.js';
 import { ambientLevel } from './transaction-scope.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 
@@ -25,18 +26,27 @@ export interface BatchInput {
 export function parseBatch(statements: unknown, driver: Driver): BatchInput[] {
   if (!Array.isArray(statements))
     throw new DqliteError('MISUSE', { what: 'batch()', reason: 'pass an array of statements' });
-  return Array.from(statements, (statement: unknown, index) => {
-    const { source, expectAffected } = parseStatement(
-      isBuilder(statement) ? { query: statement } : statement,
-      index,
-    );
-    const parsed = isBuilder(source)
-      ? parseBuilder(source, driver, index)
-      : parseSql(source, index);
-    if (!parsed.writes && expectAffected !== undefined)
-      throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
-    return { source: parsed.source, writes: parsed.writes, expectAffected };
-  });
+  const level = ambientLevel(driver);
+  return Array.from(statements, (it: unknown, index) => parseInput(it, index, driver, level));
+}
+
+/** @param level the transaction in which the statement will run */
+export function parseInput(
+  statement: unknown,
+  index: number,
+  driver: Driver,
+  level: TransactionLevel | undefined,
+): BatchInput {
+  const { source, expectAffected } = parseStatement(
+    isBuilder(statement) ? { query: statement } : statement,
+    index,
+  );
+  const parsed = isBuilder(source)
+    ? parseBuilder(source, driver, level, index)
+    : parseSql(source, index);
+  if (!parsed.writes && expectAffected !== undefined)
+    throw misuse(index, "it changes no rows; put 'expectAffected' on a write");
+  return { source: parsed.source, writes: parsed.writes, expectAffected };
 }
 
 function parseStatement(statement: unknown, index: number): Omit<BatchInput, 'writes'> {
@@ -77,18 +87,24 @@ function parseSql(
 function parseBuilder(
   builder: Builder,
   driver: Driver,
+  level: TransactionLevel | undefined,
   index: number,
 ): Omit<BatchInput, 'expectAffected'> {
-  checkOwner(builder, driver, index);
+  checkOwner(builder, driver, level, index);
   try {
-    checkBatchable(builder, ambientLevel(driver) !== undefined);
+    checkBatchable(builder, level !== undefined);
   } catch (error) {
     throw withIndex(error, index);
   }
   return { source: copyOf(builder), writes: !InstanceChecker.isSelectQueryBuilder(builder) };
 }
 
-function checkOwner(builder: Builder, driver: Driver, index: number): void {
+function checkOwner(
+  builder: Builder,
+  driver: Driver,
+  joined: TransactionLevel | undefined,
+  index: number,
+): void {
   if (builder.dataSource.driver !== driver)
     throw misuse(
       index,
@@ -101,7 +117,7 @@ function checkOwner(builder: Builder, driver: Driver, index: number): void {
       'its query builder belongs to a released query runner; create a new builder',
     );
   const level = own instanceof TransactionalQueryRunner ? own.currentLevel() : undefined;
-  if (level === undefined || level.connection === ambientLevel(driver)?.connection) return;
+  if (level === undefined || level.connection === joined?.connection) return;
   throw misuse(
     index,
     'its query builder belongs to a transaction that the batch cannot join; call batch() inside transaction()',

@@ -19,12 +19,26 @@ export async function runBatch(
 ): Promise<unknown[]> {
   if (inputs.length === 0) return [];
   void runner.driver.engine;
-  // Check for listeners, which can read, write and fail between two statements.
-  const hasListeners =
-    hasGeneralSubscriber(runner.dataSource) ||
-    inputs.some(({ source }) => isBuilder(source) && callsListeners(source));
-  const results = hasListeners ? undefined : await runPipelined(runner, inputs);
+  const results = hasListeners(runner, inputs) ? undefined : await runPipelined(runner, inputs);
   return results ?? runInTransaction(runner, inputs);
+}
+
+/** Listeners can read, write and fail between two statements. */
+export function hasListeners(runner: PooledQueryRunner, inputs: readonly BatchInput[]): boolean {
+  return (
+    hasGeneralSubscriber(runner.dataSource) ||
+    inputs.some(({ source }) => isBuilder(source) && callsListeners(source))
+  );
+}
+
+/** Runs the statements one after another, in the runner's transaction. */
+export async function runEach(
+  runner: PooledQueryRunner,
+  inputs: readonly BatchInput[],
+): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const [index, input] of inputs.entries()) results.push(await runOne(runner, input, index));
+  return results;
 }
 
 async function runInTransaction(
@@ -32,11 +46,9 @@ async function runInTransaction(
   inputs: readonly BatchInput[],
 ): Promise<unknown[]> {
   let level: TransactionLevel | undefined;
-  const work = async (): Promise<unknown[]> => {
+  const work = (): Promise<unknown[]> => {
     level = runner.currentLevel();
-    const results: unknown[] = [];
-    for (const [index, input] of inputs.entries()) results.push(await runOne(runner, input, index));
-    return results;
+    return runEach(runner, inputs);
   };
   try {
     return await runner.transaction(work, { isolation: undefined, isDedicated: true });

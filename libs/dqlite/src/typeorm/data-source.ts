@@ -21,6 +21,10 @@ import type { BatchResults, BatchStatement } from './batch-types.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
+import {
+  optimisticTransactionsOf,
+  type OptimisticWrites,
+} from './optimistic/optimistic-transactions.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { checkPortedFrom, suggestPortedFrom } from './ported/option-checks.js';
 import type { PortedFrom } from './ported/ported-from.js';
@@ -206,6 +210,34 @@ export class DqliteDataSource extends SqliteDataSource {
     return ambientLevel(this.driver)
       ? withSqlOptions(options, attempt)
       : this.retrying(attempt, options);
+  }
+
+  /**
+   * Runs a serializable transaction that reads without the write lock. The commit repeats the reads, and calls `fn` again
+   * if a result has changed. Under contention, `fn` runs under the lock. Like {@link retryableTransaction}, it also
+   * retries after a failover. Inside another transaction, it runs once as a nested transaction.
+   *
+   * Only the queries that `fn` runs through this data source are checked. A value from a cache, from a DataLoader, or
+   * from before the call is not.
+   *
+   * @param fn may be called several times, and with inconsistent reads, so it must have no side effects. It passes its
+   * writes to `writes.add()`. A direct write, such as `save()`, takes the lock until the commit.
+   * @param options as for {@link withOptions}, for all attempts together. The default deadline is the engine's.
+   * @returns the result of the attempt that committed
+   * @throws the error of `fn` if its reads were consistent, or the errors of {@link batch}
+   *
+   * @example
+   * await database.optimisticTransaction(async (manager, writes) => {
+   *   const { stock } = await manager.findOneByOrFail(Product, { id });
+   *   if (stock < 1) throw new ConflictException();
+   *   writes.add(manager.createQueryBuilder().update(Product).set({ stock: stock - 1 }).where({ id }));
+   * });
+   */
+  optimisticTransaction<T>(
+    fn: (manager: EntityManager, writes: OptimisticWrites) => T | Promise<T>,
+    options: SqlCallOptions = {},
+  ): Promise<T> {
+    return optimisticTransactionsOf(this).run(fn, options);
   }
 
   /**

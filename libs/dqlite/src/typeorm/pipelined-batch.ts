@@ -16,12 +16,14 @@ import type { BuiltQuery, FollowedResult } from './read-back.js';
 type LookUp = (query: BuiltQuery) => Promise<QueryResult>;
 
 /**
+ * @param undoesFailure false if the caller rolls back the enclosing transaction after an error
  * @returns the result of each statement, or undefined if nothing was sent, because a statement uses a value that an
  * earlier one may replace
  */
 export async function runPipelined(
   runner: PooledQueryRunner,
   inputs: readonly BatchInput[],
+  undoesFailure = true,
 ): Promise<unknown[] | undefined> {
   const pending = inputs.map((input) => new PendingStatement(input));
   if (!(await buildAll(runner, pending))) return undefined;
@@ -40,7 +42,7 @@ export async function runPipelined(
   };
   if (!runner.isTransactionActive) return run(writes);
   // Add a savepoint, because the engine's own has ended by the time that a builder fails to build its entities.
-  const needsSavepoint = writes && inputs.some(({ source }) => isBuilder(source));
+  const needsSavepoint = undoesFailure && writes && inputs.some(({ source }) => isBuilder(source));
   if (!needsSavepoint) return run(false);
   return runner.transaction(() => run(false), { isolation: undefined, isDedicated: true });
 }

@@ -17,7 +17,7 @@ import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { portedFrom } from './ported/ported-from.js';
-import { outlivedTransaction } from './transaction-scope.js';
+import { lockOptimisticCaller, outlivedTransaction } from './transaction-scope.js';
 import { TracedEngine } from './traced-engine.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
@@ -133,6 +133,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     onError?: (error: Error) => unknown,
   ): Promise<RowStream> {
     this.assertNotReleased();
+    const locking = lockOptimisticCaller(this);
+    if (locking) await locking;
     const executor = this.dedicated ?? new TracedEngine(this.driver.engine);
     const createdIn = this.levelOfRead();
     // Read the option now, because a handler's scope has ended by the time that its response reads the stream.
@@ -197,6 +199,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
           'the next call may use another connection; use transaction(), or one query runner for all statements',
       });
     }
+    const locking = lockOptimisticCaller(this);
+    if (locking) await locking;
     const probe = columnProbe(sql);
     if (probe !== undefined) await this.run([new BoundStatement(probe)]);
     switch (statement.kind) {
@@ -247,6 +251,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   private run(call: Call, rebind: Rebind = false): Promise<SqlResult> {
     const isRead = call[0].parsed.kind === 'read' && call[1] === undefined;
     const level = isRead ? this.levelOfRead() : this.currentLevel();
+    if (!isRead) void level?.writes?.send();
     let sent = call;
     const send = (): Promise<SqlResult> => this.runNow(...sent);
     // Read the definitions every time, because another member can migrate or restore the database at any time.

@@ -61,7 +61,7 @@ export class TracedEngine extends ForwardingEngine {
   }
 }
 
-class TracedConnection extends ForwardingConnection {
+export class TracedConnection extends ForwardingConnection {
   constructor(
     inner: SqlConnection,
     private transaction: Transaction | undefined,

@@ -27,6 +27,16 @@ export interface LevelOwner {
   readonly capturesRunner: boolean;
 }
 
+/** The writes that an optimistic transaction has postponed. */
+export interface WriteQueue {
+  /**
+   * Starts them. Statements that reach the level after this call wait for them, so the caller need not.
+   *
+   * @param isLast whether the commit follows
+   */
+  send(isLast?: boolean): Promise<unknown> | undefined;
+}
+
 /** Creates the deadline of a wait. It is a function because most calls never wait. */
 export type DeadlineFactory = () => Deadline;
 
@@ -36,6 +46,8 @@ type State = 'open' | 'committing' | 'committed' | 'failed' | 'rolled-back';
 export class TransactionLevel {
   /** 1 for the outermost level. */
   readonly depth: number;
+  /** Set in an optimistic transaction. They go before every other write of this level, and before its children. */
+  writes: WriteQueue | undefined;
   private state: State = 'open';
   private failure: unknown;
   private child: TransactionLevel | undefined;
@@ -64,6 +76,11 @@ export class TransactionLevel {
 
   get isOpen(): boolean {
     return this.state === 'open';
+  }
+
+  /** Whether this is an optimistic transaction, or is nested in one. */
+  get isOptimistic(): boolean {
+    return this.writes !== undefined || this.parent?.isOptimistic === true;
   }
 
   get isCommitted(): boolean {

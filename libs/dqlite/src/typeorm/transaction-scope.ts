@@ -14,6 +14,8 @@ export interface ScopeRunner extends QueryRunner {
   keepScopesUntilRelease(): void;
   currentLevel(): TransactionLevel | undefined;
   levelToJoin(level: TransactionLevel | undefined): TransactionLevel | undefined;
+  /** Defined on the runner of an optimistic transaction. */
+  takeLock?(): Promise<unknown> | undefined;
 }
 
 /** The scope of a transaction's callback, or of a call to a subscriber. */
@@ -53,6 +55,21 @@ export function outlivedTransaction(
   if (ambientLevel(driver)) return undefined;
   const scope = transactionScopes.find((it) => it.level !== undefined && writesTo(driver, it));
   return scope?.level?.ending(createDeadline);
+}
+
+/**
+ * An optimistic transaction cannot check the queries of a runner that has not joined it, such as that of
+ * `readTransaction()`. If its callback uses one, it takes the write lock first, as `transaction()` would have.
+ *
+ * @returns undefined if there is nothing to wait for
+ */
+export function lockOptimisticCaller(runner: ScopeRunner): Promise<unknown> | undefined {
+  const scope = transactionScopes.find(
+    (it, hasEnded) => !hasEnded && it.runner.takeLock !== undefined && writesTo(runner.driver, it),
+  );
+  if (scope?.level === undefined || scope.runner === runner) return undefined;
+  const hasJoined = scope.level.connection === runner.currentLevel()?.connection;
+  return hasJoined ? undefined : scope.runner.takeLock?.();
 }
 
 function ambientScope(driver: Driver): TransactionScope | undefined {

@@ -222,6 +222,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   private async commit(level: TransactionLevel): Promise<void> {
     if (level.hasEnded) throw new TransactionNotStartedError();
+    if (level.writes) await level.writes.send(true);
     await this.broadcast('BeforeTransactionCommit', level);
     try {
       if (level.parent) {
@@ -299,6 +300,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     parent: TransactionLevel,
     owner: LevelOwner,
   ): Promise<TransactionLevel> {
+    void parent.writes?.send();
     const level = await this.asQueryError('SAVEPOINT', parent.nest(this.createDeadline, owner));
     try {
       await this.broadcast('BeforeTransactionStart', level);

@@ -1,6 +1,6 @@
 /** A sequence: statements that run atomically, such as a write and a read of its row, or those of `batch()`. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import type { SqlParameter } from '../../values.js';
+import type { SqlParameter, SqlValue } from '../../values.js';
 import { classify, type Statement } from '../sql/statement.js';
 import type { QueryResult } from './exchanges.js';
 import type { ExecResult } from './statement-runner.js';
@@ -19,6 +19,17 @@ export interface SqlBatchStatement extends SqlStatement {
   readonly isContinuation?: boolean | undefined;
 }
 
+type Rows = readonly (readonly SqlValue[])[];
+
+/**
+ * A read of an optimistic transaction. Such reads come first in a batch, and their indexes are negative, so that the
+ * other statements keep theirs.
+ */
+export interface CheckedRead extends SqlStatement {
+  /** The batch fails with `UNEXPECTED_ROW_COUNT` unless the read returns exactly these rows. */
+  readonly expectRows: Rows;
+}
+
 /** One statement of a sequence, classified. */
 export interface Step {
   readonly statement: Statement;
@@ -27,6 +38,7 @@ export interface Step {
   readonly index?: number;
   /** The number of rows that the steps with this index must have changed so far. */
   readonly expectAffected?: number | undefined;
+  readonly expectRows?: Rows | undefined;
 }
 
 /** The result of one statement. `lastInsertId` is 0 if the statement returns rows. */
@@ -61,16 +73,18 @@ function stepOf({ sql, parameters }: SqlStatement): Step {
  * @returns undefined for an empty batch
  * @throws DqliteError `STATEMENT_REFUSED` unless each statement reads or writes rows, or `PARAMETER_COUNT`
  */
-export function batchOf(statements: readonly SqlBatchStatement[]): Sequence | undefined {
-  let index = -1;
+export function batchOf(
+  statements: readonly (SqlBatchStatement & Partial<CheckedRead>)[],
+): Sequence | undefined {
+  let index = -1 - statements.filter(({ expectRows }) => expectRows).length;
   const [first, ...others] = statements.map((entry): Step => {
-    const { parameters, expectAffected } = entry;
+    const { parameters, expectAffected, expectRows } = entry;
     if (entry.isContinuation !== true) index += 1;
     try {
       const statement = classifyBatched(entry.sql);
       const [given, expected] = [parameters.length, statement.parameterCount];
       if (given !== expected) throw new DqliteError('PARAMETER_COUNT', { given, expected });
-      return { statement, parameters, index, expectAffected };
+      return { statement, parameters, index, expectAffected, expectRows };
     } catch (error) {
       throw atStatement(error, index);
     }
@@ -114,14 +128,34 @@ export class RowCounter {
 
   /** Call it for each step in order. @returns the error if the step has missed its expectation */
   check(
-    { index = 0, expectAffected: expected }: Step,
-    { rowsAffected }: ExecResult,
+    { index = 0, expectAffected: expected, expectRows }: Step,
+    { rowsAffected, rows }: ExecResult & { readonly rows: Rows },
   ): DqliteError | undefined {
+    if (expectRows && !sameRows(expectRows, rows)) return changedRows(index);
     const actual = rowsAffected + (index === this.#index ? this.#actual : 0);
     this.#index = index;
     this.#actual = actual;
     return checkRowCount(index, expected, actual);
   }
+}
+
+export function sameRows(first: Rows, second: Rows): boolean {
+  const same = (a: unknown, b: unknown): boolean =>
+    a instanceof Uint8Array && b instanceof Uint8Array ? Buffer.compare(a, b) === 0 : a === b;
+  return (
+    first.length === second.length &&
+    first.every(
+      (row, at) =>
+        row.length === second[at]?.length &&
+        row.every((value, column) => same(value, second[at]?.[column])),
+    )
+  );
+}
+
+function changedRows(index: number): DqliteError {
+  const error = new DqliteError('UNEXPECTED_ROW_COUNT', { index, expected: 0, actual: 0 });
+  error.message = 'The result of a read has changed';
+  return atStatement(error, index);
 }
 
 /** @returns the error if the statement at `index` of a batch has missed its expectation */
@@ -135,7 +169,7 @@ export function checkRowCount(
 }
 
 /** Runs the steps one by one, and stops at the first error or missed expectation. */
-export async function runSteps<T extends ExecResult>(
+export async function runSteps<T extends ExecResult & { readonly rows: Rows }>(
   steps: Sequence,
   run: (step: Step) => Promise<T>,
 ): Promise<T[]> {

@@ -9,7 +9,7 @@ import {
   type RelationQueryBuilder,
   TreeRepository,
 } from 'typeorm';
-import { keepAmbientTransaction } from '../transaction-scope.js';
+import { ambientLevel, keepAmbientTransaction } from '../transaction-scope.js';
 import { TransactionalQueryRunner } from '../transactional-query-runner.js';
 
 export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRepository<Entity> {
@@ -30,16 +30,23 @@ export function ambientRelationBuilder<Entity extends ObjectLiteral>(
 /** Applications can share one cache between data sources. */
 const trackedCaches = new WeakSet<object>();
 
-/** A cache such as Redis makes a query wait between its statements. */
+/**
+ * A cache such as Redis makes a query wait between its statements. An optimistic transaction bypasses the cache, because
+ * it can check only the results that come from the database.
+ */
 export function trackCacheCalls({ queryResultCache: cache }: DataSource): void {
   if (cache === undefined || trackedCaches.has(cache)) return;
   trackedCaches.add(cache);
   for (const name of ['getFromCache', 'storeInCache'] as const) {
     const method = cache[name];
     Reflect.set(cache, name, (...args: readonly unknown[]): unknown => {
-      const call: unknown = Reflect.apply(method, cache, args);
       const runner = args.at(-1);
-      if (runner instanceof TransactionalQueryRunner) runner.currentLevel()?.addPending(call);
+      if (!(runner instanceof TransactionalQueryRunner)) return Reflect.apply(method, cache, args);
+      const level = runner.currentLevel();
+      if (level?.isOptimistic || ambientLevel(runner.driver)?.isOptimistic)
+        return Promise.resolve();
+      const call: unknown = Reflect.apply(method, cache, args);
+      level?.addPending(call);
       return call;
     });
   }

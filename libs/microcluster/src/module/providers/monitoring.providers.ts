@@ -1,4 +1,5 @@
 /** Providers for health checks and metrics. */
+import { optimisticTransactionsOf } from '@microcluster/dqlite/internal';
 import type { Provider } from '@nestjs/common';
 import { BusTransport } from '../../cluster/bus/bus-transport.js';
 import { presentedExpiries } from '../../cluster/certificates/presented-certificates.js';
@@ -11,6 +12,7 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
+import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { WriteLabels } from '../../database/application/write-labels.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
@@ -130,8 +132,9 @@ export const MONITORING_PROVIDERS: Provider[] = [
       heartbeats: HeartbeatService,
       bus: BusTransport,
       backups: ScheduledBackups,
+      application: ApplicationDataSource,
     },
-    ({ args, state, identity, hookGate, slot, ...deps }) => {
+    ({ args, state, identity, hookGate, slot, application, ...deps }) => {
       const metrics = new Metrics(
         () =>
           takeSnapshot({
@@ -140,6 +143,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             version: args.version,
             certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,
+            optimistic: optimisticTransactionsOf(application).stats,
           }),
         (collect) => hookGate.runWithPriority(collect),
         args.witness,

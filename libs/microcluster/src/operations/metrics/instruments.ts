@@ -17,6 +17,9 @@ export interface Instruments {
   readonly heartbeatAge: Gauge;
   readonly transactionDuration: DurationHistogram;
   readonly transactionRetries: Counter;
+  readonly optimisticAttempts: Counter;
+  readonly optimisticConflicts: Counter;
+  readonly optimisticLocked: Counter;
   readonly localReads: Counter;
   readonly localReadFallbacks: Counter;
   readonly unknownOutcomes: Counter;
@@ -62,6 +65,9 @@ export function createInstruments(registry: Registry): Instruments {
     heartbeatAge: gauge(METRICS.heartbeatAge),
     transactionDuration: histogram(METRICS.transactionDuration),
     transactionRetries: counter(METRICS.transactionRetries),
+    optimisticAttempts: counter(METRICS.optimisticAttempts),
+    optimisticConflicts: counter(METRICS.optimisticConflicts),
+    optimisticLocked: counter(METRICS.optimisticLocked),
     localReads: counter(METRICS.localReads),
     localReadFallbacks: counter(METRICS.localReadFallbacks),
     unknownOutcomes: counter(METRICS.unknownOutcomes),

@@ -80,6 +80,18 @@ export const METRICS = {
       'connection to it was lost',
     ['cause'],
   ),
+  optimisticAttempts: counter(
+    'microcluster_optimistic_attempts_total',
+    'Attempts of optimisticTransaction(), outside other transactions',
+  ),
+  optimisticConflicts: counter(
+    'microcluster_optimistic_conflicts_total',
+    'Attempts of optimisticTransaction() that were discarded, because the result of a read had changed',
+  ),
+  optimisticLocked: counter(
+    'microcluster_optimistic_locked_total',
+    'Attempts of optimisticTransaction() that ran under the write lock, for example because of contention or a direct write',
+  ),
   localReads: counter(
     'microcluster_local_reads_total',
     "Reads and read transactions that used this member's own copy of the database",

@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
+import type { OptimisticStats } from '@microcluster/dqlite/internal';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
 import type { DiskSpace } from '../../database/engine/decide-space.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
@@ -26,6 +27,7 @@ export interface MemberSnapshot {
   readonly leaderChanges: number;
   readonly bus?: Pick<BusTransport, 'totals' | 'links'> | undefined;
   readonly backups?: readonly BackupStatus[] | undefined;
+  readonly optimistic?: OptimisticStats | undefined;
   readonly disk?: DiskSpace | undefined;
   /** Present only while the database engine is open. */
   readonly database:
@@ -56,6 +58,7 @@ export interface SnapshotSources {
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
   readonly bus?: MemberSnapshot['bus'];
+  readonly optimistic?: OptimisticStats;
   readonly backups?: { readonly status: readonly BackupStatus[] };
   readonly certificates: () => Promise<MemberSnapshot['certificates']>;
   /** The database directory. */
@@ -85,6 +88,7 @@ export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnap
     heartbeatAgeSeconds: ageMs === undefined || database === undefined ? undefined : ageMs / 1000,
     leaderChanges: watch.leaderChanges,
     bus: sources.bus,
+    optimistic: sources.optimistic,
     backups: sources.backups?.status,
     disk,
     database,

@@ -8,13 +8,16 @@ const ROLES = ['voter', 'stand-by', 'spare'];
 
 /** A value that is no longer known is removed, so that it does not go stale. */
 export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): void {
-  const { name, version, database, certificates, disk } = snapshot;
+  const { name, version, database, certificates, disk, optimistic } = snapshot;
   clearInstruments(to);
   to.info.set({ name, version, engine: database?.engine ?? '' }, 1);
   to.databaseOpen.set(Number(snapshot.databaseOpen));
   to.isLeader.set(Number(database?.isLeader ?? false));
   to.hasLeader.set(Number(database?.hasLeader ?? false));
   setCounter(to.leaderChanges, {}, snapshot.leaderChanges);
+  setCounter(to.optimisticAttempts, {}, optimistic?.attempts ?? 0);
+  setCounter(to.optimisticConflicts, {}, optimistic?.conflicts ?? 0);
+  setCounter(to.optimisticLocked, {}, optimistic?.locked ?? 0);
   if (snapshot.heartbeatAgeSeconds !== undefined) to.heartbeatAge.set(snapshot.heartbeatAgeSeconds);
   for (const { name: certificate, expires } of certificates) {
     to.certificateExpiry.set({ certificate }, expires.getTime() / 1000);

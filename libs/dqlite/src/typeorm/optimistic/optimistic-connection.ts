@@ -1,0 +1,250 @@
+/**
+ * The connection of one attempt of an optimistic transaction. To the query runner, it is an open write transaction.
+ *
+ * It starts without the write lock, runs each read on the pool, and records the result. It ends in one of three ways:
+ *
+ * - One batch repeats the reads and writes, atomically.
+ * - Without writes, one batch repeats the reads on one snapshot.
+ * - Any other statement begins a real transaction, which repeats the reads and then runs all further statements.
+ *
+ * Invariant: no write takes effect unless every recorded read has the same result under the same write lock.
+ */
+import { SLOW_MS } from '../../client/batching/slow-statements.js';
+import { type CheckedRead, EMPTY_RESULT } from '../../client/connection/sequence.js';
+import { Deadline } from '../../client/deadline.js';
+import type { SqlStatement } from '../../client/index.js';
+import { classify } from '../../client/sql/statement.js';
+import type {
+  SqlCallOptions,
+  SqlConnection,
+  SqlEngine,
+  SqlExecutor,
+  SqlResult,
+  SqlRow,
+  SqlRunOptions,
+  TransactionMode,
+} from '../../engine/engine.js';
+import { databaseErrorOf, DqliteError, isDqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
+import type { SqlParameter } from '../../values.js';
+import { transactionEnded } from '../transaction-level.js';
+import type { ContendedReads } from './contended-reads.js';
+
+/** Above these limits the attempt takes the lock, because all writes of a group commit would wait for its reads. */
+const MAX_READS = 100;
+const MAX_BYTES = 64 * 1024;
+
+export class OptimisticConnection implements SqlConnection {
+  inTransaction = false;
+  /** The read whose result has changed. The attempt can then only be rolled back. */
+  conflict: SqlStatement | undefined;
+  /** Whether the last batch has committed, before the query runner's COMMIT. */
+  isCommitted = false;
+  /** Set if nothing can follow the next batch, so that it may commit. */
+  commitsNextBatch = false;
+  /** Set while the transaction waits for reads that the callback has not awaited. Only a direct write can use those. */
+  isAfterCallback = false;
+  /** Set once the attempt has asked for the lock. It stays rejected after a failure, so no later statement runs. */
+  locking: Promise<SqlConnection> | undefined;
+  /** The options of BEGIN, such as `sharedCommit`. */
+  #options: SqlCallOptions = {};
+  readonly #reads: CheckedRead[] = [];
+  readonly #unawaitedReads: CheckedRead[] = [];
+  /** The error of a read can depend on the data too, and the callback may catch it. */
+  readonly #failedReads: SqlStatement[] = [];
+  readonly #running = new Set<Promise<unknown>>();
+  #bytes = 0;
+  #isChecked = false;
+  #acceptsStatements = true;
+
+  /** @param needsLock whether the next statement takes the lock. If it is set from the start, BEGIN does. */
+  constructor(
+    private readonly engine: SqlEngine,
+    private readonly contended: ContendedReads,
+    private needsLock: boolean,
+  ) {}
+
+  async begin(_mode: TransactionMode, options: SqlCallOptions = {}): Promise<void> {
+    new Deadline(options).check('A transaction');
+    this.#options = options;
+    if (this.needsLock) await this.#lock(options);
+    this.inTransaction = true;
+  }
+
+  async run(
+    sql: string,
+    parameters: readonly SqlParameter[] = [],
+    options: SqlRunOptions = {},
+  ): Promise<SqlResult> {
+    if (!this.#acceptsStatements) throw transactionEnded();
+    const read = !options.batch && classify(sql).kind === 'read' && { sql, parameters };
+    if (!this.needsLock) {
+      if (read && !this.contended.has(read)) return this.#record(read, options);
+      if (options.batch && this.commitsNextBatch && this.#failedReads.length === 0)
+        return this.#commitBatch(options);
+    }
+    const remaining = countdown(options);
+    const result = await (await this.#lock(options)).run(sql, parameters, remaining());
+    if (read) this.contended.observe(read, result.rows);
+    return result;
+  }
+
+  /** A stream takes the lock, because its rows may not fit in memory. */
+  async *stream(
+    sql: string,
+    parameters?: readonly SqlParameter[],
+    options: SqlCallOptions = {},
+  ): AsyncGenerator<SqlRow, void, undefined> {
+    if (!this.#acceptsStatements) throw transactionEnded();
+    yield* (await this.#lock(options)).stream(sql, parameters, options);
+  }
+
+  async commit(options: SqlCallOptions = {}): Promise<void> {
+    this.#acceptsStatements = false;
+    if (this.locking || this.#failedReads.length > 0)
+      await (await this.#lock(options)).commit(options);
+    else await this.checkReads(options);
+    this.inTransaction = false;
+  }
+
+  async rollback(options?: SqlCallOptions): Promise<void> {
+    await (await this.#end())?.rollback(options);
+  }
+
+  async release(error?: Error): Promise<void> {
+    await (await this.#end())?.release(error);
+  }
+
+  /** Makes the attempt an ordinary transaction, unless it is ending. */
+  takeLock(options: SqlCallOptions): Promise<unknown> | undefined {
+    return this.#acceptsStatements ? this.#lock(options) : undefined;
+  }
+
+  /** Repeats the reads on one snapshot, unless they have been checked. Rejects after setting {@link conflict}. */
+  async checkReads(options: SqlCallOptions): Promise<void> {
+    if (this.#isChecked) return;
+    await this.#check(this.engine, this.#reads, this.#withLimitsOf(options));
+  }
+
+  async #record({ sql, parameters }: SqlStatement, options: SqlCallOptions): Promise<SqlResult> {
+    const read = { sql, parameters: parameters.map(this.#keep) };
+    const startedAt = performance.now();
+    // The check has the consistency level of the transaction, so this read need not be linearizable.
+    const running = this.engine.run(sql, parameters, { ...options, consistency: 'leader' });
+    this.#running.add(running);
+    try {
+      const result = await running;
+      const expectRows = result.rows.map((row) => row.map(this.#keep));
+      const reads = this.isAfterCallback ? this.#unawaitedReads : this.#reads;
+      reads.push({ ...read, expectRows });
+      const isSlow = performance.now() - startedAt >= SLOW_MS;
+      this.needsLock ||= isSlow || reads.length > MAX_READS || this.#bytes > MAX_BYTES;
+      return result;
+    } catch (error) {
+      if (isDqliteError(error, 'SQL')) this.#failedReads.push(read);
+      throw error;
+    } finally {
+      this.#running.delete(running);
+    }
+  }
+
+  /** Counts the size of a value. Copies a blob, because the callback may change it in place. */
+  readonly #keep = <T>(value: T): T | Buffer => {
+    const isBlob = value instanceof Uint8Array;
+    this.#bytes += isBlob || typeof value === 'string' ? value.length : 8;
+    return isBlob ? Buffer.from(value) : value;
+  };
+
+  async #commitBatch(options: SqlRunOptions): Promise<SqlResult> {
+    this.#acceptsStatements = false;
+    // Whatever the error is, it is not the callback's. After an unknown outcome, a later check could see its own writes.
+    this.#isChecked = true;
+    try {
+      const { following } = await this.#check(this.engine, this.#reads, options);
+      this.isCommitted = true;
+      return { ...EMPTY_RESULT, following: following?.slice(this.#reads.length) ?? [] };
+    } finally {
+      // An INSERT builder tries another statement if the leader lacks RETURNING.
+      this.#acceptsStatements = !this.isCommitted;
+    }
+  }
+
+  #lock(options: SqlCallOptions): Promise<SqlConnection> {
+    this.needsLock = true;
+    return (this.locking ??= this.#beginAndCheck(countdown(this.#withLimitsOf(options))));
+  }
+
+  async #beginAndCheck(remaining: () => SqlCallOptions): Promise<SqlConnection> {
+    await Promise.allSettled(this.#running);
+    const connection = await this.engine.acquire({ ...remaining(), write: true });
+    try {
+      await connection.begin('immediate', remaining());
+      await this.#check(connection, [...this.#reads, ...this.#unawaitedReads], remaining());
+      for (const read of this.#failedReads) await this.#checkFailure(connection, read, remaining());
+      return connection;
+    } catch (error) {
+      await connection.release();
+      throw this.conflict ? conflictError() : error;
+    }
+  }
+
+  async #checkFailure(on: SqlExecutor, read: SqlStatement, options: SqlCallOptions): Promise<void> {
+    try {
+      await on.run(read.sql, read.parameters, options);
+    } catch (error) {
+      if (isDqliteError(error, 'SQL')) return;
+      throw error;
+    }
+    this.conflict = read;
+    throw conflictError();
+  }
+
+  /** Runs `reads`, and then the batch in `options`, which has no effect if a result has changed. */
+  async #check(
+    executor: SqlExecutor,
+    reads: readonly CheckedRead[],
+    options: SqlRunOptions,
+  ): Promise<SqlResult> {
+    const batch = [...reads, ...(options.batch ?? [])];
+    try {
+      const result =
+        batch.length === 0
+          ? EMPTY_RESULT
+          : await executor.run('SELECT 1', [], { ...options, asStored: true, batch });
+      this.#isChecked = true;
+      return result;
+    } catch (error) {
+      // A read that now fails, as after a migration, has changed too.
+      const index = databaseErrorOf(error)?.statementIndex ?? 0;
+      if (index < 0) this.conflict = reads.at(index);
+      throw error;
+    }
+  }
+
+  /** The options of BEGIN, with the signal and the deadline of a later call. */
+  #withLimitsOf({ signal, deadlineMs }: SqlCallOptions): SqlCallOptions {
+    return {
+      ...this.#options,
+      ...(signal && { signal }),
+      ...(deadlineMs !== undefined && { deadlineMs }),
+    };
+  }
+
+  async #end(): Promise<SqlConnection | undefined> {
+    this.#acceptsStatements = false;
+    this.inTransaction = false;
+    return this.locking?.catch(() => undefined);
+  }
+}
+
+/** @returns a function that gives `options` with the remainder of their deadline */
+function countdown<Options extends SqlCallOptions>(options: Options): () => Options {
+  if (options.deadlineMs === undefined) return () => options;
+  const endsAt = performance.now() + options.deadlineMs;
+  return () => ({ ...options, deadlineMs: Math.max(0, endsAt - performance.now()) });
+}
+
+function conflictError(): DqliteError {
+  const reason = 'data that the optimistic transaction has read has changed, so it starts again';
+  return new DqliteError('STATEMENT_REFUSED', { statement: 'The statement', reason });
+}
