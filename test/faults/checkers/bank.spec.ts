@@ -94,3 +94,24 @@ describe('a bank', () => {
     expect(checkBank([transfer, read(balances)], RULES).violations[0]?.what).toContain(what);
   });
 });
+
+describe('joint accounts', () => {
+  const rules = { accounts: 4, total: 40, isJoint: true };
+  const withdraw = (id: number, from: number): BankOperation => ({
+    ...transfer,
+    call: { kind: 'transfer', form: 'added-writes', id, from, to: 2, amount: 15 },
+  });
+
+  it('accept one overdrawn account', () => {
+    const history = [withdraw(1, 0), read([-5, 10, 25, 10]), ledger([1])];
+    expect(checkBank(history, rules).violations).toEqual([]);
+  });
+
+  it('report write skew', () => {
+    const history = [withdraw(1, 0), withdraw(2, 1), read([-5, -5, 40, 10]), ledger([1, 2])];
+    expect(checkBank(history, rules).violations.map(({ what }) => what)).toEqual([
+      'an account was overdrawn',
+      'a transfer was committed without sufficient funds',
+    ]);
+  });
+});

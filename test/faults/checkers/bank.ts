@@ -6,11 +6,18 @@
 import type { Operation } from '../history/operation.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
 
+/** A `batch` only writes. A `reading-batch` first reads the ledger. The last two forms are optimistic transactions. */
+export type TransferForm =
+  | 'transaction'
+  | 'batch'
+  | 'reading-batch'
+  | 'added-writes'
+  | 'direct-write';
+
 export type BankCall =
   | {
       readonly kind: 'transfer';
-      /** A `batch` only writes. A `reading-batch` first reads the ledger. */
-      readonly form: 'transaction' | 'batch' | 'reading-batch';
+      readonly form: TransferForm;
       /** Unique, and above 0. */
       readonly id: number;
       readonly from: number;
@@ -26,6 +33,8 @@ export interface Receipt {
   readonly after?: number | undefined;
   /** Whether it began while another transaction of its member was waiting for its outcome. */
   readonly hasOverlapped?: boolean | undefined;
+  /** How often the callback of an optimistic transaction ran. */
+  readonly attempts?: number | undefined;
 }
 
 /** A read returns the balances by account. `ledger` runs after all transfers, and returns their IDs in commit order. */
@@ -36,16 +45,30 @@ export interface BankRules {
   readonly accounts: number;
   /** The accounts start with equal shares of it. */
   readonly total: number;
+  /** Whether the accounts 0 and 1 share their funds, and so on. One of them may then be overdrawn, but not their sum. */
+  readonly isJoint?: boolean;
+}
+
+function fundsOf(balances: readonly number[], account: number, { isJoint }: BankRules): number {
+  return (balances[account] ?? 0) + (isJoint ? (balances[account ^ 1] ?? 0) : 0);
 }
 
 export function checkBank(history: readonly BankOperation[], rules: BankRules): Verdict {
   const receipts = history.flatMap((operation) => receiptOf(operation) ?? []);
   const batches = history
-    .filter(({ call }) => call.kind === 'transfer' && call.form !== 'transaction')
+    .filter(({ call }) => call.kind === 'transfer' && call.form.endsWith('batch'))
     .flatMap((operation) => receiptOf(operation) ?? []);
-  return verdict([...checkBalances(history, rules), ...checkLedger(history, rules)], {
+  const violations = [...checkBalances(history, rules), ...checkLedger(history, rules)];
+  const counts = {
     transfers: receipts.filter(({ isAccepted }) => isAccepted).length,
     rejected: receipts.filter(({ isAccepted }) => !isAccepted).length,
+  };
+  if (rules.isJoint) {
+    const repeated = receipts.filter(({ attempts = 1 }) => attempts > 1).length;
+    return verdict(violations, { ...counts, 'with several attempts': repeated });
+  }
+  return verdict(violations, {
+    ...counts,
     'batches committed': batches.filter(({ isAccepted }) => isAccepted).length,
     'batches rejected': batches.filter(({ isAccepted }) => !isAccepted).length,
     'began during a pending commit': receipts.filter(({ hasOverlapped }) => hasOverlapped).length,
@@ -91,8 +114,9 @@ function checkLedger(history: readonly BankOperation[], rules: BankRules): Viola
 function replayLedger(
   history: readonly BankOperation[],
   ledger: readonly number[],
-  { accounts, total }: BankRules,
+  rules: BankRules,
 ): Violation[] {
+  const { accounts, total } = rules;
   const transfers = new Map(
     history.flatMap(({ call }) => (call.kind === 'transfer' ? [[call.id, call]] : [])),
   );
@@ -100,12 +124,12 @@ function replayLedger(
   const states = new Set([balances.join()]);
   const violations: Violation[] = [];
   for (const { form, id, from, to, amount } of ledger.flatMap((it) => transfers.get(it) ?? [])) {
-    const funds = balances[from] ?? 0;
+    const funds = fundsOf(balances, from, rules);
     if (funds < amount) {
       const evidence = [`${form} ${id} took ${amount} of ${funds}`];
       violations.push({ what: 'a transfer was committed without sufficient funds', evidence });
     }
-    balances[from] = funds - amount;
+    balances[from] = (balances[from] ?? 0) - amount;
     balances[to] = (balances[to] ?? 0) + amount;
     states.add(balances.join());
   }
@@ -153,7 +177,7 @@ function checkBalances(history: readonly BankOperation[], rules: BankRules): Vio
       });
     } else if (total !== rules.total) {
       violations.push({ what: `the bank holds ${total} instead of ${rules.total}`, evidence });
-    } else if (balances.some((balance) => balance < 0)) {
+    } else if (balances.some((_, account) => fundsOf(balances, account, rules) < 0)) {
       violations.push({ what: 'an account was overdrawn', evidence });
     }
   }

@@ -14,6 +14,7 @@ import { DqliteDataSource } from '@microcluster/dqlite';
 import { ChangesController, ChangesModule } from './changes.mjs';
 import { codeOf, VERSION, writeBallast } from './common.mjs';
 import { createLocalTables, LocalReadsController } from './local-reads.mjs';
+import { createOptimisticTables, OptimisticController } from './optimistic.mjs';
 import { ServicesController, ServicesModule } from './services.mjs';
 
 const ACCOUNTS = 5;
@@ -53,6 +54,7 @@ class CreateWorkloads {
       await runner.query('INSERT INTO "accounts" VALUES (?, ?)', [id, BALANCE]);
     }
     await createLocalTables(runner);
+    await createOptimisticTables(runner);
   }
   async down() {}
 }
@@ -317,6 +319,7 @@ Module({
           resources: [
             WorkloadController,
             LocalReadsController,
+            OptimisticController,
             ServicesController,
             ChangesController,
           ],
@@ -326,7 +329,7 @@ Module({
     ServicesModule,
     ChangesModule,
   ],
-  controllers: [WorkloadController, LocalReadsController],
+  controllers: [WorkloadController, LocalReadsController, OptimisticController],
 })(ApplicationModule);
 
 await runDaemon(ApplicationModule, { logger });

@@ -1,5 +1,5 @@
 /** The workloads by name. */
-import { BankWorkload } from './bank.js';
+import { BANK, BankWorkload, JOINT_BANK } from './bank.js';
 import { ChangesWorkload } from './changes.js';
 import { ListWorkload } from './lists.js';
 import { LocalWorkload } from './local.js';
@@ -16,13 +16,14 @@ export type { Clock, Workload } from './workload.js';
 const WORKLOADS = {
   register: (clock: Clock) => new RegisterWorkload(clock),
   lists: (clock: Clock) => new ListWorkload(clock),
-  bank: (clock: Clock) => new BankWorkload(clock),
+  bank: (clock: Clock) => new BankWorkload(clock, BANK),
   set: (clock: Clock) => new SetWorkload(clock),
   schedule: (clock: Clock, executions: ReadExecutions) => new ScheduleWorkload(clock, executions),
   locks: (clock: Clock) => new LocksWorkload(clock),
   queue: (clock: Clock, executions: ReadExecutions) => new QueueWorkload(clock, executions),
   changes: (clock: Clock, executions: ReadExecutions) => new ChangesWorkload(clock, executions),
   local: (clock: Clock) => new LocalWorkload(clock),
+  optimistic: (clock: Clock) => new BankWorkload(clock, JOINT_BANK),
 } as const;
 
 export type WorkloadName = keyof typeof WORKLOADS;
