@@ -208,6 +208,33 @@ describe('concurrent batches', () => {
   });
 });
 
+describe('concurrent optimistic transactions', () => {
+  const place = (code: unknown) =>
+    source.optimisticTransaction(async (manager, writes) => {
+      const exists = await manager.existsBy(Order, { code: String(code) });
+      if (!exists) writes.add(order(String(code)));
+      return exists ? 'exists' : 'placed';
+    });
+
+  it('share commits, in which a conflict undoes only its own writes', async () => {
+    await place('first');
+    const before = await commits();
+    const outcomes = await Promise.all(times(20, (at) => place(at % 16)));
+    expect(outcomes.filter((it) => it === 'placed')).toHaveLength(16);
+    expect(await orders()).toBe(17);
+    expect((await commits()) - before).toBeLessThan(16);
+  });
+
+  it.each(['request', 'response'] as const)(
+    'take effect once if the %s of COMMIT is lost',
+    async (loss) => {
+      const lost = link.lose(loss);
+      expect(await Promise.all(times(5, place))).toEqual(times(5, () => 'placed'));
+      await lost;
+    },
+  );
+});
+
 interface Plain {
   sql: string;
   parameters?: unknown[];

@@ -1,5 +1,5 @@
 /** `optimisticTransaction()`: what it checks, and when it takes the lock. */
-import { MoreThan, type EntityManager } from 'typeorm';
+import { EntitySchema, MoreThan, type EntityManager } from 'typeorm';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { SqlEngine, SqlRunOptions } from '../../src/engine/engine.js';
 import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
@@ -127,6 +127,34 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
         await manager.find(Account, { withDeleted: true });
         writes.add(order('a'));
       });
+      expect(statsOf(source)).toEqual({ attempts: 1, conflicts: 0, locked: 0 });
+    });
+
+    it('while more callbacks wait than the pool has connections', async () => {
+      ({ source } = await openBank(databases, { poolSize: 1 }));
+      let waiting = 0;
+      const call = (at: number) =>
+        source.optimisticTransaction(async (manager, writes) => {
+          await balanceOf(manager);
+          waiting += 1;
+          await vi.waitUntil(() => waiting === 8, { timeout: 5000, interval: 5 });
+          writes.add(order(String(at)));
+        });
+      await Promise.all(Array.from({ length: 8 }, (_, at) => call(at)));
+      expect(statsOf(source)).toEqual({ attempts: 8, conflicts: 0, locked: 0 });
+    });
+
+    it('an entity whose key needs RETURNING, also on a leader without it', async () => {
+      const Token = new EntitySchema<{ key?: string }>({
+        name: 'token',
+        columns: { key: { type: String, primary: true, default: () => 'hex(randomblob(4))' } },
+      });
+      ({ source } = await openBank(databases, { entities: [Account, Order, Token] }));
+      await source.optimisticTransaction(async (manager, writes) => {
+        await balanceOf(manager);
+        writes.add(debit(1), manager.createQueryBuilder().insert().into(Token).values({}));
+      });
+      expect([await balanceOf(source.manager), await source.manager.count(Token)]).toEqual([9, 1]);
       expect(statsOf(source)).toEqual({ attempts: 1, conflicts: 0, locked: 0 });
     });
 

@@ -71,21 +71,26 @@ describe('withLock', () => {
     await release();
   });
 
-  it('rejects the commit of a holder that has not noticed its loss', async () => {
-    const { locks, db, sql } = await start();
-    const { lock, release } = await hold(locks, 'a');
-    const write = () =>
-      db.transaction(async (manager) => {
-        await manager.query(`INSERT INTO log (entry) VALUES ('x')`);
-        await lock.assertHeld(manager);
-      });
-    await write();
-    await sql('DELETE FROM cluster_leases');
-    await expect(write()).rejects.toMatchObject({ code: 'LEASE_LOST' });
-    expect(lock.signal.aborted).toBe(true);
-    expect(await sql('SELECT entry FROM log')).toHaveLength(1);
-    await release();
-  });
+  it.each(['transaction', 'optimisticTransaction'])(
+    'rejects the %s of a holder that has not noticed its loss',
+    async (method) => {
+      const { locks, db, sql } = await start();
+      const { lock, release } = await hold(locks, 'a');
+      const write = () =>
+        db[method](async (manager, writes) => {
+          const insert = `INSERT INTO log (entry) VALUES ('x')`;
+          if (writes) writes.add({ sql: insert });
+          else await manager.query(insert);
+          await lock.assertHeld(manager);
+        });
+      await write();
+      await sql('DELETE FROM cluster_leases');
+      await expect(write()).rejects.toMatchObject({ code: 'LEASE_LOST' });
+      expect(lock.signal.aborted).toBe(true);
+      expect(await sql('SELECT entry FROM log')).toHaveLength(1);
+      await release();
+    },
+  );
 
   it('does not release the next holder when a former holder finishes', async () => {
     const { locks, command } = await start();

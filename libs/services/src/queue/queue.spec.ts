@@ -42,6 +42,28 @@ describe('add', () => {
     expect(data()).toEqual(['committed']);
   });
 
+  it('adds a job once, with the attempt of an optimistic transaction that commits', async () => {
+    const { queue, db, until, data, sql, metrics } = await start();
+    let attempts = 0;
+    const { id } = await db.optimisticTransaction(async (_, writes) => {
+      attempts += 1;
+      await sql('SELECT iif(?, random(), 0)', [Number(attempts === 1)]);
+      writes.add({
+        sql: 'INSERT INTO log (entry) VALUES (?)',
+        parameters: [`attempt ${attempts}`],
+      });
+      await expect(queue.waitFor('0')).rejects.toMatchObject({ code: 'MISUSE' });
+      return queue.add('work', attempts);
+    });
+    await until(id, 'completed');
+    expect([data(), await sql('SELECT entry FROM log')]).toEqual([[2], [{ entry: 'attempt 2' }]]);
+    expect((await metrics()).match(/^microcluster_optimistic_.*/gm)).toEqual([
+      'microcluster_optimistic_attempts_total 2',
+      'microcluster_optimistic_conflicts_total 1',
+      'microcluster_optimistic_locked_total 2',
+    ]);
+  });
+
   it('starts jobs by priority and then in order, and a delayed job after its delay', async () => {
     const { queue, until, data, command } = await start();
     await command('queue pause', 'work');

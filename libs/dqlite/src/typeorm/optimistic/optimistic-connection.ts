@@ -157,15 +157,16 @@ export class OptimisticConnection implements SqlConnection {
 
   async #commitBatch(options: SqlRunOptions): Promise<SqlResult> {
     this.#acceptsStatements = false;
-    // Whatever the error is, it is not the callback's. After an unknown outcome, a later check could see its own writes.
-    this.#isChecked = true;
     try {
       const { following } = await this.#check(this.engine, this.#reads, options);
       this.isCommitted = true;
       return { ...EMPTY_RESULT, following: following?.slice(this.#reads.length) ?? [] };
-    } finally {
+    } catch (error) {
+      // Do not check again after an unknown outcome, because that check could see the batch's own writes.
+      this.#isChecked = databaseErrorOf(error)?.outcome !== 'not-executed';
       // An INSERT builder tries another statement if the leader lacks RETURNING.
-      this.#acceptsStatements = !this.isCommitted;
+      this.#acceptsStatements = true;
+      throw error;
     }
   }
 
