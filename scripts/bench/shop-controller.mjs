@@ -4,7 +4,7 @@ import { Controller, Get, Inject, Post, Query } from '@nestjs/common';
 import { InjectDataSource } from '@nestjs/typeorm';
 import { DataSource, EntitySchema } from 'typeorm';
 
-const CUSTOMERS = 1_000;
+const CUSTOMERS = 10_000;
 const OPENING_BALANCE = 100_000_000;
 const PRICE = 5;
 
