@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import { DqliteDataSource, SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { guardedEngine } from './guarded-engine.js';
 import { MemoryGuard } from './memory-guard.js';
@@ -46,6 +46,24 @@ describe('a database that outgrows the available memory', () => {
   });
 
   const insert = () => engine.run('INSERT INTO items (body) VALUES (zeroblob(10))');
+
+  it('rejects the inserts of an optimistic transaction without a retry, and allows its deletes', async () => {
+    const source = await new DqliteDataSource({ engine }).initialize();
+    available = MIB;
+    await expect.poll(() => guard.isMemoryLow).toBe(true);
+    let attempts = 0;
+    const run = (sql: string) =>
+      source.optimisticTransaction(async (manager, writes) => {
+        attempts += 1;
+        await manager.query('SELECT count(*) FROM items');
+        writes.add({ sql });
+      });
+    await expect(run('INSERT INTO items DEFAULT VALUES')).rejects.toMatchObject({
+      code: 'MEMORY_FULL',
+    });
+    await run('DELETE FROM items');
+    expect(attempts).toBe(2);
+  });
 
   it('rejects inserts inside and outside transactions, and allows all other statements', async () => {
     await insert();
