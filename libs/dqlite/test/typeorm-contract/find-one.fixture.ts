@@ -1,6 +1,15 @@
 /** Generates entities, rows and finds for the comparison of `findOne()` with TypeORM's own. */
 import fc from 'fast-check';
-import { EntitySchema, In, IsNull, MoreThan, Not, Raw, type SelectQueryBuilder } from 'typeorm';
+import {
+  EntitySchema,
+  In,
+  IsNull,
+  MoreThan,
+  Not,
+  Raw,
+  type ObjectLiteral,
+  type SelectQueryBuilder,
+} from 'typeorm';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 
 const ROWS = 6;
@@ -55,7 +64,7 @@ export function entitiesOf(model: Model): EntitySchema[] {
   return model.map((it, at) => {
     const keys = Object.entries<object>(KEYS[it.key].columns);
     const isPreviousUnique = model[(at + 2) % 3].relation === 'one-to-one';
-    return new EntitySchema<any>({
+    return new EntitySchema<ObjectLiteral>({
       name: nameOf(at),
       orderBy: it.orderBy,
       columns: {
@@ -156,7 +165,7 @@ const options = fc.record({
   lock: rarely(fc.constant({ mode: 'pessimistic_write' }), 20),
 });
 
-type Builder = SelectQueryBuilder<any>;
+type Builder = SelectQueryBuilder<ObjectLiteral>;
 
 /** What only a query builder can add to a find. */
 export const CHANGES: Record<string, (builder: Builder) => Builder> = {

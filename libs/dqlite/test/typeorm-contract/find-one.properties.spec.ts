@@ -1,6 +1,6 @@
 /** Contract: `findOne()` with to-one joins sends one query, and has the results and errors of TypeORM's two queries. */
 import fc from 'fast-check';
-import { EntitySchema, SelectQueryBuilder } from 'typeorm';
+import { EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
@@ -9,7 +9,10 @@ import { CHANGES, entitiesOf, fill, type Find, FINDS, MODELS } from './find-one.
 
 const FINDS_PER_MODEL = 40;
 
-async function outcomeOf(builder: SelectQueryBuilder<any>, { options, change, method }: Find) {
+async function outcomeOf(
+  builder: SelectQueryBuilder<ObjectLiteral>,
+  { options, change, method }: Find,
+) {
   try {
     builder.select('E0').from('E0', 'E0').setFindOptions(options);
     if (change) CHANGES[change](builder);
@@ -27,27 +30,27 @@ function watchPages(db: DqliteDataSource): () => boolean {
   return () => log.mock.calls.splice(0).some(([sql]) => sql.includes('"distinctAlias"'));
 }
 
-const Shop = new EntitySchema<any>({
+const Shop = new EntitySchema<ObjectLiteral>({
   name: 'Shop',
   columns: { id: { type: 'integer', primary: true } },
 });
-const Sale = new EntitySchema<any>({
+const Sale = new EntitySchema<ObjectLiteral>({
   name: 'Sale',
   columns: { id: { type: 'integer', primary: true } },
   relations: { shop: { type: 'many-to-one', target: 'Shop' } },
 });
-const Receipt = new EntitySchema<any>({
+const Receipt = new EntitySchema<ObjectLiteral>({
   name: 'Receipt',
   columns: { id: { type: 'integer', primary: true }, lines: { type: 'jsonb', nullable: true } },
   relations: { shop: { type: 'many-to-one', target: 'Shop' } },
 });
-const ShopTwice = new EntitySchema<any>({
+const ShopTwice = new EntitySchema<ObjectLiteral>({
   name: 'ShopTwice',
   type: 'view',
   expression: 'SELECT id FROM shop UNION ALL SELECT id FROM shop',
   columns: { id: { type: 'integer', primary: true } },
 });
-const Visit = new EntitySchema<any>({
+const Visit = new EntitySchema<ObjectLiteral>({
   name: 'Visit',
   columns: { id: { type: 'integer', primary: true } },
   relations: {
