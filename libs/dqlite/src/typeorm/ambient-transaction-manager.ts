@@ -21,6 +21,7 @@ import { asDqliteBuilder } from './compat/select-query-builder.js';
 import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
 import { AmbientTreeRepository } from './compat/unawaited-operations.js';
 import { consistencyOf, currentOptions, withSqlOptions } from './query-options.js';
+import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
@@ -113,7 +114,7 @@ function persist<T>(
   const { dataSource, queryRunner } = manager;
   const run = (): Promise<T> =>
     sharingCommit(manager, (bound) =>
-      afterQueuedWrites(bound.queryRunner, () => {
+      afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
         disableLocalReads(bound.queryRunner);
         const actual =
           method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
@@ -130,12 +131,6 @@ function persist<T>(
   return participating(queryRunner, () =>
     method === 'remove' ? run() : whilePersisting(dataSource, run),
   );
-}
-
-/** `save()` compares its entities with their rows and reads their ids, so it must see the writes that precede it. */
-function afterQueuedWrites<T>(runner: QueryRunner | undefined, work: () => Promise<T>): Promise<T> {
-  const level = runner instanceof TransactionalQueryRunner ? runner.currentLevel() : undefined;
-  return level?.writes?.send()?.then(work, work) ?? work();
 }
 
 /** Lets the transaction of `work` share its commit. For that, it creates the query runner that TypeORM would create. */

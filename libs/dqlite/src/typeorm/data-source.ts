@@ -31,6 +31,7 @@ import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './retry-calls.js';
 import { AmbientTransactionManager } from './ambient-transaction-manager.js';
+import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
 import { withoutAmbientTransaction, ambientLevel } from './transaction-scope.js';
 
 /** TypeORM's common options, with `engine` in place of the type and the connection settings. */
@@ -168,7 +169,9 @@ export class DqliteDataSource extends SqliteDataSource {
     );
     Object.assign(runner, { manager: this.createEntityManager(runner) });
     try {
-      return await withSqlOptions(options, () => runBatch(runner, inputs));
+      return await withSqlOptions(options, () =>
+        afterQueuedWrites(this.driver, runner, () => runBatch(runner, inputs)),
+      );
     } finally {
       await runner.release();
     }

@@ -119,4 +119,13 @@ describe.each(ENGINES)('findOne() with a join on $name', (engine) => {
 
     expect(log.mock.calls.filter(([sql]) => /^SELECT.* JOIN /.test(sql))).toHaveLength(count);
   });
+
+  it('fails as TypeORM does if a condition ends in a comment', async () => {
+    const db = await databases.open({ entities: [Shop, Sale] });
+    const builder = db.createQueryBuilder(Sale, 'sale').leftJoinAndSelect('sale.shop', 'shop');
+
+    const find = builder.where('sale.id > 0 -- any').take(1).getMany();
+
+    await expect(find).rejects.toMatchObject({ name: 'QueryFailedError' });
+  });
 });

@@ -291,6 +291,77 @@ describe.each(ENGINES)('the writes of optimisticTransaction() on $name', (engine
     });
   });
 
+  it.each<[string, (manager: EntityManager, account: Account) => Promise<unknown>]>([
+    ['insert()', (manager, account) => manager.insert(Order, { id: 2, code: 'b', account })],
+    ['update()', (manager, account) => manager.update(Order, 1, { account })],
+    ['batch()', (manager, account) => source.batch([insertOrder(manager, { code: 'b', account })])],
+    [
+      'a relation builder',
+      (manager, account) =>
+        manager.createQueryBuilder().relation(Order, 'account').of(1).set(account),
+    ],
+  ])('gives a direct %s the generated id of an added entity', async (_, write) => {
+    const Generated = new EntitySchema({
+      name: 'generated_account',
+      tableName: 'account',
+      columns: { id: { type: Number, primary: true, generated: true }, balance: { type: Number } },
+    });
+    const entities = [Account, Order];
+    const database = databases.fresh();
+    await databases.open({ entities, database });
+    source = await databases.open({
+      entities: [...entities, Generated],
+      database,
+      synchronize: false,
+    });
+    await source.query(order('a').sql, ['a']);
+
+    await source.optimisticTransaction(async (manager, writes) => {
+      const account = { balance: 1 } as Account;
+      writes.add(manager.createQueryBuilder().insert().into(Generated).values(account));
+      await write(manager, account);
+    });
+
+    expect(await source.query('SELECT max(accountId) AS id FROM orders')).toEqual([{ id: 1 }]);
+  });
+
+  it('updates with the values at the time of writes.add()', async () => {
+    await source.optimisticTransaction((manager, writes) => {
+      const values = { balance: 0 };
+      for (const id of [1, 2]) {
+        values.balance = id;
+        writes.add(manager.createQueryBuilder().update(Account).set(values).where({ id }));
+      }
+    });
+    expect([await balanceOf(source.manager, 1), await balanceOf(source.manager, 2)]).toEqual([
+      1, 2,
+    ]);
+  });
+
+  it('hides an error that follows a failed read, if that read would now succeed', async () => {
+    await source.query(order('{').sql, ['{']);
+    const repair = interference(other, "UPDATE orders SET code = '1'");
+    const result = source.optimisticTransaction(async (manager) => {
+      const isValid = await manager
+        .query('SELECT json(code) FROM orders')
+        .then(Boolean, () => false);
+      await repair();
+      if (!isValid && (await codesOf(source))[0] === '1') throw new Error('inconsistent');
+      return isValid;
+    });
+    expect(await result).toBe(true);
+  });
+
+  it('continues after a first write whose own signal has aborted', async () => {
+    await source.optimisticTransaction(async (manager) => {
+      await source
+        .withOptions({ signal: AbortSignal.abort() }, () => manager.query(order('a').sql, ['a']))
+        .catch(ignore);
+      await manager.insert(Order, { code: 'b' });
+    });
+    expect(await codesOf(source)).toEqual(['b']);
+  });
+
   it('rejects a call without a callback', async () => {
     await expect(source.optimisticTransaction([] as never)).rejects.toMatchObject({
       code: 'MISUSE',

@@ -500,8 +500,9 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
       ],
     ])('from the start on an engine that %s', async (_, strip) => {
       await intercepting((_sql, options, run) => run(strip(options)));
+      await source.transaction(() => increment());
       await Promise.all([increment(), increment(), increment()]);
-      expect(await balanceOf(source.manager)).toBe(13);
+      expect(await balanceOf(source.manager)).toBe(14);
       expect(statsOf(source)).toEqual({ attempts: 3, conflicts: 0, locked: 3 });
     });
   });

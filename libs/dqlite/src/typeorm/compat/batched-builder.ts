@@ -42,6 +42,11 @@ export function copyOf(builder: Builder): Builder {
   return copy;
 }
 
+/** Copies the values of an update that runs later. An insert keeps its entities, because it completes them. */
+export function detachUpdateValues({ expressionMap: map }: Builder): void {
+  if (map.queryType === 'update' && map.valuesSet) map.valuesSet = { ...map.valuesSet };
+}
+
 /** @throws DqliteError `STATEMENT_REFUSED` unless one query gives the builder's result */
 export function checkBatchable(builder: Builder, isInTransaction: boolean): void {
   if (!InstanceChecker.isSelectQueryBuilder(builder)) return;

@@ -14,6 +14,7 @@ import { markHydrated } from './hydrated-values.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
+import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.js';
 
 /**
@@ -32,7 +33,10 @@ export class DqliteInsertQueryBuilder<
 
   override async execute(): Promise<InsertResult> {
     if (!this.completesEntities) this.updateEntity(false);
-    const result = await reportingCommit(this, super.execute());
+    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
+      super.execute(),
+    );
+    const result = await reportingCommit(this, running);
     restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
     if (mainAlias?.hasMetadata) {

@@ -41,7 +41,8 @@ export function singleRowOrder(
   const order = { ...map.allOrderBys };
   for (const key of mainAlias.metadata.primaryColumns)
     order[`${mainAlias.name}.${key.propertyPath}`] ??= 'ASC';
-  return Object.keys(order).every((path) => isSortable(path, columns)) ? order : undefined;
+  if (!Object.keys(order).every((path) => isSortable(path, columns))) return undefined;
+  return hasComment(map) ? undefined : order;
 }
 
 /** `isMany` is not this test, because it is also false for custom joins and inverse one-to-one relations. */
@@ -64,6 +65,12 @@ function isPlainSelect(map: QueryExpressionMap): boolean {
     !map.selectDistinct &&
     !map.subQuery
   );
+}
+
+/** A comment at the end of a condition would swallow the limit, whereas it fails TypeORM's first query. */
+function hasComment({ wheres, joinAttributes }: QueryExpressionMap): boolean {
+  const conditions = [...wheres, ...joinAttributes].map(({ condition }) => condition);
+  return conditions.some((it) => typeof it === 'string' && /--|\/\*/.test(it));
 }
 
 function columnsOf({ aliases, selects }: QueryExpressionMap): readonly QueryColumn[] {

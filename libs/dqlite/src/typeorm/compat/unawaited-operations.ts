@@ -10,6 +10,7 @@ import {
   TreeRepository,
 } from 'typeorm';
 import { ambientLevel, keepAmbientTransaction } from '../transaction-scope.js';
+import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import { TransactionalQueryRunner } from '../transactional-query-runner.js';
 
 export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRepository<Entity> {
@@ -21,6 +22,13 @@ export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRep
 export function ambientRelationBuilder<Entity extends ObjectLiteral>(
   builder: RelationQueryBuilder<Entity>,
 ): RelationQueryBuilder<Entity> {
+  for (const name of ['set', 'add', 'remove'] as const) {
+    const write = builder[name].bind(builder);
+    builder[name] = (value: unknown): Promise<void> =>
+      afterQueuedWrites(builder.dataSource.driver, Reflect.get(builder, 'queryRunner'), () =>
+        write(value),
+      );
+  }
   const addAndRemove = builder.addAndRemove.bind(builder);
   builder.addAndRemove = (added: unknown, removed: unknown): Promise<void> =>
     keepAmbientTransaction(builder.dataSource.driver, () => addAndRemove(added, removed));

@@ -23,6 +23,7 @@ import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { warnAboutResult } from '../ported/untranslated.js';
 import { uniqueKeysOf } from '../ported/violations.js';
+import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import {
   type BuiltQuery,
   queryAll,
@@ -36,7 +37,10 @@ export class DqliteUpdateQueryBuilder<
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
     try {
-      return finishResult(this, await reportingCommit(this, super.execute()));
+      const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
+        super.execute(),
+      );
+      return finishResult(this, await reportingCommit(this, running));
     } catch (error) {
       const what = isDuplicate(error) ? orderedKeyUpdate(this) : undefined;
       throw what ? new DqliteError('MISUSE', { what, reason: UNORDERED }, { cause: error }) : error;

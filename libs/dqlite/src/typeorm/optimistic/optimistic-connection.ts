@@ -46,8 +46,8 @@ export class OptimisticConnection implements SqlConnection {
   isAfterCallback = false;
   /** Set once the attempt has asked for the lock. It stays rejected after a failure, so no later statement runs. */
   locking: Promise<SqlConnection> | undefined;
-  /** The options of BEGIN, such as `sharedCommit`. */
-  #options: SqlCallOptions = {};
+  /** The options of BEGIN with their remaining time. They limit the wait for the lock, as in `transaction()`. */
+  #options: () => SqlCallOptions = () => ({});
   readonly #reads: CheckedRead[] = [];
   readonly #unawaitedReads: CheckedRead[] = [];
   /** The error of a read can depend on the data too, and the callback may catch it. */
@@ -66,8 +66,8 @@ export class OptimisticConnection implements SqlConnection {
 
   async begin(_mode: TransactionMode, options: SqlCallOptions = {}): Promise<void> {
     new Deadline(options).check('A transaction');
-    this.#options = options;
-    if (this.needsLock) await this.#lock(options);
+    this.#options = countdown(options);
+    if (this.needsLock) await this.#lock();
     this.inTransaction = true;
   }
 
@@ -83,8 +83,8 @@ export class OptimisticConnection implements SqlConnection {
       if (options.batch && this.commitsNextBatch && this.#failedReads.length === 0)
         return this.#commitBatch(options);
     }
-    const remaining = countdown(options);
-    const result = await (await this.#lock(options)).run(sql, parameters, remaining());
+    const connection = await this.#lock();
+    const result = await connection.run(sql, parameters, this.#withinDeadline(options));
     if (read) this.contended.observe(read, result.rows);
     return result;
   }
@@ -96,13 +96,12 @@ export class OptimisticConnection implements SqlConnection {
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
     if (!this.#acceptsStatements) throw transactionEnded();
-    yield* (await this.#lock(options)).stream(sql, parameters, options);
+    yield* (await this.#lock()).stream(sql, parameters, options);
   }
 
   async commit(options: SqlCallOptions = {}): Promise<void> {
     this.#acceptsStatements = false;
-    if (this.locking || this.#failedReads.length > 0)
-      await (await this.#lock(options)).commit(options);
+    if (this.locking || this.#failedReads.length > 0) await (await this.#lock()).commit(options);
     else await this.checkReads(options);
     this.inTransaction = false;
   }
@@ -116,14 +115,16 @@ export class OptimisticConnection implements SqlConnection {
   }
 
   /** Makes the attempt an ordinary transaction, unless it is ending. */
-  takeLock(options: SqlCallOptions): Promise<unknown> | undefined {
-    return this.#acceptsStatements ? this.#lock(options) : undefined;
+  takeLock(): Promise<unknown> | undefined {
+    return this.#acceptsStatements ? this.#lock() : undefined;
   }
 
   /** Repeats the reads on one snapshot, unless they have been checked. Rejects after setting {@link conflict}. */
   async checkReads(options: SqlCallOptions): Promise<void> {
     if (this.#isChecked) return;
-    await this.#check(this.engine, this.#reads, this.#withLimitsOf(options));
+    const limits = this.#withLimitsOf(options);
+    for (const read of this.#failedReads) await this.#checkFailure(this.engine, read, limits);
+    await this.#check(this.engine, this.#reads, limits);
   }
 
   async #record({ sql, parameters }: SqlStatement, options: SqlCallOptions): Promise<SqlResult> {
@@ -170,9 +171,9 @@ export class OptimisticConnection implements SqlConnection {
     }
   }
 
-  #lock(options: SqlCallOptions): Promise<SqlConnection> {
+  #lock(): Promise<SqlConnection> {
     this.needsLock = true;
-    return (this.locking ??= this.#beginAndCheck(countdown(this.#withLimitsOf(options))));
+    return (this.locking ??= this.#beginAndCheck(this.#options));
   }
 
   async #beginAndCheck(remaining: () => SqlCallOptions): Promise<SqlConnection> {
@@ -225,10 +226,16 @@ export class OptimisticConnection implements SqlConnection {
   /** The options of BEGIN, with the signal and the deadline of a later call. */
   #withLimitsOf({ signal, deadlineMs }: SqlCallOptions): SqlCallOptions {
     return {
-      ...this.#options,
+      ...this.#options(),
       ...(signal && { signal }),
       ...(deadlineMs !== undefined && { deadlineMs }),
     };
+  }
+
+  /** The options of a statement that has waited for the lock. */
+  #withinDeadline<Options extends SqlCallOptions>(options: Options): Options {
+    const { deadlineMs = Infinity } = this.#options();
+    return deadlineMs < (options.deadlineMs ?? 0) ? { ...options, deadlineMs } : options;
   }
 
   async #end(): Promise<SqlConnection | undefined> {
@@ -239,7 +246,7 @@ export class OptimisticConnection implements SqlConnection {
 }
 
 /** @returns a function that gives `options` with the remainder of their deadline */
-function countdown<Options extends SqlCallOptions>(options: Options): () => Options {
+function countdown(options: SqlCallOptions): () => SqlCallOptions {
   if (options.deadlineMs === undefined) return () => options;
   const endsAt = performance.now() + options.deadlineMs;
   return () => ({ ...options, deadlineMs: Math.max(0, endsAt - performance.now()) });

@@ -24,7 +24,8 @@ import { QueuedWrites } from './queued-writes.js';
 export interface OptimisticWrites {
   /**
    * Adds statements as `batch()` takes them. They run in order at the commit, or before the next direct write such as
-   * `save()`. Until then, reads do not see them, and their entities have no generated values.
+   * `save()`. Until then, reads do not see them, and their entities have no generated values. Do not change an
+   * entity after you have added its insert.
    *
    * @throws DqliteError `MISUSE` for an invalid statement, in a nested transaction, or after the callback has ended
    */
@@ -126,7 +127,7 @@ class OptimisticTransactions {
     const withWrites = async (manager: EntityManager): Promise<T> => {
       const level = runner.currentLevel();
       if (level === undefined) throw transactionEnded();
-      const queue = new QueuedWrites(runner, level, this.#isSupported !== false, connection);
+      const queue = new QueuedWrites(runner, level, this.#isSupported === true, connection);
       level.writes = queue;
       try {
         return await work(manager, { add: (...statements) => queue.add(statements.flat()) });
@@ -152,7 +153,7 @@ class OptimisticQueryRunner extends PooledQueryRunner {
   }
 
   takeLock(): Promise<unknown> | undefined {
-    return this.attempt.takeLock(currentOptions());
+    return this.attempt.takeLock();
   }
 }
 

@@ -6,6 +6,7 @@ import { Deadline } from '../../client/deadline.js';
 import { DqliteError } from '../../errors/index.js';
 import { hasListeners, runEach } from '../batch.js';
 import { type BatchInput, parseInput } from '../batch-input.js';
+import { detachUpdateValues, isBuilder } from '../compat/batched-builder.js';
 import { outsidePersisting } from '../compat/hydrated-values.js';
 import { runPipelined } from '../pipelined-batch.js';
 import type { PooledQueryRunner } from '../pooled-query-runner.js';
@@ -18,7 +19,7 @@ export class QueuedWrites implements WriteQueue {
   #inputs: BatchInput[] = [];
   #sent = 0;
   #isClosed = false;
-  /** Settles when the statements that have been taken from the queue have run. It stays rejected after a failure. */
+  /** Set until the statements that have been taken from the queue have run. It stays rejected after a failure. */
   #sending: Promise<unknown> | undefined;
 
   /** @param connection undefined inside another transaction */
@@ -37,7 +38,10 @@ export class QueuedWrites implements WriteQueue {
     const first = this.#sent + this.#inputs.length;
     const parse = (statement: unknown, at: number): BatchInput =>
       parseInput(statement, first + at, this.runner.driver, this.level);
-    for (const input of statements.map(parse)) this.#inputs.push(input);
+    for (const input of statements.map(parse)) {
+      if (isBuilder(input.source)) detachUpdateValues(input.source);
+      this.#inputs.push(input);
+    }
   }
 
   /** Call it at the end of the callback. @throws the error of a statement, even if the callback has caught it */
@@ -50,8 +54,12 @@ export class QueuedWrites implements WriteQueue {
   send(isLast = false): Promise<unknown> | undefined {
     if (this.#inputs.length === 0) return this.#sending;
     const inputs = this.#inputs.splice(0);
-    this.#sending = Promise.all([this.#sending, this.#run(inputs, this.#sent, isLast)]);
-    this.#sending.catch(() => undefined);
+    const sending = Promise.all([this.#sending, this.#run(inputs, this.#sent, isLast)]);
+    const forget = (): void => {
+      if (this.#sending === sending) this.#sending = undefined;
+    };
+    sending.then(forget, () => undefined);
+    this.#sending = sending;
     this.#sent += inputs.length;
     return this.#sending;
   }
