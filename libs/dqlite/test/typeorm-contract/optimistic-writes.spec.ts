@@ -353,13 +353,23 @@ describe.each(ENGINES)('the writes of optimisticTransaction() on $name', (engine
   });
 
   it('continues after a first write whose own signal has aborted', async () => {
-    await source.optimisticTransaction(async (manager) => {
+    await source.optimisticTransaction(async (manager, writes) => {
+      writes.add(order('added'));
       await source
         .withOptions({ signal: AbortSignal.abort() }, () => manager.query(order('a').sql, ['a']))
         .catch(ignore);
       await manager.insert(Order, { code: 'b' });
     });
-    expect(await codesOf(source)).toEqual(['b']);
+    expect(await codesOf(source)).toEqual(['added', 'b']);
+  });
+
+  it('runs concurrent direct writes in the order of their calls', async () => {
+    await source.optimisticTransaction((manager, writes) => {
+      writes.add(order('a'));
+      const update = manager.update(Order, { code: 'a' }, { code: 'b' });
+      return Promise.all([update, manager.delete(Order, { code: 'b' })]);
+    });
+    expect(await codesOf(source)).toEqual([]);
   });
 
   it('rejects a call without a callback', async () => {

@@ -7,6 +7,7 @@ import {
 } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { reportingCommit, writingRunner } from './autocommit.js';
+import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import { storedCondition } from './find-conditions.js';
 
 /** Converts the operands of conditions to their stored form. */
@@ -14,7 +15,10 @@ export class DqliteDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends DeleteQueryBuilder<Entity> {
   override execute(): Promise<DeleteResult> {
-    return reportingCommit(this, super.execute());
+    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
+      super.execute(),
+    );
+    return reportingCommit(this, running);
   }
 
   protected override obtainQueryRunner(): QueryRunner {

@@ -22,16 +22,17 @@ export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRep
 export function ambientRelationBuilder<Entity extends ObjectLiteral>(
   builder: RelationQueryBuilder<Entity>,
 ): RelationQueryBuilder<Entity> {
+  const { driver } = builder.dataSource;
   for (const name of ['set', 'add', 'remove'] as const) {
     const write = builder[name].bind(builder);
     builder[name] = (value: unknown): Promise<void> =>
-      afterQueuedWrites(builder.dataSource.driver, Reflect.get(builder, 'queryRunner'), () =>
-        write(value),
+      keepAmbientTransaction(driver, () =>
+        afterQueuedWrites(driver, Reflect.get(builder, 'queryRunner'), () => write(value)),
       );
   }
   const addAndRemove = builder.addAndRemove.bind(builder);
   builder.addAndRemove = (added: unknown, removed: unknown): Promise<void> =>
-    keepAmbientTransaction(builder.dataSource.driver, () => addAndRemove(added, removed));
+    keepAmbientTransaction(driver, () => addAndRemove(added, removed));
   return builder;
 }
 

@@ -87,7 +87,10 @@ export class DqliteSoftDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SoftDeleteQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await reportingCommit(this, super.execute()));
+    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
+      super.execute(),
+    );
+    return finishResult(this, await reportingCommit(this, running));
   }
 
   protected override obtainQueryRunner(): QueryRunner {

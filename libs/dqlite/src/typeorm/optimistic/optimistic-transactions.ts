@@ -25,7 +25,7 @@ export interface OptimisticWrites {
   /**
    * Adds statements as `batch()` takes them. They run in order at the commit, or before the next direct write such as
    * `save()`. Until then, reads do not see them, and their entities have no generated values. Do not change an
-   * entity after you have added its insert.
+   * entity, or an object among an update's values, after you have added its statement.
    *
    * @throws DqliteError `MISUSE` for an invalid statement, in a nested transaction, or after the callback has ended
    */
@@ -127,7 +127,8 @@ class OptimisticTransactions {
     const withWrites = async (manager: EntityManager): Promise<T> => {
       const level = runner.currentLevel();
       if (level === undefined) throw transactionEnded();
-      const queue = new QueuedWrites(runner, level, this.#isSupported === true, connection);
+      const supportsBatches = connection !== undefined && this.#isSupported === true;
+      const queue = new QueuedWrites(runner, level, supportsBatches, connection);
       level.writes = queue;
       try {
         return await work(manager, { add: (...statements) => queue.add(statements.flat()) });
