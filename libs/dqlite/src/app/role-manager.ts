@@ -13,6 +13,7 @@ import {
   decideAssume,
   hasAllRoles,
   hasVacancyFor,
+  isLeaving,
   lacksLog,
   loadLog,
   needsSecondVoter,
@@ -120,12 +121,25 @@ export class RoleManager {
   }
 
   /** A leader of an earlier release does not demote its stand-by, which a rollback or a compaction has left. */
-  async #leaveUnsupportedRole(session: LeaderSession, { members }: ClusterView): Promise<boolean> {
-    const self = members.find(({ id }) => id === this.#options.context.id);
-    if (members.length !== 2 || self?.role !== 'stand-by') return false;
-    if ((await session.supportsOnlyStandBy()) || !(await session.untilLoaded([self], LOAD_WAIT_MS)))
-      return false;
-    await session.assign(self.id, 'spare');
+  async #leaveUnsupportedRole(session: LeaderSession, view: ClusterView): Promise<boolean> {
+    const { context } = this.#options;
+    const selfAsStandBy = <Node extends NodeInfo>(nodes: readonly Node[]): Node | undefined =>
+      nodes.length === 2
+        ? nodes.find(({ id, role }) => id === context.id && role === 'stand-by')
+        : undefined;
+    if (!this.#isReady || !selfAsStandBy(view.members)) return false;
+    if (await session.supportsOnlyStandBy()) return false;
+    const { members } = await session.states();
+    const self = selfAsStandBy(members);
+    // A voter that is stopping hands over to this node, and a refresh after a compaction needs the snapshot first.
+    if (self === undefined || lacksLog(self) || members.some(isLeaving)) return false;
+    const reason = "the leader's engine does not support the stand-by of an only voter";
+    try {
+      await takeStep(context, session, { role: 'spare', candidates: [self], reason });
+    } catch (error) {
+      if (!isDqliteError(error, 'BUSY', 'MEMBERSHIP', 'TIMEOUT')) throw error;
+      context.emit({ type: 'round-failed', error });
+    }
     return true;
   }
 

@@ -4,8 +4,8 @@ const RESERVATION = 'for example with a DHCP reservation';
 
 export const NOTICES = {
   noIp: (name: string, ip: string): string =>
-    `This machine's network interface ${name} has no IP from DHCP. Check its cable and the DHCP server, or give any ` +
-    `interface the IP ${ip} again. The machine then continues by itself.`,
+    `This machine's network interface ${name} has no IP, or only one that it had beside ${ip}. Check its cable and ` +
+    `the DHCP server, or give any interface the IP ${ip} again. The machine then continues by itself.`,
   noRoute: (ip: string): string =>
     `This machine has lost the IP ${ip}, and has no route to its cluster. Check its cable and the DHCP server. ` +
     'The machine then continues by itself.',
