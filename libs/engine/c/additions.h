@@ -62,6 +62,9 @@ void microcluster_begin_work(bool is_limited);
 void microcluster_take_turn(void);
 void microcluster_end_work(void);
 
+/* term-of-only-voter.c */
+int microcluster_begin_term(struct raft *r);
+
 /* unread-result.c */
 void microcluster_disconnect_if_blocking(struct conn *c);
 

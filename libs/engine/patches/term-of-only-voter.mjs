@@ -6,23 +6,15 @@ export default {
     'with the same index and term, and its stand-by then kept the first one.',
   tests: ['libs/dqlite/src/app/only-voter.integration.spec.ts'],
   suitsUpstream: true,
+  files: ['term-of-only-voter.c'],
   edits: [
     {
       file: 'src/raft/convert.c',
       after: '\t\ttracef("self elect and convert to leader");\n',
-      insert: `\t\tif (r->storage != NULL) {
-\t\t\trv = r->io->set_term(r->io, r->current_term + 1);
-\t\t\tif (rv == 0) {
-\t\t\t\tr->current_term++;
-\t\t\t\tr->voted_for = 0;
-\t\t\t\trv = r->io->set_vote(r->io, r->id);
-\t\t\t}
-\t\t\t/* A node without peers must also start if its disk is full. */
-\t\t\tif (rv != 0 && r->configuration.n > 1) {
-\t\t\t\tconvertSetState(r, RAFT_FOLLOWER);
-\t\t\t\treturn rv;
-\t\t\t}
-\t\t\tr->voted_for = r->id;
+      insert: `\t\trv = microcluster_begin_term(r);
+\t\tif (rv != 0) {
+\t\t\tconvertSetState(r, RAFT_FOLLOWER);
+\t\t\treturn rv;
 \t\t}
 `,
     },

@@ -8,10 +8,12 @@ import { SetupCode } from '../auth/setup/setup-code.js';
 import { generateKeyPair } from '../state/certificates/generate.js';
 import { writeKeyPair } from '../state/certificates/key-pair-files.js';
 import { readIfPresent } from '../state/file-presence.js';
-import { readMachineIdentity } from '../state/machine-identity.js';
+import * as machine from '../state/machine-identity.js';
 import { TestApplication } from './application.fixture.js';
 
-vi.mock('../state/machine-identity.js', { spy: true });
+// Test files share their modules, so vi.mock() would come too late.
+const readMachineIdentity = vi.spyOn(machine, 'readMachineIdentity');
+afterAll(() => readMachineIdentity.mockRestore());
 
 const RECORD = 'key-origin.json';
 const KEYS = ['server.key', 'management.key', 'certificates/web.key'];
@@ -59,7 +61,7 @@ async function installed(...cards: string[]): Promise<string> {
 
 /** The next start finds these network cards, and the same files, as a copy of the disk's blocks does. */
 function moveTo(...cards: string[]): void {
-  vi.mocked(readMachineIdentity).mockResolvedValueOnce({ cards, disks: [], inode: '1' });
+  readMachineIdentity.mockResolvedValueOnce({ cards, disks: [], inode: '1' });
 }
 
 /** Bootstraps a cluster under the host name, which the generated certificate already contains. */
