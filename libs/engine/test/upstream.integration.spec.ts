@@ -16,7 +16,13 @@ const WRITER_WAITS =
   'Without a busy timeout, the test expects a second writer to fail immediately. Our write queue lets it wait for 1 s.';
 
 const SUITES: readonly Suite[] = [
-  { program: 'integration-test' },
+  {
+    program: 'integration-test',
+    expectedFailures: {
+      'cluster/dataOnNewNode':
+        "Its last assertion expects the remaining voter to lead in its predecessor's term. Ours begins a new one.",
+    },
+  },
   { program: 'raft-uv-integration-test' },
   {
     program: 'unit-test',
