@@ -1,11 +1,11 @@
-/** Runs HAProxy with the configuration of docs/how-to/load-balancer.md, for the benchmark and the tests. */
+/** Runs HAProxy with the configuration of docs/operate/load-balancer.md, for the benchmark and the tests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 
-const GUIDE = new URL('../../docs/how-to/load-balancer.md', import.meta.url);
+const GUIDE = new URL('../../docs/operate/load-balancer.md', import.meta.url);
 
 /**
  * HAProxy accepts connections soon after this resolves. Each response names its member in the header `x-member`.

@@ -80,9 +80,9 @@ The application's exception filters handle the errors that its handlers, guards,
 
 ${table(['Error', 'The client gets', 'The log records'], UNCAUGHT)}
 
-On a public server, a value that the database rejects counts as a bug, as in plain Nest, unless you [add a filter](../how-to/add-an-endpoint.md#handle-and-report-errors).
+On a public server, a value that the database rejects counts as a bug, as in plain Nest, unless you [add a filter](../develop/add-an-endpoint.md#handle-and-report-errors).
 
-A public server with \`maxWriteWaitMs\` responds to [the excess of an overload](../how-to/handle-overload.md) with 503 and the code \`OVERLOADED\`, without calling a filter. If many requests fail with 503 and the same code, the log has the first, and then a summary every 10 s.
+A public server with \`maxWriteWaitMs\` responds to [the excess of an overload](../operate/handle-overload.md) with 503 and the code \`OVERLOADED\`, without calling a filter. If many requests fail with 503 and the same code, the log has the first, and then a summary every 10 s.
 
 The same rules apply if a framework or database error is the \`cause\` of another error. Its code is in the \`X-Microcluster-Error\` header or, with \`@RawResponse()\` and on a public server, in the \`errorCode\` field of the body. A public server omits the code of a bug. [Security](../explanation/security.md) explains which clients are trusted. Endpoints under \`/core\` respond with the full message, as the protocol requires.
 

@@ -35,7 +35,7 @@ it('points only the relative links of a README to the tag', () => {
 it('replaces only the paths of the manual in code', () => {
   const kept = "'https://example.com/docs/install.md', 'docs/file.txt'";
 
-  expect(publishedCode(`${kept}, '(see docs/how-to/retry-safely.md#c)'`, origin)).toBe(
-    `${kept}, '(see ${TAG}/docs/how-to/retry-safely.md#c)'`,
+  expect(publishedCode(`${kept}, '(see docs/develop/retry-safely.md#c)'`, origin)).toBe(
+    `${kept}, '(see ${TAG}/docs/develop/retry-safely.md#c)'`,
   );
 });

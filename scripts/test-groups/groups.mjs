@@ -188,7 +188,7 @@ export const GROUPS = {
       'test/wrong-input/',
     ],
     covers: [
-      'docs/how-to/load-balancer.md',
+      'docs/operate/load-balancer.md',
       ...nest(
         'auth/',
         'compat/',
@@ -257,8 +257,8 @@ export const GROUPS = {
     minutes: 31,
     files: ['test/containers/', /^test\/package\/(?:another-service|appliance|deb|dns-)/],
     covers: [
-      'docs/how-to/control-another-service.md',
-      'docs/how-to/deploy.md',
+      'docs/develop/control-another-service.md',
+      'docs/operate/deploy.md',
       'examples/dns/',
       'libs/create/template/',
       'libs/tools/src/bundle/',
@@ -293,7 +293,7 @@ export const GROUPS = {
       /^test\/package\/(?:broken-engine|dev|example|generated-project|tutorial)\b/,
     ],
     covers: [
-      'docs/how-to/test-your-application.md',
+      'docs/develop/test-your-application.md',
       'docs/reference/packaging.md',
       'docs/tutorial.md',
       'examples/notes/',
@@ -307,7 +307,7 @@ export const GROUPS = {
     files: ['test/package/'],
     covers: [
       MANIFEST,
-      'docs/how-to/use-a-monorepo.md',
+      'docs/develop/use-a-monorepo.md',
       'docs/install.md',
       'libs/create/src/',
       'libs/engine/cache.mjs',

@@ -111,10 +111,10 @@ it("the equivalents of Go's OnAuthenticate and OnStop work", async () => {
   const { run, read, status, stop } = shellOf(sandbox);
   const [core] = await freeAddresses(1);
   const [agents] = await blocksBelow(
-    'docs/how-to/add-an-endpoint.md',
+    'docs/develop/add-an-endpoint.md',
     '### Admit your own clients',
   );
-  const [hook] = await blocksBelow('docs/how-to/hooks-and-events.md', '## Shutdown');
+  const [hook] = await blocksBelow('docs/develop/hooks-and-events.md', '## Shutdown');
   for (const { text } of [agents, hook]) await sandbox.addSource(text);
   await sandbox.addSource(`// src/main.ts
     import { MicroclusterModule, runDaemon } from '@microcluster/nest';

@@ -40,12 +40,12 @@ const COMPILED_ELSEWHERE = new Set([
   'examples/notes/README.md',
   'libs/testing/README.md',
   'docs/tutorial.md',
-  'docs/how-to/monitor.md',
-  'docs/how-to/add-a-console-page.md',
-  'docs/how-to/control-another-service.md',
-  'docs/how-to/move-an-application.md',
-  'docs/how-to/openapi.md',
-  'docs/how-to/test-your-application.md',
+  'docs/operate/monitor.md',
+  'docs/develop/add-a-console-page.md',
+  'docs/develop/control-another-service.md',
+  'docs/develop/move-an-application.md',
+  'docs/develop/openapi.md',
+  'docs/develop/test-your-application.md',
 ]);
 
 async function scriptsOf(project: string): Promise<string[]> {
@@ -134,13 +134,13 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const members = await blocksOf('docs/how-to/members.md', 'sh');
+    const members = await blocksOf('docs/operate/members.md', 'sh');
     const commands = members.filter((block) => block.includes('/tmp/items/'));
     // The guide supposes that the third daemon is lost before the fifth one starts.
     const replacement = commands.findIndex((block) => block.includes('/tmp/items/5'));
     commands.splice(replacement, 0, 'kill -KILL %3');
     for (const guide of ['rotate-certificates', 'back-up-and-restore']) {
-      commands.push(...(await blocksOf(`docs/how-to/${guide}.md`, 'sh')));
+      commands.push(...(await blocksOf(`docs/operate/${guide}.md`, 'sh')));
       commands.push('npx microctl --state-dir /tmp/items/2 cluster list');
     }
     // By now the third member is lost, the fourth was removed, and a fifth has replaced it.
@@ -164,7 +164,7 @@ it.concurrent(
   async () => {
     await using sandbox = await Sandbox.create();
     const commands = [
-      ...(await blocksOf('docs/how-to/form-automatically.md', 'sh')),
+      ...(await blocksOf('docs/operate/form-automatically.md', 'sh')),
       'for name in n2 n3; do npx microctl --state-dir /tmp/formed/$name waitready; done',
       'npx microctl --state-dir /tmp/formed/n1 cluster list',
       'for name in n3 n2 n1; do npx microctl --state-dir /tmp/formed/$name shutdown; done',
@@ -181,8 +181,8 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const form = await blocksBelow('docs/how-to/members.md', '## Form a cluster');
-    const recover = await blocksOf('docs/how-to/recover.md', 'sh');
+    const form = await blocksBelow('docs/operate/members.md', '## Form a cluster');
+    const recover = await blocksOf('docs/operate/recover.md', 'sh');
     const first = 'npx microctl --state-dir /tmp/items/1';
     const allVote = `until [ "$(${first} cluster list | grep -c '| voter')" = 3 ]; do sleep 1; done`;
     const commands = [
@@ -208,7 +208,7 @@ it.concurrent(
   async () => {
     await using sandbox = await Sandbox.create();
     await sandbox.addDaemon();
-    const blocks = await blocksBelow('docs/how-to/deploy.md', '## Move from one machine to many');
+    const blocks = await blocksBelow('docs/operate/deploy.md', '## Move from one machine to many');
     const commands = [
       ...blocks.map(commandsOf),
       'ls /tmp/single/database/embedded.db.before-dqlite',
@@ -228,7 +228,7 @@ it('the index links to every page', async () => {
 
 it('the example of @microcluster/dqlite runs', async () => {
   await using sandbox = await Sandbox.create();
-  for (const source of await blocksOf('docs/how-to/use-dqlite-without-nest.md', 'ts')) {
+  for (const source of await blocksOf('docs/develop/use-dqlite-without-nest.md', 'ts')) {
     await sandbox.addSource(source);
   }
   const [address = ''] = await freeAddresses(1);

@@ -12,7 +12,10 @@ let program: string;
 
 beforeAll(async () => {
   sandbox = await Sandbox.create();
-  const blocks = await blocksBelow('docs/how-to/add-an-endpoint.md', '## Handle and report errors');
+  const blocks = await blocksBelow(
+    'docs/develop/add-an-endpoint.md',
+    '## Handle and report errors',
+  );
   for (const { text } of blocks) await sandbox.addSource(text);
   program = join(sandbox.directory, 'main.mjs');
   await copyFile(new URL('error-filters.fixture.mjs', import.meta.url), program);

@@ -8,7 +8,7 @@ import { Sandbox } from './sandbox.js';
 it('the main file of the guide compiles in CommonJS', async () => {
   await using sandbox = await Sandbox.create();
   await writeFile(join(sandbox.directory, 'package.json'), '{"private":true}');
-  const blocks = await blocksOf('docs/how-to/move-an-application.md', 'ts');
+  const blocks = await blocksOf('docs/develop/move-an-application.md', 'ts');
   await sandbox.addSource(blocks.find((text) => text.startsWith('// src/main.ts')) ?? '');
   await sandbox.addSource('// src/app.module.ts\nexport class AppModule {}\n');
 

@@ -5,7 +5,7 @@ import { blocksBelow } from './document.js';
 import { LIST, ReleaseProject, request, restartWith, underLoad } from './release-project.js';
 import { Sandbox } from './sandbox.js';
 
-const GUIDE = 'docs/how-to/add-a-migration.md';
+const GUIDE = 'docs/develop/add-a-migration.md';
 const ENTITY = 'src/notes/note.entity.ts';
 const GENERATE = 'microcluster migration generate';
 const CHECK = 'microcluster migration check';

@@ -16,7 +16,7 @@ let servers: string[];
 beforeAll(async () => {
   sandbox = await Sandbox.create();
   const [recipe] = await blocksBelow(
-    'docs/how-to/retry-safely.md',
+    'docs/develop/retry-safely.md',
     '## Accept an `Idempotency-Key`',
   );
   await sandbox.addSource(recipe.text);

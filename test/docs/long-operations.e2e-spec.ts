@@ -27,7 +27,7 @@ const fileOf = (name: string) => join(sandbox.directory, 'bin', name);
 
 beforeAll(async () => {
   sandbox = await Sandbox.create();
-  for (const source of await blocksOf('docs/how-to/long-operations.md', 'ts'))
+  for (const source of await blocksOf('docs/develop/long-operations.md', 'ts'))
     await sandbox.addSource(source);
   for (const name of ['blkdiscard', 'mkfs.ext4', 'badblocks'])
     await writeFile(fileOf(name), PROGRAM, { mode: 0o755 });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { GeneratedProject } from '../package/generated-project.js';
 import { blocksBelow, blocksOf } from './document.js';
 
-const GUIDE = 'docs/how-to/add-a-migration.md';
+const GUIDE = 'docs/develop/add-a-migration.md';
 const ENTITY = 'src/notes/note.entity.ts';
 const LIST = 'src/migrations/index.ts';
 const GENERATE = 'npm run --silent migration:generate --';

@@ -120,7 +120,7 @@ it.runIf(hasShell)(
   async () => {
     await using sandbox = await Sandbox.create();
     for (const source of APPLICATION) await sandbox.addSource(source);
-    const blocks = (await codeBlocks('docs/how-to/move-an-application.md')).filter(
+    const blocks = (await codeBlocks('docs/develop/move-an-application.md')).filter(
       ({ language }) => language !== 'text',
     );
     const [web = ''] = await freeAddresses(1);

@@ -15,7 +15,7 @@ import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
 const SYSTEMD = 'docs/reference/systemd.md';
-const MONITOR = 'docs/how-to/monitor.md';
+const MONITOR = 'docs/operate/monitor.md';
 
 describe('the systemd units', () => {
   it('contain only sections and settings, and refer to each other', async () => {

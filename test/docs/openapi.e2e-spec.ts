@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-const GUIDE = 'docs/how-to/openapi.md';
+const GUIDE = 'docs/develop/openapi.md';
 
 const APPLICATION = `// src/app.module.ts
 import { Body, Controller, Get, Module, Post, StandardSchemaValidationPipe } from '@nestjs/common';

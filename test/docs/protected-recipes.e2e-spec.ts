@@ -7,7 +7,7 @@ import { Sandbox } from './sandbox.js';
 
 it('the recipes keep two actors apart, and a revocation ends a connection to the gateway', async () => {
   await using sandbox = await Sandbox.create();
-  for (const page of ['how-to/retry-safely', 'how-to/protect-a-route', 'services/throttler']) {
+  for (const page of ['develop/retry-safely', 'develop/protect-a-route', 'services/throttler']) {
     for (const source of await blocksOf(`docs/${page}.md`, 'ts')) await sandbox.addSource(source);
   }
   const program = new URL('protected-recipes.fixture.mjs', import.meta.url);

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-const GUIDE = 'docs/how-to/rebuild.md';
+const GUIDE = 'docs/operate/rebuild.md';
 
 /** The package's commands, for the machine `$name`. */
 const COMMANDS = `

@@ -13,7 +13,7 @@ import {
 } from './release-project.js';
 import { Sandbox } from './sandbox.js';
 
-const GUIDE = 'docs/how-to/rename-a-column.md';
+const GUIDE = 'docs/develop/rename-a-column.md';
 
 /** The template has no route that updates a note or reads a single one. */
 const ROUTES = `

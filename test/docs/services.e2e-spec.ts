@@ -20,7 +20,7 @@ it('the examples of the services and of a library work', async () => {
   await using sandbox = await Sandbox.create();
   const pages = [
     ...SERVICES.map((name) => [name, `services/${name}`]),
-    ['library', 'how-to/write-a-library'],
+    ['library', 'develop/write-a-library'],
   ];
   for (const [name, page] of pages) {
     for (const source of await blocksOf(`docs/${page}.md`, 'ts'))

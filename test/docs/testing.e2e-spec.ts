@@ -87,7 +87,7 @@ it('the tests in Test your application compile and pass', async () => {
   );
   expect(generated.code, generated.output).toBe(0);
   const guides = ['test-your-application', 'hooks-and-events', 'add-a-console-page'];
-  const blocks = await Promise.all(guides.map((name) => blocksOf(`docs/how-to/${name}.md`, 'ts')));
+  const blocks = await Promise.all(guides.map((name) => blocksOf(`docs/develop/${name}.md`, 'ts')));
   for (const source of [...blocks.flat(), PROVIDERS_SPEC, MEMBERS, OVERRIDE_SPEC]) {
     await writeFile(join(sandbox.directory, /^\/\/ (\S+)/.exec(source)?.[1] ?? ''), source);
   }

@@ -1,6 +1,6 @@
 /**
  * Mixed clusters of Nest members and Go members. Each kind bootstraps, joins, leads, removes and recovers the other,
- * serves the other's `microctl`, and takes over its state directories (docs/how-to/take-over-from-go.md).
+ * serves the other's `microctl`, and takes over its state directories (docs/operate/take-over-from-go.md).
  */
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -8,7 +8,7 @@ import { canCreateHosts, Hosts } from '../support/hosts.js';
 import { GeneratedProject } from './generated-project.js';
 import { canBootRoot, OFFLINE_APT, ThrowawayRoot } from './throwaway-root.js';
 
-const GUIDE = 'docs/how-to/control-another-service.md';
+const GUIDE = 'docs/develop/control-another-service.md';
 const FOLDER = '/var/lib/gateway-haproxy';
 const hasDpkg = spawnSync('dpkg-shlibdeps', ['--version']).status === 0;
 const [systemctl, haproxy] = [await ciTool('systemctl'), await ciTool('haproxy')];

@@ -9,7 +9,7 @@ import { blocksBelow, commandsOf } from '../docs/document.js';
 import { canCreateHosts, Hosts, type Host } from '../support/hosts.js';
 import { GeneratedProject, secondRelease } from './generated-project.js';
 
-const GUIDE = 'docs/how-to/deploy.md';
+const GUIDE = 'docs/operate/deploy.md';
 const POLL = { timeout: 120_000, interval: 200 };
 
 const section = (heading: string) => blocksBelow(GUIDE, `## ${heading}`);

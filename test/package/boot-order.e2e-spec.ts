@@ -19,7 +19,7 @@ const example = (unit: string) => [
   unit,
   read(`examples/dns/system/usr/lib/systemd/system/${unit}`),
 ];
-const guide = read('docs/how-to/control-another-service.md').matchAll(
+const guide = read('docs/develop/control-another-service.md').matchAll(
   /^# system\/usr\/lib\/systemd\/system\/([^/\n]+)\n(.*?)^```/gms,
 );
 

@@ -28,10 +28,10 @@ const OPERATORS_KEEPALIVED = `
   systemctl daemon-reload
   systemctl start keepalived`;
 
-const section = (heading: string) => blocksBelow('docs/how-to/deploy.md', heading);
+const section = (heading: string) => blocksBelow('docs/operate/deploy.md', heading);
 const [install] = await section('## Install the package');
 const [enableAddress] = await blocksBelow(
-  'docs/how-to/virtual-address.md',
+  'docs/operate/virtual-address.md',
   '### Set it on one machine',
 );
 const [dryRun, upgrade] = await section('### Upgrade');

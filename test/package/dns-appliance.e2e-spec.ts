@@ -33,7 +33,7 @@ const [addRecord] = await section('## Use');
 
 /** The first block of a step in the manual's rebuild procedure, for this package. */
 const rebuildStep = async (heading: string) =>
-  (await blocksBelow('docs/how-to/rebuild.md', heading))[0].text
+  (await blocksBelow('docs/operate/rebuild.md', heading))[0].text
     .replaceAll('notes', 'dns')
     .replaceAll('sudo ', '')
     .replace('n1:8443', `${ipIn(0, 1)}:8443`)

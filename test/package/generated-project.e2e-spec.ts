@@ -24,7 +24,7 @@ it('has no type errors, and passes its own tests', async () => {
 
 it("passes the manual's test without a cluster, although sqlite3 is not installed", async () => {
   const [{ text }] = await blocksBelow(
-    'docs/how-to/test-your-application.md',
+    'docs/develop/test-your-application.md',
     '## Without a cluster',
   );
   await project.write('test/app.spec.ts', text);

@@ -33,7 +33,7 @@ async function run(script: string): Promise<string> {
 
 beforeAll(async () => {
   workspace = await GeneratedProject.installed();
-  const [settings, rspack] = await codeBlocks('docs/how-to/use-a-monorepo.md');
+  const [settings, rspack] = await codeBlocks('docs/develop/use-a-monorepo.md');
   await run(`
     rm node_modules/.package-lock.json
     npm install --save-dev @nestjs/cli@12 @rspack/core@2 webpack-node-externals@3 tsconfig-paths-webpack-plugin@4

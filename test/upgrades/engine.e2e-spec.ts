@@ -1,4 +1,4 @@
-/** 'Move a cluster to the pinned engine' in docs/how-to/upgrade.md, on real daemons under write load. */
+/** 'Move a cluster to the pinned engine' in docs/operate/upgrade.md, on real daemons under write load. */
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';

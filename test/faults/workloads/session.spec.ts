@@ -1,4 +1,4 @@
-/** Tests how a client classifies responses, following the table in `docs/how-to/retry-safely.md`. */
+/** Tests how a client classifies responses, following the table in `docs/develop/retry-safely.md`. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type RequestListener, type Server } from 'node:http';

@@ -4,7 +4,7 @@ import { overSocket } from '../../../scripts/demo/requests.mjs';
 /** The client's timeout. The member may still execute the request afterwards. */
 const CLIENT_TIMEOUT_MS = 12_000;
 
-/** Error codes that guarantee that the request had no effect (`docs/how-to/retry-safely.md`). */
+/** Error codes that guarantee that the request had no effect (`docs/develop/retry-safely.md`). */
 const NOTHING_WAS_DONE = new Set([
   'NO_LEADER',
   'NOT_LEADER',

@@ -262,7 +262,7 @@ export const DQLITE_ERRORS = {
     'none',
     'rejected',
   ),
-  /** The write [is committed](../how-to/retry-safely.md#errors-after-the-commit), and `cause` is the step's error. */
+  /** The write [is committed](../develop/retry-safely.md#errors-after-the-commit), and `cause` is the step's error. */
   FAILED_AFTER_COMMIT: entry(
     '{what} was committed, but a later step failed ({reason})',
     'none',

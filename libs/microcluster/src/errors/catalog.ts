@@ -242,7 +242,7 @@ export const MICROCLUSTER_ERRORS = {
     'The database has {database} MiB, for which a member needs {needed} MiB of memory, but this member has only {reachable} MiB, so inserts are rejected',
     'delete what is not needed, or give the members more memory',
   ),
-  /** See [Release the space of deleted data](../how-to/deploy.md#release-the-space-of-deleted-data). */
+  /** See [Release the space of deleted data](../operate/deploy.md#release-the-space-of-deleted-data). */
   CANNOT_COMPACT: entry(409, 'Cannot compact the database: {reason}'),
   NO_ROOM_TO_COMPACT: entry(
     507,
@@ -250,13 +250,13 @@ export const MICROCLUSTER_ERRORS = {
     'free some there, or delete more data first',
   ),
   CANNOT_VERIFY: entry(409, 'Cannot verify the database: {reason}'),
-  /** See [Continue with damaged data](../how-to/disk-faults.md#continue-with-damaged-data). */
+  /** See [Continue with damaged data](../operate/disk-faults.md#continue-with-damaged-data). */
   DATABASE_DAMAGED: entry(
     500,
     'The database is damaged, and no other member has a copy ({damage})',
     'check the disk. Then bootstrap a new cluster and restore a backup, or continue with the readable data: "microctl cluster edit --discard-damaged-data"',
   ),
-  /** See [Continue with damaged data](../how-to/disk-faults.md#continue-with-damaged-data). */
+  /** See [Continue with damaged data](../operate/disk-faults.md#continue-with-damaged-data). */
   RECOVERY_SOURCE_DAMAGED: entry(
     409,
     "This member's database is damaged: {loss} Nothing was changed. Recover from an intact member, or {otherwise}.",
@@ -271,7 +271,7 @@ export const MICROCLUSTER_ERRORS = {
   ),
   // Recovery
   /**
-   * This member has newer data than the archive. [Recover from it, or discard that data](../how-to/recover.md).
+   * This member has newer data than the archive. [Recover from it, or discard that data](../operate/recover.md).
    *
    * @message Refusing to load ...: the log of ... ends at ..., but the archive ends at ...
    */
@@ -281,7 +281,7 @@ export const MICROCLUSTER_ERRORS = {
   ),
   /**
    * The member and the archive each have data that the other lacks. [Back up both, and choose
-   * one](../how-to/recover.md).
+   * one](../operate/recover.md).
    *
    * @message Refusing to load ...: ... they have diverged since an earlier recovery
    */

@@ -9,7 +9,7 @@ export const WARNING_EVENTS = {
     'A decorator or a guard of the named class [protects less than it appears to](core-api.md#startup-warnings). Its routes may be open to any client. `problem` says what to change.',
   'address-changed': 'This member has moved to its configured address.',
   'address-lost':
-    "The machine has lost the member's IP. Restore it, or [change the address](../how-to/addresses.md).",
+    "The machine has lost the member's IP. Restore it, or [change the address](../operate/addresses.md).",
   'address-not-announced':
     'This member stopped telling offline members its new address. Fix the cause, and restart the daemon.',
   'application-not-started':
@@ -30,7 +30,7 @@ export const WARNING_EVENTS = {
   'authenticator-failed':
     'The `@ManagementAuthenticator()` threw, timed out or returned an invalid user. Until it is fixed, log in with `microctl console`.',
   'authority-unreadable':
-    'An unreadable CA chain was skipped during a join. If clients need it, [set it again](../how-to/rotate-certificates.md).',
+    'An unreadable CA chain was skipped during a join. If clients need it, [set it again](../operate/rotate-certificates.md).',
   'background-hook-failed':
     'A `postRemove` hook failed or was aborted after its removal had completed. It is not retried.',
   'background-queries-dropped':
@@ -76,9 +76,9 @@ export const WARNING_EVENTS = {
   'database-close-hook-failed':
     'A `databaseClose` hook failed or timed out. The database closed anyway.',
   'database-damaged':
-    "This member's copy of the database is damaged. It [repairs itself](../how-to/disk-faults.md) if it can. Run `microctl doctor`.",
+    "This member's copy of the database is damaged. It [repairs itself](../operate/disk-faults.md) if it can. Run `microctl doctor`.",
   'database-engine-can-lose-data':
-    "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).",
+    "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../operate/upgrade.md#move-a-cluster-to-the-pinned-engine).",
   'database-engine-not-loaded':
     "The pinned engine is installed, but cannot be loaded, so the member uses the distribution's build. `reason` has the loader's error. [Build the engine](engine.md#build-the-engine) for this machine.",
   'database-engine-untested':
@@ -92,7 +92,7 @@ export const WARNING_EVENTS = {
   'diagnosis-failed':
     'A background diagnosis failed, so the start times of problems may be late. Run `microctl doctor`.',
   'disk-failed':
-    'This member [cannot store entries](../how-to/disk-faults.md#a-disk-fails-or-hangs). It returns when its disk does.',
+    'This member [cannot store entries](../operate/disk-faults.md#a-disk-fails-or-hangs). It returns when its disk does.',
   'disk-limit-reached':
     "The database has reached the limit of the voters' disks, so inserts are rejected. Delete rows, or enlarge the disks.",
   'disk-space-exhausted':
@@ -100,9 +100,9 @@ export const WARNING_EVENTS = {
   'disk-space-low':
     'Free space or inodes are below the minimum, so the member is not ready, and rejects writes except deletes. Free some space.',
   'entity-mismatch':
-    'An entity does not match its table. [Add the missing migration](../how-to/add-a-migration.md).',
+    'An entity does not match its table. [Add the missing migration](../develop/add-a-migration.md).',
   'exposed-key-not-remembered':
-    'A key is compromised, and the doctor will not report it. [Rotate the key](../how-to/rotate-certificates.md) now.',
+    'A key is compromised, and the doctor will not report it. [Rotate the key](../operate/rotate-certificates.md) now.',
   'formation-problem':
     'A member found a second cluster, a founder with another secret, or an unusable secret file.',
   'formation-round-failed': 'A round of formation failed. The daemon retries within a minute.',
@@ -157,7 +157,7 @@ export const WARNING_EVENTS = {
   'metrics-failed': 'A request for metrics failed.',
   'module-missing': 'A decorator such as `@ConsolePage()` has no effect. Import its module.',
   'move-delayed':
-    'This member cannot [move to its new address](../how-to/addresses.md) yet, and keeps retrying.',
+    'This member cannot [move to its new address](../operate/addresses.md) yet, and keeps retrying.',
   'new-member-hook-failed':
     "Another member's `newMember` hook failed, or that member was unreachable. The join succeeded, and the hook is not retried.",
   'own-key-not-shared':
@@ -165,7 +165,7 @@ export const WARNING_EVENTS = {
   'ported-from-missing':
     'An entity has a PostgreSQL or MySQL column type. Set `typeorm.portedFrom`, and generate a migration.',
   'private-key-exposed':
-    'Other accounts can read a private key. Change its mode, and [rotate the key](../how-to/rotate-certificates.md).',
+    'Other accounts can read a private key. Change its mode, and [rotate the key](../operate/rotate-certificates.md).',
   'reaping-failed': 'The leader could not check for incomplete joins, and will retry.',
   'recovery-archive-kept':
     'This member created the recovery archive, so it does not load it. Delete the archive when all members are healthy.',
@@ -183,7 +183,7 @@ export const WARNING_EVENTS = {
   'repair-failed':
     'A repair of the database could not be completed or recorded. Check the disk and its free space. If the daemon exits, its next start continues the repair.',
   'requests-rejected':
-    'A public server has rejected `count` requests with 503, because [writers are waiting](../how-to/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
+    'A public server has rejected `count` requests with 503, because [writers are waiting](../operate/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
   'reset-hook-failed':
     'A `preRemove` hook failed or timed out during a forced reset. The reset continued, so check what the hook has left.',
   'rollback-failed':
@@ -193,23 +193,23 @@ export const WARNING_EVENTS = {
   'rollback-without-database':
     'The daemon could not reopen the database of an interrupted bootstrap or join, so `preRemove` could not delete its rows.',
   'scheduled-backup-failed':
-    'A [scheduled backup](../how-to/back-up-and-restore.md) was not stored, or an expired one was not deleted.',
+    'A [scheduled backup](../operate/back-up-and-restore.md) was not stored, or an expired one was not deleted.',
   'schema-behind':
-    'Another member has a newer schema. [Upgrade](../how-to/upgrade.md) this member.',
+    'Another member has a newer schema. [Upgrade](../operate/upgrade.md) this member.',
   'schema-contract-failed':
     'A `contract()` migration failed. All members keep serving, and the leader retries. Fix the data or the migration.',
   'schema-deletes-data':
-    'The [dry run](../how-to/upgrade.md) found that the new migrations delete the listed data. If that is not intended, roll this member back while the upgrade waits. An online upgrade deletes the data at once, so restore a backup.',
+    'The [dry run](../operate/upgrade.md) found that the new migrations delete the listed data. If that is not intended, roll this member back while the upgrade waits. An online upgrade deletes the data at once, so restore a backup.',
   'schema-expand-invalid':
-    'An `expand()` migration would break the previous release, so an upgrade will reject it. [Split it](../how-to/add-a-migration.md), or remove the mark.',
-  'schema-trial-skipped': 'The [dry run](../how-to/upgrade.md) of the new migrations was skipped.',
+    'An `expand()` migration would break the previous release, so an upgrade will reject it. [Split it](../develop/add-a-migration.md), or remove the mark.',
+  'schema-trial-skipped': 'The [dry run](../operate/upgrade.md) of the new migrations was skipped.',
   'schema-update-deferred':
     'This member does not run `SCHEMA_UPDATE` yet. Start any offline member, or upgrade manually.',
   'schema-update-failed': 'The program in `SCHEMA_UPDATE` failed. Run it manually.',
   'schema-update-impossible':
-    'A new migration fails on the existing data, so the other members keep the old release. Fix the data, or [roll back](../how-to/upgrade.md).',
+    'A new migration fails on the existing data, so the other members keep the old release. Fix the data, or [roll back](../operate/upgrade.md).',
   'schema-versions-refilled':
-    'The `schemas` table was empty and was refilled. If other tables were emptied too, [restore a backup](../how-to/back-up-and-restore.md).',
+    'The `schemas` table was empty and was refilled. If other tables were emptied too, [restore a backup](../operate/back-up-and-restore.md).',
   'service-manager-unreachable': 'The daemon cannot write to `NOTIFY_SOCKET`.',
   'setting-ignored':
     'An [environment variable](environment.md) is unknown or unread, or a group of settings is incomplete.',

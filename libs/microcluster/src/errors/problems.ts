@@ -42,7 +42,7 @@ export interface Reason extends Problem {
 export const REASONS = {
   /**
    * Most voters are offline or partitioned from this member, or an election is in progress. Retry. After 30 s, [check
-   * from another machine](../how-to/recover.md#check-from-another-machine) whether this member is cut off.
+   * from another machine](../operate/recover.md#check-from-another-machine) whether this member is cut off.
    *
    * @message This member cannot reach a leader
    */
@@ -57,7 +57,7 @@ export const REASONS = {
     hint: 'check the network, start any that are stopped, and try again',
   },
   /**
-   * This member runs the new release. [Upgrade](../how-to/upgrade.md) the other members, unless the message says
+   * This member runs the new release. [Upgrade](../operate/upgrade.md) the other members, unless the message says
    * `cannot be applied`: then a migration has failed, so roll this member back.
    *
    * @message Database is waiting for an upgrade: ...
@@ -179,7 +179,7 @@ export const REASONS = {
     fixedMessage: /Daemon is running \(socket path exists|; please shut down all cluster members$/,
   },
   /**
-   * The daemon is waiting for other machines to [form a cluster](../how-to/form-automatically.md). The message names each one, and
+   * The daemon is waiting for other machines to [form a cluster](../operate/form-automatically.md). The message names each one, and
    * the reason.
    *
    * @message Waiting to form or join a cluster: ...
@@ -240,7 +240,7 @@ export const PROBLEMS = {
   },
   DIRECT_IO_UNSUPPORTED: {
     description: 'its file system does not support direct I/O, which dqlite needs',
-    hint: 'move the state directory to a file system such as ext4 or XFS (see docs/how-to/disk-faults.md#choose-a-file-system)',
+    hint: 'move the state directory to a file system such as ext4 or XFS (see docs/operate/disk-faults.md#choose-a-file-system)',
   },
   QUOTA_EXCEEDED: {
     system: ['daemon-file', 'EDQUOT'],

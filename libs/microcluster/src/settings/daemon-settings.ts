@@ -102,7 +102,7 @@ export interface DaemonTimeouts {
   readonly handover?: number;
 }
 
-/** Where to serve metrics in addition to the control socket (`docs/how-to/monitor.md`). */
+/** Where to serve metrics in addition to the control socket (`docs/operate/monitor.md`). */
 export interface MetricsArgs {
   /**
    * Serves `/metrics` and the probes at this `ip:port` over plain HTTP, without authentication. `:port` listens on
@@ -113,7 +113,7 @@ export interface MetricsArgs {
   readonly coreApi?: boolean;
 }
 
-/** The listener for people and scripts (`docs/how-to/console.md`). */
+/** The listener for people and scripts (`docs/operate/console.md`). */
 export interface ManagementArgs {
   /**
    * `ip:port`, or `:port` for all interfaces, with TLS. `http://127.0.0.1:port` serves plain HTTP, on loopback only.
@@ -132,18 +132,18 @@ export interface ManagementArgs {
    */
   readonly hostNames?: readonly string[];
   /**
-   * The IP addresses or networks of [the reverse proxies](../how-to/console.md#run-behind-a-proxy) whose header
+   * The IP addresses or networks of [the reverse proxies](../operate/console.md#run-behind-a-proxy) whose header
    * `X-Forwarded-For` names the client. Default: the environment variable `MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES`,
    * separated by commas, or else a library's default, or else none.
    */
   readonly trustedProxies?: readonly string[];
   /**
-   * Lets [built-in users](../how-to/users.md) log in with a password. Default: the environment variable
+   * Lets [built-in users](../operate/users.md) log in with a password. Default: the environment variable
    * `MICROCLUSTER_MANAGEMENT_USERS`, or else a library's default, such as the console's, or else `false`.
    */
   readonly users?: boolean;
   /**
-   * Lets a customer form the cluster on [the console's setup page](../how-to/setup-page.md). It needs `users`. Default:
+   * Lets a customer form the cluster on [the console's setup page](../operate/setup-page.md). It needs `users`. Default:
    * the environment variable `MICROCLUSTER_MANAGEMENT_SETUP`, or else the console's option, or else `false`.
    */
   readonly setup?: boolean;
@@ -196,7 +196,7 @@ export interface BackupS3Settings extends S3Connection {
   readonly url?: string;
 }
 
-/** How machines form a cluster without an operator (`docs/how-to/form-automatically.md`). */
+/** How machines form a cluster without an operator (`docs/operate/form-automatically.md`). */
 export interface FormationSettings {
   /**
    * The name under which this machine joins. A member keeps its recorded name. Default: the environment variable

@@ -1,4 +1,4 @@
-/** The static properties with which a migration states what its SQL does not show (docs/how-to/add-a-migration.md). */
+/** The static properties with which a migration states what its SQL does not show (docs/develop/add-a-migration.md). */
 import { z } from 'zod';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ExternalUpdate } from './schema-update.js';

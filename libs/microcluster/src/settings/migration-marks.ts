@@ -1,4 +1,4 @@
-/** `expand()` and `contract()`, which declare that a change needs no outage (docs/how-to/add-a-migration.md). */
+/** `expand()` and `contract()`, which declare that a change needs no outage (docs/develop/add-a-migration.md). */
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ExternalUpdate } from './schema-update.js';
 

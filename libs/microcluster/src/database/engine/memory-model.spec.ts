@@ -57,7 +57,7 @@ it('has the factors of the engine, the manual and the generated manifest', () =>
   expect(manual).toMatch(new RegExp(`Restore.*\\| ${transaction} times`));
   expect(manual).toMatch(new RegExp(`Compaction.*\\| ${compaction} times`));
   expect(manual).toMatch(new RegExp(`Dry run.*\\| ${dryRun} times`));
-  expect(read('docs/how-to/deploy.md')).toContain(rule);
+  expect(read('docs/operate/deploy.md')).toContain(rule);
 
   const manifest = read('libs/create/template/kubernetes/statefulset.yaml');
   const [, size] = /a database of (\d+) MB/.exec(manifest) ?? [];
