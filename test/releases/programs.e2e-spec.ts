@@ -11,7 +11,7 @@ import { RELEASES, unpack, type UnpackedRelease } from './releases.js';
 const TIMEOUT_MS = 120_000;
 const COMPILER = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
 
-/** The one known break, which CHANGELOG.md describes. Do not add another. */
+/** The one known break, which docs/upgrade-steps.md describes. Do not add another. */
 const KNOWN_ERRORS: Record<string, string[]> = {
   '39f849c': ['src/microctl/commands/events.ts(37,44): error TS2366'],
 };

@@ -8,7 +8,7 @@ import { RELEASES, unpack } from './releases.js';
 import { readReports } from './reported-names.js';
 import { reportedUnions, widenedUnions } from './reported-unions.js';
 
-/** Later releases widened their unions, as CHANGELOG.md describes. Do not add another. */
+/** Later releases widened their unions, as docs/upgrade-steps.md describes. Do not add another. */
 const ALREADY_WIDENED = ['39f849c', '5f95f7c', '28e2d7c2'];
 
 const manual = await readFile(join(REPOSITORY, 'docs/compatibility.md'), 'utf8');
