@@ -28,7 +28,7 @@ export function copyPages(from, to, page = 'README.md', seen = new Set()) {
 }
 
 /** Throws if a built page links to a missing file or anchor, or loads a resource from another host. */
-export function checkLinks({ outDir: site }) {
+export function checkLinks(site) {
   const files = fs.readdirSync(site, { recursive: true }).map((file) => `/${file}`);
   const read = (file) => (file.endsWith('.html') ? fs.readFileSync(join(site, file), 'utf8') : '');
   const contents = new Map(files.map((file) => [file, read(file)]));

@@ -1,4 +1,5 @@
 /** Builds the documentation site, and uses it in Chromium. */
+import { execFileSync } from 'node:child_process';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
@@ -6,8 +7,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium, launchChromium } from '../../scripts/browser.mjs';
 import { run } from '../../libs/engine/support/run.mjs';
 import { copyPages, OUTPUT, PAGES } from '../../scripts/site/pages.mjs';
+import { currentUrl, MOVED } from '../../scripts/site/redirects.mjs';
 import { Sandbox } from '../docs/sandbox.js';
 import { TOOLS_ARE_REQUIRED } from '../support/ci-tool.js';
+import { hasHistory, PREVIOUS } from '../support/previous-release.js';
 import { REPOSITORY } from '../support/programs.js';
 
 const ORIGIN = 'http://127.0.0.1:4173';
@@ -76,6 +79,35 @@ it('groups the API index by topic, and links the pages that docstrings cite', as
   );
 });
 
+it.skipIf(!hasHistory)(
+  "keeps the link to every heading of the previous release's manual",
+  async () => {
+    const git = (...args: string[]) =>
+      execFileSync('git', args, { cwd: REPOSITORY, encoding: 'utf8' });
+    const files = git('ls-tree', '-r', '--name-only', PREVIOUS, 'docs').match(/.*\.md$/gm) ?? [];
+    const released = files.flatMap((file) => {
+      const page = `/${file.replace('README', 'index').replace('.md', '.html')}`;
+      const text = git('show', `${PREVIOUS}:${file}`).replaceAll(/^```.*?^```$/gms, '');
+      const anchors = [...text.matchAll(/^##+ (.*)/gm)].map(([, heading]) =>
+        heading
+          .toLowerCase()
+          .replaceAll(/[^\w -]/g, '')
+          .replaceAll(' ', '-'),
+      );
+      return [page, ...anchors.map((anchor) => `${page}#${anchor}`)];
+    });
+
+    const broken = [];
+    for (const url of new Set([...released, ...Object.keys(MOVED)])) {
+      const [path, anchor] = currentUrl(MOVED, url).split('#');
+      const html = await readFile(join(OUTPUT, path), 'utf8').catch(() => '');
+      if (!html.includes(anchor ? ` id="${anchor}"` : '<h1')) broken.push(url);
+    }
+    expect(released).toContain('/docs/concepts.html#glossary');
+    expect(broken).toEqual([]);
+  },
+);
+
 it('fails on a missing page, a missing anchor and an image from another host', async () => {
   await using repository = await Sandbox.empty();
   const markdown = `# Home
@@ -140,6 +172,31 @@ describe.skipIf(!TOOLS_ARE_REQUIRED && !(await findChromium()))('in a browser', 
 
     const first = () => page.locator('a.result').first().getAttribute('href');
     await expect.poll(async () => (await first())?.split('#')[0]).toBe(path);
+    expect(problems).toEqual([]);
+  });
+
+  it.each([
+    ['/docs/how-to/upgrade.html#rollback', '/docs/operate/upgrade.html#rollback'],
+    ['/docs/how-to/use-a-monorepo.html', '/docs/install.html#in-a-monorepo'],
+    ['/CHANGELOG.html#review-your-routes', '/docs/upgrade-steps.html#review-your-routes'],
+  ])('redirects %s to %s', async (old, current) => {
+    await page.goto(ORIGIN + old, { waitUntil: 'commit' });
+    await page.waitForURL(ORIGIN + current, { waitUntil: 'networkidle' });
+
+    expect(await page.locator(new URL(page.url()).hash).isVisible()).toBe(true);
+    expect(problems).toEqual([]);
+  });
+
+  it('draws every diagram', async () => {
+    const files = execFileSync('git', ['grep', '-l', '^```mermaid', 'docs'], {
+      cwd: REPOSITORY,
+      encoding: 'utf8',
+    });
+    for (const file of files.trim().split('\n')) {
+      await page.goto(`${ORIGIN}/${file.replace('.md', '.html')}`, { waitUntil: 'networkidle' });
+      for (const figure of await page.locator('figure').all())
+        await figure.locator('svg').waitFor();
+    }
     expect(problems).toEqual([]);
   });
 

@@ -6,7 +6,7 @@ import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { REPOSITORY } from './programs.js';
 
 /** Version 0.5.0. */
-const PREVIOUS = 'e75fb1f7';
+export const PREVIOUS = 'e75fb1f7';
 /** The last release without bound jobs, commands with `--target`, and a virtual address for the whole cluster. */
 export const VERSION_0_4 = '99b051a5';
 

@@ -2,19 +2,22 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { slug } from 'github-slugger';
 import { checkLinks, LINK, OUTPUT, PAGES } from '../pages.mjs';
+import { SCRIPT, writeRedirects } from '../redirects.mjs';
 
-/** One group for each section of the manual's index. */
-const sidebar = readFileSync(join(import.meta.dirname, '../../../docs/README.md'), 'utf8')
-  .split('\n## ')
-  .slice(1)
-  .map((section) => ({
-    text: section.split('\n')[0],
-    collapsed: /^(?:Internals|Contribute)/.test(section),
-    items: [...section.matchAll(LINK)].map(([, label, path]) => ({
-      text: label[0].toUpperCase() + label.slice(1),
-      link: join('/docs', path),
-    })),
-  }));
+/** One group for each section of an index. */
+const sidebarOf = (folder) =>
+  readFileSync(join(import.meta.dirname, '../../..', folder, 'README.md'), 'utf8')
+    .split('\n## ')
+    .slice(1)
+    .map((section) => ({
+      text: section.split('\n')[0],
+      collapsed: false,
+      items: [...section.matchAll(LINK)].map(([, label, path]) => ({
+        text: label[0].toUpperCase() + label.slice(1),
+        link: join(folder, path.replace('README.md', '')),
+      })),
+    }));
+const internals = sidebarOf('/docs/internals');
 const POLICY = "default-src 'self' 'unsafe-inline' 'unsafe-eval' data:";
 /** Wraps long types in tables, and keeps the labels of diagrams whole and legible. */
 const STYLE = `td + td { min-width: 10em; overflow-wrap: anywhere } figure { overflow-x: auto }
@@ -28,9 +31,13 @@ export default {
   metaChunk: true,
   // VitePress's own check ignores anchors.
   ignoreDeadLinks: true,
-  buildEnd: checkLinks,
+  buildEnd({ outDir }) {
+    writeRedirects(outDir);
+    checkLinks(outDir);
+  },
   head: [
     ['meta', { 'http-equiv': 'Content-Security-Policy', content: POLICY }],
+    ['script', { src: SCRIPT }],
     ['style', {}, STYLE],
     ['link', { rel: 'icon', href: 'data:,' }],
   ],
@@ -54,9 +61,16 @@ export default {
     nav: [
       { text: 'Manual', link: '/docs/' },
       { text: 'API', link: '/api/' },
+      { text: 'Internals', link: '/docs/internals/' },
     ],
     // Every page contains its sidebar, and the hundreds of API pages have breadcrumbs instead.
-    sidebar: { '/': sidebar, '/api/': [] },
+    sidebar: {
+      '/': sidebarOf('/docs'),
+      '/api/': [],
+      '/CONTRIBUTING': internals,
+      '/docs/contributing/': internals,
+      '/docs/internals/': internals,
+    },
     outline: [2, 3],
     search: {
       provider: 'local',
