@@ -12,7 +12,7 @@ import { daemonArgsPage } from './reference/daemon-args.mjs';
 import { designNotesPage } from './reference/design-notes.mjs';
 import { errorsPage } from './reference/errors.mjs';
 import { hooksPage } from './reference/hooks.mjs';
-import { scopesPage } from './reference/scopes.mjs';
+import { managementServerPage } from './reference/scopes.mjs';
 
 export const root = dirname(import.meta.dirname);
 
@@ -24,7 +24,7 @@ export async function referencePages() {
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
     'docs/reference/errors.md': await errorsPage(root),
     'docs/reference/hooks.md': await hooksPage(root),
-    'docs/reference/scopes.md': await scopesPage(root),
+    'docs/reference/management-server.md': await managementServerPage(root),
   };
   const style = JSON.parse(await readFile(join(root, '.oxfmtrc.json'), 'utf8'));
   const formatted = Object.entries(pages).map(async ([path, text]) => {

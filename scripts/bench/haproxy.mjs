@@ -1,11 +1,11 @@
-/** Runs HAProxy with the configuration of docs/operate/load-balancer.md, for the benchmark and the tests. */
+/** Runs HAProxy with the configuration of docs/operate/client-address.md, for the benchmark and the tests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 
-const GUIDE = new URL('../../docs/operate/load-balancer.md', import.meta.url);
+const GUIDE = new URL('../../docs/operate/client-address.md', import.meta.url);
 
 /**
  * HAProxy accepts connections soon after this resolves. Each response names its member in the header `x-member`.
@@ -19,7 +19,9 @@ const GUIDE = new URL('../../docs/operate/load-balancer.md', import.meta.url);
  */
 export async function startHaproxy(options) {
   const { program, directory, address, prefix = [], members, edit, keepsUser = false } = options;
-  const [, documented] = /^```text\n(.*?)^```/ms.exec(await readFile(GUIDE, 'utf8'));
+  const [, documented] = /^```text\n(# \/etc\/haproxy.*?)^```/ms.exec(
+    await readFile(GUIDE, 'utf8'),
+  );
   const config = documented
     .replaceAll(/^  (user|group) haproxy\n/gm, (line) => (keepsUser ? line : ''))
     .replace('bind :80', `bind ${address}\n  http-response set-header x-member %s`)

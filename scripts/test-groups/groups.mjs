@@ -188,7 +188,7 @@ export const GROUPS = {
       'test/wrong-input/',
     ],
     covers: [
-      'docs/operate/load-balancer.md',
+      'docs/operate/client-address.md',
       ...nest(
         'auth/',
         'compat/',

@@ -128,13 +128,20 @@ describe('every document', () => {
   });
 });
 
+/** The commands with which the manual forms a cluster in this way. */
+async function formationCommands(way: 'automatically' | 'with join tokens'): Promise<string[]> {
+  const blocks = await blocksBelow('docs/operate/form-a-cluster.md', `## Form a cluster ${way}`);
+  return blocks.filter(({ language }) => language === 'sh').map(commandsOf);
+}
+
 // Like a reader of these guides, the tests wait for promotions and for lost members, so they run concurrently.
 it.concurrent(
   'the commands of the members guide form a cluster, and the other guides work on it in sequence',
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const members = await blocksOf('docs/operate/members.md', 'sh');
+    const form = await formationCommands('with join tokens');
+    const members = [...form, ...(await blocksOf('docs/operate/members.md', 'sh'))];
     const commands = members.filter((block) => block.includes('/tmp/items/'));
     // The guide supposes that the third daemon is lost before the fifth one starts.
     const replacement = commands.findIndex((block) => block.includes('/tmp/items/5'));
@@ -164,7 +171,7 @@ it.concurrent(
   async () => {
     await using sandbox = await Sandbox.create();
     const commands = [
-      ...(await blocksOf('docs/operate/form-automatically.md', 'sh')),
+      ...(await formationCommands('automatically')),
       'for name in n2 n3; do npx microctl --state-dir /tmp/formed/$name waitready; done',
       'npx microctl --state-dir /tmp/formed/n1 cluster list',
       'for name in n3 n2 n1; do npx microctl --state-dir /tmp/formed/$name shutdown; done',
@@ -181,12 +188,12 @@ it.concurrent(
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
-    const form = await blocksBelow('docs/operate/members.md', '## Form a cluster');
+    const form = await formationCommands('with join tokens');
     const recover = await blocksOf('docs/operate/recover.md', 'sh');
     const first = 'npx microctl --state-dir /tmp/items/1';
     const allVote = `until [ "$(${first} cluster list | grep -c '| voter')" = 3 ]; do sleep 1; done`;
     const commands = [
-      ...form.map(commandsOf),
+      ...form,
       allVote,
       'kill -KILL %2 %3',
       ...recover,

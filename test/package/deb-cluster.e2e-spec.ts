@@ -31,7 +31,7 @@ const OPERATORS_KEEPALIVED = `
 const section = (heading: string) => blocksBelow('docs/operate/deploy.md', heading);
 const [install] = await section('## Install the package');
 const [enableAddress] = await blocksBelow(
-  'docs/operate/virtual-address.md',
+  'docs/operate/client-address.md',
   '### Set it on one machine',
 );
 const [dryRun, upgrade] = await section('### Upgrade');

@@ -41,7 +41,7 @@ const SEARCHES = [
   ['audit log', '/docs/reference/audit-log.html'],
   ['rollback', '/docs/operate/upgrade.html'],
   ['add a node', '/docs/operate/members.html'],
-  ['floating IP', '/docs/operate/virtual-address.html'],
+  ['floating IP', '/docs/operate/client-address.html'],
   ['docker compose', '/docs/operate/run-in-containers.html'],
   ['environment variables', '/docs/reference/environment.html'],
   ['license', '/docs/reference/engine.html'],

@@ -53,11 +53,11 @@ it('has the factors of the engine, the manual and the generated manifest', () =>
     `#define MAX_TRANSACTION_MIB ${largest}\n`,
   );
   expect(read('README.md')).toContain(`${largest.toLocaleString('en')} MiB`);
-  const manual = read('docs/reference/resources.md');
+  const manual = read('docs/operate/capacity.md');
   expect(manual).toMatch(new RegExp(`Restore.*\\| ${transaction} times`));
   expect(manual).toMatch(new RegExp(`Compaction.*\\| ${compaction} times`));
   expect(manual).toMatch(new RegExp(`Dry run.*\\| ${dryRun} times`));
-  expect(read('docs/operate/deploy.md')).toContain(rule);
+  expect(manual).toContain(rule);
 
   const manifest = read('libs/create/template/kubernetes/statefulset.yaml');
   const [, size] = /a database of (\d+) MB/.exec(manifest) ?? [];
