@@ -214,7 +214,7 @@ export class DqliteApp {
       .map(({ id, address, role }) => ({ id, address, role }));
   }
 
-  /** Whether this node considers itself the leader. A partitioned leader still does for one election timeout. */
+  /** Whether this node considers itself the leader. A partitioned leader still does for up to two election timeouts. */
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     this.#checkOpen();
     return considersItselfLeader(this.#dial, this.address, this.id, signal);

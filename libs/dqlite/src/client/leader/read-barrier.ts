@@ -10,8 +10,8 @@ import { retrying } from './retry.js';
  * The consistency level of a read.
  *
  * - `leader`: reads the state that the presumed leader has applied. A partitioned leader keeps serving reads until it
- *   notices the partition, for at most one election timeout (3 s by default). Such a stale read can miss acknowledged
- *   writes.
+ *   notices the partition, for at most two election timeouts (6 s by default). Such a stale read can miss
+ *   acknowledged writes.
  * - `linearizable`: sees every write that was acknowledged before the call began. Costs one Raft commit, which
  *   concurrent calls of a client share, and fails without a quorum.
  * - `local`: reads this member's own copy, which is at most `maxStalenessMs` out of date. It sees every write that this
