@@ -59,7 +59,7 @@ Pass these options to \`MicroclusterModule.forRoot()\`, which validates them at 
 - Pass the options under [The application](#the-application) directly, because Nest needs them before any factory runs.
 - Return the options under [The daemon](#the-daemon) from \`useFactory\`, or from the \`createDaemonArgs()\` method of \`useClass\` or \`useExisting\`.
 
-A server's name, flags and resources are always static. Its \`serverConfig\`, \`dedicatedCertificate\`, \`drainConnectionsTimeout\` and \`maxWriteWaitMs\` can come from either place, and the factory takes precedence.
+Always pass a server's name, flags and resources directly. Its \`serverConfig\`, \`dedicatedCertificate\`, \`drainConnectionsTimeout\` and \`maxWriteWaitMs\` can come from either place, and the factory takes precedence.
 
 ${sections.join('\n\n')}
 `;

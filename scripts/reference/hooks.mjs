@@ -8,21 +8,20 @@ const DECORATORS = 'libs/microcluster/src/cluster/hooks/hook-decorators.ts';
 /** The database, the other members and the daemon's own routes. `test/hooks/capabilities.e2e-spec.ts` checks each row. */
 const CAPABILITIES = [
   ['`preInit`', 'Always', 'No', 'No', 'No'],
-  ['`postBootstrap`', 'Always', 'Yes', 'Yes', 'Yes'],
-  ['`preJoin`', 'Always', 'Yes', 'Yes', 'Yes'],
-  ['`postJoin`', 'Always', 'Yes', 'Yes', 'Yes'],
-  ['`newMember`', 'Always', 'Yes', 'Yes', 'Yes'],
+  [
+    '`postBootstrap`, `preJoin`, `postJoin`, `newMember`, `databaseOpen`, `heartbeat`, `postRemove`, `daemonConfigUpdate`',
+    'Always',
+    'Yes',
+    'Yes',
+    'Yes',
+  ],
   ['`start`', 'On a member', 'Yes', 'Yes', 'Yes'],
   ['`start`', 'On a machine that is not a member', 'No', 'No', 'No'],
-  ['`databaseOpen`', 'Always', 'Yes', 'Yes', 'Yes'],
   ['`databaseClose`', 'At shutdown', 'Yes', 'No', 'No'],
   ['`databaseClose`', 'After a removal', 'No', 'No', 'No'],
-  ['`heartbeat`', 'Always', 'Yes', 'Yes', 'Yes'],
   ['`preRemove`', 'In a removal', 'Yes', 'Yes', 'Yes'],
   ['`preRemove`', 'In a rollback, after the database has opened', 'Yes', 'Yes', 'Yes'],
   ['`preRemove`', 'In a rollback, before the database has opened', 'No', 'No', 'No'],
-  ['`postRemove`', 'Always', 'Yes', 'Yes', 'Yes'],
-  ['`daemonConfigUpdate`', 'Always', 'Yes', 'Yes', 'Yes'],
 ];
 
 const UNTIL_BOTH = 'As long as a caller waits, and at least `timeouts.request`';
@@ -120,7 +119,7 @@ A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It sto
 | For example \`--timeout 10m\` | Half of the remaining time | At the timeout |
 | \`--timeout 0\` | 2.5 minutes | Never |
 
-A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. If you pass a timeout explicitly, as in \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before it ends, or, with a timeout of less than a minute, for three quarters of it and at most \`timeouts.request\`. With \`--timeout 0\`, it has no limit.
+A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. An explicit timeout changes that. With \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before the hour ends. With a timeout of less than a minute, it gets three quarters of the timeout, but at most \`timeouts.request\`. With \`--timeout 0\`, it has no limit.
 
 A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../operate/form-automatically.md) has no caller, and waits for the new member's own hooks without a limit.
 `;

@@ -1,7 +1,7 @@
 /** Checks that the manual's links resolve, its code compiles and its commands work. */
 import { readFile, readdir } from 'node:fs/promises';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { freeAddresses } from '../support/addresses.js';
@@ -227,10 +227,15 @@ it.concurrent(
   },
 );
 
-it('the index links to every page', async () => {
-  const index = await readFile(join(REPOSITORY, 'docs/README.md'), 'utf8');
-  const pages = DOCUMENTS.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
-  expect(pages.filter((path) => !index.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
+it.each([
+  ['docs/README.md', false],
+  ['docs/internals/README.md', true],
+])('the index %s links to each of its pages', async (index, isForContributors) => {
+  const text = await readFile(join(REPOSITORY, index), 'utf8');
+  const pages = DOCUMENTS.filter((path) => path.startsWith('docs/') && path !== index)
+    .filter((path) => /^docs\/(internals|contributing)\//.test(path) === isForContributors)
+    .map((path) => relative(dirname(index), path));
+  expect(pages.filter((page) => !text.includes(`](${page})`))).toEqual([]);
 });
 
 it('the example of @microcluster/dqlite runs', async () => {

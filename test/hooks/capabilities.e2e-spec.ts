@@ -17,7 +17,7 @@ import {
 
 const page = readFileSync(join(REPOSITORY, 'docs/reference/hooks.md'), 'utf8');
 const [section = ''] = page.slice(page.indexOf('## What a hook can use')).split(/\n## /);
-/** Each row has a hook, a situation, and "Yes" or "No" for the database, the other members and the own routes. */
+/** Each entry has a hook, a situation, and "Yes" or "No" for the database, the other members and the own routes. */
 const TABLE = section
   .split('\n')
   .filter((line) => line.startsWith('| `'))
@@ -26,7 +26,8 @@ const TABLE = section
       .split('|')
       .slice(1, -1)
       .map((cell) => cell.trim().replaceAll('`', '')),
-  );
+  )
+  .flatMap(([hooks = '', ...cells]) => hooks.split(', ').map((hook) => [hook, ...cells]));
 
 /** What each call of a hook could use, by hook and situation. */
 const observed = new Map<string, Set<string>>();
