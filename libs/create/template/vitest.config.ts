@@ -1,6 +1,11 @@
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
-  // The tests start real members, which takes a few seconds.
-  test: { testTimeout: 120_000, hookTimeout: 120_000 },
+  test: {
+    // The specs that `nest generate` writes do not import describe(), it() and expect().
+    globals: true,
+    // The tests start real members, which takes a few seconds.
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+  },
 });
