@@ -3,6 +3,7 @@ import type { HttpAdapterHost } from '@nestjs/core';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ListenerAdapter } from '../http/listeners/listener-adapter.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
+import { withScriptAdvice } from '../settings/script-advice.js';
 
 /**
  * Returns the application's adapter.
@@ -12,10 +13,10 @@ import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 export function adapterOf(host: HttpAdapterHost): MicroclusterAdapter {
   const adapter: unknown = host.httpAdapter;
   if (!(adapter instanceof MicroclusterAdapter)) {
-    throw new ConfigurationError(
+    const message =
       'MicroclusterModule requires MicroclusterAdapter. Create the application with ' +
-        'NestFactory.create(AppModule, new MicroclusterAdapter())',
-    );
+      'NestFactory.create(AppModule, new MicroclusterAdapter())';
+    throw withScriptAdvice(new ConfigurationError(message));
   }
   return adapter;
 }

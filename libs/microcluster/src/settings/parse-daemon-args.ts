@@ -22,6 +22,7 @@ import {
 } from './management-settings.js';
 import { parseMemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
+import { withScriptAdvice } from './script-advice.js';
 import { readSettings, schemaOf, schemasOf, type Settings } from './read-settings.js';
 import { literalAddress, wholeNumber } from './setting-types.js';
 import { typeormOptions } from './typeorm-options.js';
@@ -160,7 +161,10 @@ export function parseDaemonArgs(
   }
   if (!parsed.success || problems.size > 0) {
     const details = [...problems].map(([name, message]) => `${name} ${message}`);
-    throw new ConfigurationError(`Invalid options for MicroclusterModule: ${details.join('; ')}`);
+    const error = new ConfigurationError(
+      `Invalid options for MicroclusterModule: ${details.join('; ')}`,
+    );
+    throw args.stateDir === undefined && problems.has('stateDir') ? withScriptAdvice(error) : error;
   }
   const { data } = parsed;
   const addresses = parseMemberAddresses(args, environment);

@@ -8,9 +8,13 @@ export function markDaemonProcess(): void {
   Reflect.set(globalThis, IS_DAEMON, true);
 }
 
+export function isDaemonProcess(): boolean {
+  return IS_DAEMON in globalThis;
+}
+
 /** Call it at the moment of use: an object may be created before the process is marked as a daemon. */
 export function isTestProcess(environment = process.env): boolean {
-  if (IS_DAEMON in globalThis) return false;
+  if (isDaemonProcess()) return false;
   const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, NODE_ENV } = environment;
   return (
     VITEST !== undefined ||

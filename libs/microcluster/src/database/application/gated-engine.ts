@@ -19,6 +19,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
+import { withScriptAdvice } from '../../settings/script-advice.js';
 import type { WriteLabels } from './write-labels.js';
 
 /** The engine behind the gate, and the callbacks that decide which callers may pass. */
@@ -45,12 +46,14 @@ export class GatedEngine implements SqlEngine {
   /** Always true, so that every statement reaches the gate. */
   readonly isOpen = true;
   private inner: SqlEngine | undefined;
+  private wasUnlocked = false;
 
   constructor(private readonly deps: GatedEngineDeps) {}
 
   /** Lets statements pass to the engine that is currently open. */
   unlock(): void {
     this.inner = this.deps.engine();
+    this.wasUnlocked = true;
   }
 
   lock(): void {
@@ -149,7 +152,8 @@ export class GatedEngine implements SqlEngine {
   private notOpen(): DqliteError {
     const reason = this.deps.reason();
     const cause = new MicroclusterError('DATABASE_NOT_OPEN', { reason });
-    return new DqliteError('NOT_OPEN', { what: `The database (${reason})` }, { cause });
+    const error = new DqliteError('NOT_OPEN', { what: `The database (${reason})` }, { cause });
+    return this.wasUnlocked ? error : withScriptAdvice(error);
   }
 }
 
