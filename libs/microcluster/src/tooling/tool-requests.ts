@@ -10,6 +10,7 @@ import {
   type MigrationPlan,
   type PlanRequest,
 } from './migration-generator/plan-migrations.js';
+import { describeUnlistedEntities } from './migration-generator/unlisted-entities.js';
 import { errorMessage } from '../errors/causes.js';
 import { buildExtensions } from '../protocol/extensions.js';
 import type { ToolApplication } from './application.js';
@@ -47,7 +48,7 @@ async function answer(directory: string, application: ToolApplication): Promise<
 async function plan(
   request: PlanRequest,
   directory: string,
-  { args, createDataSource, features: declaredFeatures }: ToolApplication,
+  { args, modules, createDataSource, features: declaredFeatures }: ToolApplication,
 ): Promise<MigrationPlan> {
   const template = await createDataSource(args);
   const { all: features, classes } = declaredFeatures();
@@ -63,7 +64,14 @@ async function plan(
   return withCopy(database, args.engine ?? 'dqlite', Readable.from([]), signal, async (engine) => {
     const dataSource = await template.onEngine(engine).initialize();
     try {
-      return await planMigrations(dataSource, release, request);
+      const unlisted = describeUnlistedEntities(modules, dataSource);
+      const planned = await planMigrations(dataSource, release, request);
+      return {
+        ...planned,
+        problems: [...unlisted.problems, ...planned.problems],
+        blockers: [...unlisted.problems, ...planned.blockers],
+        warnings: [...unlisted.warnings, ...planned.warnings],
+      };
     } finally {
       await dataSource.destroy();
     }

@@ -2,6 +2,7 @@
 import type { INestApplication, InjectionToken, Type } from '@nestjs/common';
 import { ModulesContainer, type DiscoveryService } from '@nestjs/core';
 import { TypeOrmModule } from '@nestjs/typeorm';
+import { DataSource, type EntityTarget, type ObjectLiteral, type Repository } from 'typeorm';
 import { requireApi, requireMethods } from '../require-api.js';
 
 /** Nest's `Module` class, which it does not export. */
@@ -84,6 +85,21 @@ export function providedValues<T>(modules: ModulesContainer, token: InjectionTok
 /** Whether a `TypeOrmModule.forRoot()` or `forRootAsync()` of the application provides `token`. */
 export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: InjectionToken): boolean {
   return typeOrmRoots(modules).some(({ providers }) => providers.has(token));
+}
+
+/** The entities whose repositories `TypeOrmModule.forFeature()` takes from the cluster's data source. */
+export function defaultRepositoryEntities(
+  modules: ModulesContainer,
+  dataSource: DataSource,
+): Set<EntityTarget<ObjectLiteral>> {
+  if (isProvidedByTypeOrmRoot(modules, DataSource)) return new Set();
+  // Call the factories, because a token holds only the entity's name. A class as the token is a custom repository.
+  const factories = [...modules.values()]
+    .filter(({ metatype }) => metatype === TypeOrmModule)
+    .flatMap(({ providers }) => [...providers])
+    .filter(([token, { inject }]) => typeof token === 'string' && inject?.[0] === DataSource)
+    .map(([, { metatype }]) => metatype as (source: DataSource) => Repository<ObjectLiteral>);
+  return new Set(factories.map((create) => create(dataSource).target));
 }
 
 /** The modules in which `TypeOrmModule.forRoot()` and `forRootAsync()` open their data sources. */

@@ -21,6 +21,7 @@ export const TOOL_ENTRY_PROVIDER = provide(
     );
     return handleToolRequest(directory, {
       args,
+      modules,
       features: () => declaredFeatures(modules),
       createDataSource: (args) =>
         createInternalDataSource({ args, modules, slot: new EngineSlot() }),
