@@ -121,6 +121,6 @@ A join or removal succeeds even if \`newMember\` or \`postRemove\` hangs. It sto
 
 A forced removal must succeed even if \`preRemove\` hangs, so it gives the hook only \`timeouts.request\`. An explicit timeout changes that. With \`--force --timeout 1h\`, the hook can run until \`timeouts.request\` before the hour ends. With a timeout of less than a minute, it gets three quarters of the timeout, but at most \`timeouts.request\`. With \`--timeout 0\`, it has no limit.
 
-A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../operate/form-automatically.md) has no caller, and waits for the new member's own hooks without a limit.
+A member that stops responding for \`timeouts.request\` counts as failed, whatever the limit is. A hook must therefore not block the event loop for that long. [Automatic formation](../operate/form-a-cluster.md) has no caller, and waits for the new member's own hooks without a limit.
 `;
 }

@@ -227,7 +227,7 @@ export const MICROCLUSTER_ERRORS = {
     'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',
   ),
   /**
-   * The file is [damaged](../troubleshooting.md#damaged-files-and-full-disks) or was edited by hand. Restore the
+   * The file is [damaged](../troubleshooting.md#damaged-files) or was edited by hand. Restore the
    * previous file. To rotate `server.crt`, use `microctl certificates renew`.
    */
   STATE_FILE_UNREADABLE: entry(500, '{file} cannot be read: {reason}'),
@@ -242,7 +242,7 @@ export const MICROCLUSTER_ERRORS = {
     'The database has {database} MiB, for which a member needs {needed} MiB of memory, but this member has only {reachable} MiB, so inserts are rejected',
     'delete what is not needed, or give the members more memory',
   ),
-  /** See [Release the space of deleted data](../operate/deploy.md#release-the-space-of-deleted-data). */
+  /** See [Release the space of deleted data](../operate/capacity.md#release-the-space-of-deleted-data). */
   CANNOT_COMPACT: entry(409, 'Cannot compact the database: {reason}'),
   NO_ROOM_TO_COMPACT: entry(
     507,

@@ -218,7 +218,7 @@ export const WARNING_EVENTS = {
   'spare-refresh-failed':
     'This spare could not check or replace its copy of the database after a compaction. The next round retries.',
   'start-database-full':
-    'A startup hook failed because [the database is full](../troubleshooting.md#a-full-database). Delete rows with `microctl sql`.',
+    'A startup hook failed because [the database is full](../operate/capacity.md#a-full-database). Delete rows with `microctl sql`.',
   'start-delayed':
     'This member found no quorum within `timeouts.ready`, and keeps waiting. Run `microctl doctor` here and on another member.',
   'start-hooks-slow':

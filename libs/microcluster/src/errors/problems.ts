@@ -179,7 +179,7 @@ export const REASONS = {
     fixedMessage: /Daemon is running \(socket path exists|; please shut down all cluster members$/,
   },
   /**
-   * The daemon is waiting for other machines to [form a cluster](../operate/form-automatically.md). The message names each one, and
+   * The daemon is waiting for other machines to [form a cluster](../operate/form-a-cluster.md). The message names each one, and
    * the reason.
    *
    * @message Waiting to form or join a cluster: ...

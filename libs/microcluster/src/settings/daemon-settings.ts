@@ -196,7 +196,7 @@ export interface BackupS3Settings extends S3Connection {
   readonly url?: string;
 }
 
-/** How machines form a cluster without an operator (`docs/operate/form-automatically.md`). */
+/** How machines form a cluster without an operator (`docs/operate/form-a-cluster.md`). */
 export interface FormationSettings {
   /**
    * The name under which this machine joins. A member keeps its recorded name. Default: the environment variable
