@@ -27,6 +27,7 @@ bool microcluster_has_disconnected(struct leader *leader)
 int microcluster_interrupt_if_abandoned(void *argument)
 {
 	struct leader *leader = argument;
+	microcluster_take_turn();
 	bool is_deposed = __atomic_load_n(&leader->close_cb, __ATOMIC_RELAXED) != NULL;
 	if (is_deposed || microcluster_has_disconnected(leader)) {
 		sqlite3_interrupt(leader->conn);

@@ -47,11 +47,6 @@ export default {
         '\tmicrocluster_begin_work(w->req->is_limited);\n\trv = w->req->work(w->req);\n\tmicrocluster_end_work();',
     },
     {
-      file: 'microcluster/interrupt.c',
-      before: '\tbool is_deposed =',
-      insert: '\tmicrocluster_take_turn();\n',
-    },
-    {
       file: 'src/raft/uv_work.c',
       before: '\tRaftHeapFree(w);',
       insert: '\tmicrocluster_finish_work(w);\n',
