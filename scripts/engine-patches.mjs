@@ -1,55 +1,51 @@
 /**
- * Exports the engine's patches: `npm run engine:patches -- --out DIR`.
+ * Exports the engine's patches as commits, or saves those commits as patches: `npm run engine:patches -- --save`.
  *
- *   --out DIR   a new or empty folder; the default, build/patches, is replaced
+ *   --out DIR   the folder of the Git repositories libdqlite/ and sqlite/ (default: build/patches)
+ *   --save      writes their commits to patches/ and c/ in libs/engine
  *
- * The folder gets libdqlite's patches as numbered diffs, and the Git repositories libdqlite/ and sqlite/. Each has the
- * release as its first commit, and then one commit for each patch.
+ * Each repository has the tag `release`, followed by one commit for each patch.
  */
 import './require-node.mjs';
-import { cp, mkdir, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeDiffs } from '../libs/engine/apply-patches.mjs';
-import { SERIES, SQLITE_SERIES } from '../libs/engine/series.mjs';
-import { obtainSource, SQLITE, unpack } from '../libs/engine/source.mjs';
+import { LIBDQLITE, obtainSource, SQLITE, unpack } from '../libs/engine/source.mjs';
 import { amalgamate } from '../libs/engine/sqlite.mjs';
-import { createScratch } from '../libs/engine/support/cache.mjs';
-import { writeHistory } from './engine-patches/history.mjs';
+import { exportSeries } from './engine-patches/export.mjs';
+import { PatchTree } from './engine-patches/patch-tree.mjs';
+import { saveSeries } from './engine-patches/save.mjs';
 import { callersPath, optionsOf, runScript } from './options.mjs';
 import { root } from './setup.mjs';
 
-async function exportLibdqlite(scratch, target) {
+/** @type {import('./engine-patches/export.mjs').Unpack} */
+async function unpackLibdqlite(scratch, target) {
   const source = await obtainSource(scratch);
-  const tree = join(target, 'libdqlite');
-  await unpack(source, tree);
-  await writeDiffs({ tree, scratch, target });
-  await writeHistory(tree, `libdqlite ${source.version}`, SERIES);
+  await unpack(source, target);
+  return source.version;
 }
 
-async function exportSqlite(scratch, target) {
+/** @type {import('./engine-patches/export.mjs').Unpack} */
+async function unpackSqlite(scratch, target) {
   const source = await obtainSource(scratch, { release: SQLITE });
-  const tree = join(target, 'sqlite');
   await amalgamate(source, join(scratch, 'sqlite'));
-  await cp(join(scratch, 'sqlite', 'sqlite3.c'), join(tree, 'sqlite3.c'));
-  await writeHistory(tree, `SQLite ${source.version}`, SQLITE_SERIES);
+  await cp(join(scratch, 'sqlite', 'sqlite3.c'), join(target, 'sqlite3.c'));
+  return source.version;
 }
 
-const { out } = optionsOf(import.meta.filename, { out: { type: 'string' } });
+const { out, save } = optionsOf(import.meta.filename, {
+  out: { type: 'string' },
+  save: { type: 'boolean' },
+});
 await runScript(async () => {
-  const target = out === undefined ? join(root, 'build', 'patches') : callersPath(out);
-  if (out === undefined) await rm(target, { recursive: true, force: true });
-  await mkdir(target, { recursive: true });
-  if ((await readdir(target)).length > 0)
-    throw new Error(`${target} is not empty. Specify another folder`);
-  const scratch = await createScratch(tmpdir());
-  try {
-    await exportLibdqlite(scratch, target);
-    await exportSqlite(scratch, target);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
+  const parent = out === undefined ? join(root, 'build', 'patches') : callersPath(out);
+  const engine = join(root, 'libs', 'engine');
+  const libdqlite = new PatchTree(parent, 'libdqlite', LIBDQLITE.version, engine);
+  const sqlite = new PatchTree(parent, 'sqlite', SQLITE.version, engine);
+  if (save) {
+    saveSeries([libdqlite, sqlite]);
+    console.log('Saved the patches. Review them with: git status libs/engine');
+  } else {
+    console.log(await exportSeries(libdqlite, unpackLibdqlite));
+    console.log(await exportSeries(sqlite, unpackSqlite));
   }
-  console.log(
-    `The diffs are in ${target}. The patched source is in its Git repositories libdqlite and sqlite.`,
-  );
 });

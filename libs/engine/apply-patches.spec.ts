@@ -3,20 +3,32 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { root, temporaryFolder } from './support/folder.fixture.js';
-import { applyPatches } from './apply-patches.mjs';
+import { applyDiff, applyPatches } from './apply-patches.mjs';
 import { SERIES, SQLITE_SERIES } from './series.mjs';
 
 const PATCHES = [...SERIES, ...SQLITE_SERIES];
 const MAX_INSERTED_LINES = 7;
 const filesOf = async (folder) => (await readdir(join(import.meta.dirname, folder))).sort();
 
+const diff = '--- a/a.c\n+++ b/a.c\n@@ -2,3 +2,3 @@\n a\n-b\n+B\n c\n';
+
 it.each([
-  ['is missing', 'other\n'],
-  ['occurs twice', 'anchor\nanchor\n'],
-])('fails, and names the patch and the file, when an anchor %s', async (_, source) => {
+  ['at its line, although it matches twice', '\na\nb\nc\na\nb\nc\n', '\na\nB\nc\na\nb\nc\n'],
+  ['that has moved', '\n\n\na\nb\nc\nd', '\n\n\na\nB\nc\nd'],
+])('applies a hunk %s', (_, source, patched) => {
+  expect(applyDiff(source, diff)).toBe(patched);
+});
+
+it.each([
+  ['has other context', '\na\nb\nC\n', diff],
+  ['has moved and matches twice', 'a\nb\nc\na\nb\nc\n', diff],
+  ['has lost a line', '\na\nb\nc\n', diff.replace(' c\n', '\n')],
+  ['has a malformed header', '\na\nb\nc\n', `${diff}@@ -9 @@\n-x\n`],
+  ['creates a file that exists', 'a\n', '--- /dev/null\n+++ b/a.c\n@@ -0,0 +1 @@\n+a\n'],
+])('fails, and names the patch and the file, when a hunk %s', async (_, source, text) => {
   const tree = await temporaryFolder();
   await writeFile(join(tree, 'a.c'), source);
-  const patch = { name: 'example', edits: [{ file: 'a.c', after: 'anchor', insert: '!' }] };
+  const patch = { ...SERIES[0], name: 'example', diffs: { 'a.c': text } };
 
   await expect(applyPatches(tree, [patch])).rejects.toThrow(
     'The patch example does not apply to a.c',
@@ -24,9 +36,12 @@ it.each([
   expect(await readFile(join(tree, 'a.c'), 'utf8')).toBe(source);
 });
 
-it('has every patch in the series, and every C file in one patch', async () => {
-  expect(PATCHES.map(({ name }) => `${name}.mjs`).sort()).toEqual(await filesOf('patches'));
-  expect(PATCHES.flatMap(({ files = [] }) => files).sort()).toEqual(await filesOf('c'));
+it('has every patch in a series, and every C file in one patch', async () => {
+  for (const [project, series] of Object.entries({ libdqlite: SERIES, sqlite: SQLITE_SERIES })) {
+    const files = [...series.map(({ name }) => `${name}.patch`), 'series'];
+    expect(files.sort()).toEqual(await filesOf(`patches/${project}`));
+  }
+  expect(PATCHES.flatMap(({ files }) => Object.keys(files)).sort()).toEqual(await filesOf('c'));
 });
 
 it('has a test for every patch, and names only files that exist', () => {
@@ -37,8 +52,9 @@ it('has a test for every patch, and names only files that exist', () => {
 });
 
 it('keeps longer code in C files', () => {
-  const texts = PATCHES.flatMap(({ edits = [] }) => edits.map((it) => it.insert ?? it.replace));
-  expect(texts.filter((text) => text.trim().split('\n').length > MAX_INSERTED_LINES)).toEqual([]);
+  const longInsertion = new RegExp(`(?:^\\+.+\\n){${MAX_INSERTED_LINES + 1}}`, 'm');
+  const diffs = PATCHES.flatMap((patch) => Object.values(patch.diffs));
+  expect(diffs.filter((text) => longInsertion.test(text))).toEqual([]);
 });
 
 it('has a dated notice of modification for the current revision', async () => {

@@ -9,10 +9,9 @@ import { BOOTSTRAP_ID } from '../dqlite/src/native/node-id.js';
 import { freeAddress } from '../dqlite/src/native/node.fixture.js';
 import { DqliteProcess } from '../dqlite/src/process/dqlite-process.js';
 import { dialTcp } from '../dqlite/src/transport/dial.js';
-import { applyPatches } from './apply-patches.mjs';
 import { engineFolderOf } from './cache.mjs';
 import { findDependencies } from './dependencies.mjs';
-import { SERIES } from './series.mjs';
+import { prepareTree } from './recipe.mjs';
 import { obtainSource } from './source.mjs';
 
 async function startNode(variables) {
@@ -30,21 +29,19 @@ async function startNode(variables) {
   return { host, client };
 }
 
-async function buildWithout(patch) {
+async function buildWithWritableQueries() {
   const [scratch, cwd] = [await temporaryFolder(), await temporaryFolder()];
   const [source, { env }] = [await obtainSource(scratch), await findDependencies(scratch)];
-  await runOrThrow('tar', ['-xf', source.file, '--strip-components=1'], { cwd });
-  await applyPatches(
-    cwd,
-    SERIES.filter(({ name }) => name !== patch),
-  );
+  await prepareTree(source, cwd);
+  // Disables the patch read-only-statements. Later patches have its lines as their context.
+  await runOrThrow('sed', ['-i', '/microcluster_set_read_only/d', 'src/leader.c'], { cwd });
   await runOrThrow('make', ['-sj2', '-f', 'microcluster/Makefile'], { cwd, env });
   await cp(join(engineFolderOf(root), 'lib'), cwd, { recursive: true, force: false });
   return join(cwd, 'libdqlite.so.0');
 }
 
 it('restarts a leader that cannot apply a committed entry', async () => {
-  const library = await buildWithout('read-only-statements');
+  const library = await buildWithWritableQueries();
   const { host, client } = await startNode({ MICROCLUSTER_LIBDQLITE: library });
   await client.exec('CREATE VIRTUAL TABLE docs USING fts4 (body)');
   for (const word of ['a', 'b']) await client.exec('INSERT INTO docs VALUES (?)', [word]);

@@ -10,7 +10,7 @@ import { buildEnginePackage, ENGINE_PACKAGE, RECIPE_FOLDER } from './recipe.mjs'
 const STAMP = '.recipe';
 
 /** The files that determine the package. Tests and design notes do not. */
-const RECIPE_FILE = /^(?:c\/|package\/|patches\/|[^/]+\.mjs$)/;
+const RECIPE_FILE = /^(?:c\/|package\/|patches\/[^/]+\/|[^/]+\.mjs$)/;
 
 /** Its message says what is missing. */
 export class EngineBuildError extends Error {}

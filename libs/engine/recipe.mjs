@@ -1,11 +1,12 @@
 /** Builds the engine package: our libdqlite, the libraries that it links to, their licenses, and its source. */
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runOrThrow } from './support/run.mjs';
 import { findSystemLibraries, missingTools, withSqlite } from './dependencies.mjs';
-import { applyPatches, writeDiffs } from './apply-patches.mjs';
+import { applyPatches } from './apply-patches.mjs';
+import { SERIES } from './series.mjs';
 import { LIBDQLITE, obtainSource, SQLITE, unpack } from './source.mjs';
 import { cachedSqlite } from './sqlite.mjs';
 
@@ -38,7 +39,8 @@ export async function buildEnginePackage({ scratch, target, version, rebuild, lo
     }
     const archive = join(target, 'source', `${name}.tar.gz`);
     await runOrThrow('tar', ['-czf', archive, '-C', scratch, name]);
-    await writeSeries(source, scratch, join(target, 'source', 'patches'));
+    const patches = join(RECIPE_FOLDER, 'patches', 'libdqlite');
+    await cp(patches, join(target, 'source', 'patches'), { recursive: true });
     // SQLite is one file that takes longer than everything else, so these jobs must leave it a core.
     const { env } = withSqlite(system, sqlite);
     await runOrThrow('nice', ['-n', '5', 'make', ...make, 'objects'], { cwd: tree, env });
@@ -79,18 +81,11 @@ export const arePinned = ({ libdqlite, sqlite }) =>
  */
 export async function prepareTree(source, tree, sqlite = SQLITE.version) {
   await unpack(source, tree);
-  await applyPatches(tree);
+  await applyPatches(tree, SERIES);
   if (!arePinned({ libdqlite: source.version, sqlite })) {
     const note = `/* Only libdqlite ${LIBDQLITE.version} with SQLite ${SQLITE.version} is tested. See identity.c. */\n`;
     await writeFile(join(tree, 'microcluster', 'untested.h'), note);
   }
-}
-
-/** Writes the patches into `target`, as unified diffs against `source`. */
-async function writeSeries(source, scratch, target) {
-  const tree = join(scratch, 'unpatched');
-  await unpack(source, tree);
-  await writeDiffs({ tree, scratch, target });
 }
 
 function manifest(version, bundles) {

@@ -1,49 +1,49 @@
 /** The patch series on the downloaded source. */
-import { readdir } from 'node:fs/promises';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { root, temporaryFolder } from './support/folder.fixture.js';
 import { run, runOrThrow } from './support/run.mjs';
 import { prepareTree } from './recipe.mjs';
-import { SERIES, SQLITE_SERIES } from './series.mjs';
-import { obtainSource } from './source.mjs';
+import { SERIES } from './series.mjs';
+import { obtainSource, unpack } from './source.mjs';
 
-const writeDiffs = (out) =>
-  run(process.execPath, ['scripts/engine-patches.mjs', '--out', out], { cwd: root });
+/** Compares two trees, except for the notices of modification. */
+const compare = (...args: string[]) =>
+  run('diff', ['-r', '-x', '.git', '-I', '^/. Modified for @microcluster', ...args]);
+const SAME = { code: 0, output: '' };
 
-it('writes diffs and commits that turn the release into the source that is built', async () => {
-  const [folder, diffs, cwd] = [
-    await temporaryFolder(),
-    await temporaryFolder(),
-    await temporaryFolder(),
-  ];
+it('exports the source that is built, and saves it again without a change', async () => {
+  const [folder, cwd] = [await temporaryFolder(), await temporaryFolder()];
+  await prepareTree(await obtainSource(folder), join(folder, 'built'));
+  for (const name of ['scripts', 'libs/engine', 'package.json']) {
+    await cp(join(root, name), join(cwd, name), { recursive: true });
+  }
+
+  await runOrThrow(process.execPath, ['scripts/engine-patches.mjs'], { cwd });
+  await runOrThrow(process.execPath, ['scripts/engine-patches.mjs', '--save'], { cwd });
+
+  expect(await compare(join(cwd, 'build/patches/libdqlite'), join(folder, 'built'))).toEqual(SAME);
+  expect(await compare(join(cwd, 'libs/engine'), import.meta.dirname)).toEqual(SAME);
+});
+
+it('has patches from which git am creates the source that is built', async () => {
+  const [folder, cwd] = [await temporaryFolder(), await temporaryFolder()];
   const source = await obtainSource(folder);
   await prepareTree(source, join(folder, 'built'));
-  await runOrThrow('tar', ['-xf', source.file, '--strip-components=1'], { cwd });
+  await unpack(source, cwd);
+  const env = { PATH: process.env['PATH'], GIT_COMMITTER_NAME: 'A', EMAIL: 'a@example.com' };
+  const git = (...args: string[]) => runOrThrow('git', args, { cwd, env });
+  await git('init');
+  await git('add', '--all', '--force');
+  await git('commit', '--author=A <a@example.com>', '--message=Release');
 
-  expect(await writeDiffs(diffs)).toMatchObject({ code: 0 });
-  const files = (await readdir(diffs)).filter((file) => file.endsWith('.patch')).sort();
-  for (const file of files) await runOrThrow('git', ['apply', join(diffs, file)], { cwd });
+  const patches = join(import.meta.dirname, 'patches/libdqlite');
+  await git('am', ...SERIES.map(({ name }) => join(patches, `${name}.patch`)));
 
-  expect(files).toHaveLength(SERIES.length);
-  expect(await run('diff', ['-r', cwd, join(folder, 'built')])).toEqual({ code: 0, output: '' });
-  const git = (name, ...args) => runOrThrow('git', args, { cwd: join(diffs, name) });
-  for (const [name, series] of [
-    ['libdqlite', SERIES],
-    ['sqlite', SQLITE_SERIES],
-  ]) {
-    const subjects = await git(name, 'log', '--reverse', '--format=%s', 'release..');
-    expect(subjects.trimEnd().split('\n')).toEqual(series.map(({ title }) => title));
-  }
-  await git('libdqlite', 'clone', '--quiet', '.', join(folder, 'clone'));
-  expect(await run('diff', ['-r', '-x', '.git', cwd, join(folder, 'clone')])).toEqual({
-    code: 0,
-    output: '',
-  });
-  expect(await writeDiffs(diffs)).toEqual({
-    code: 1,
-    output: expect.stringContaining('is not empty'),
-  });
+  const subjects = (await git('log', '--reverse', '--format=%s')).trimEnd().split('\n');
+  expect(subjects).toEqual(['Release', ...SERIES.map(({ title }) => title)]);
+  expect(await compare('-x', 'microcluster', cwd, join(folder, 'built'))).toEqual(SAME);
 });
 
 it('marks only a build from a later release as untested', async () => {

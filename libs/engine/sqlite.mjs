@@ -59,12 +59,8 @@ const COMPILE = [
  * @returns {Promise<Sqlite>}
  */
 export async function cachedSqlite({ rebuild = false, log = console.log, meanwhile } = {}) {
-  const files = SQLITE_SERIES.flatMap(({ files = [] }) => files);
-  const code = await Promise.all(
-    files.map((file) => readFile(join(import.meta.dirname, 'c', file), 'utf8')),
-  );
   const key = createHash('sha256')
-    .update(JSON.stringify([SQLITE_SERIES.map(({ edits }) => edits), code]))
+    .update(JSON.stringify(SQLITE_SERIES.map(({ files, diffs }) => [files, diffs])))
     .update([SQLITE.sha256, process.arch, CONFIGURE_CONNECTION, ...COMPILE].join(' '))
     .update(await readFile('/etc/os-release').catch(() => ''))
     .digest('hex');

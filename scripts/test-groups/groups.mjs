@@ -103,7 +103,7 @@ export const GROUPS = {
     about:
       "The engine's recipe and patches, libdqlite's own suites, and stress tests under sanitizers",
     minutes: 12,
-    files: ['libs/engine/', 'libs/dqlite/test/engine/'],
+    files: ['libs/engine/', 'libs/dqlite/test/engine/', 'scripts/engine-patches'],
     covers: ['libs/dqlite/src/native/', 'scripts/engine'],
   },
   database: {

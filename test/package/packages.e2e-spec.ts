@@ -84,7 +84,9 @@ describe('a tarball', () => {
       'licenses/libuv.txt',
       'package.json',
       expect.stringMatching(/^source\/dqlite-1\.18\.\d+\.tar\.gz$/),
-      ...SERIES.map(({ name }) => expect.stringMatching(`^source/patches/\\d{4}-${name}\\.patch$`)),
+      ...[...SERIES.map(({ name }) => `${name}.patch`), 'series']
+        .map((file) => `source/patches/${file}`)
+        .sort(),
     ]);
   });
 });
