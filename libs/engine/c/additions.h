@@ -10,6 +10,14 @@
 
 #define MICROCLUSTER_EXPORT __attribute__((visibility("default")))
 
+/* Only the test builds evaluate it, because a wrong assertion would crash a leader. It must have no side effect. */
+#ifdef MICROCLUSTER_ASSERTIONS
+#include <assert.h>
+#define microcluster_assert(condition) assert(condition)
+#else
+#define microcluster_assert(condition) ((void)sizeof(condition))
+#endif
+
 struct conn;
 struct cursor;
 struct gateway;

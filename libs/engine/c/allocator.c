@@ -35,7 +35,9 @@ __attribute__((constructor)) static void install_allocator(void)
 /* Replaces sqlite3_step(). A ROLLBACK must not fail, and SQLite counts it as read-only. */
 int microcluster_step(sqlite3_stmt *stmt)
 {
+	microcluster_assert(limited == NULL);
 	limited = sqlite3_stmt_readonly(stmt) ? NULL : microcluster_writer_of(sqlite3_db_handle(stmt));
+	microcluster_assert(limited == NULL || sqlite3_strnicmp(sqlite3_sql(stmt), "ROLLBACK", 8) != 0);
 	int result = sqlite3_step(stmt);
 	limited = NULL;
 	return result;

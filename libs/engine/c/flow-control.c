@@ -45,6 +45,16 @@ static size_t counted_bytes(struct raft *r, raft_index index)
 	return bytes < MIN_ENTRY_BYTES ? MIN_ENTRY_BYTES : bytes > REQUEST_BYTES ? REQUEST_BYTES : bytes;
 }
 
+/* Only for assertions, because it can read the whole log. */
+static inline size_t bytes_in_flight(struct raft *r, const struct raft_progress *p)
+{
+	size_t bytes = 0;
+	for (raft_index index = p->next_index - 1; index > p->match_index && index > r->log->offset; index--) {
+		bytes += counted_bytes(r, index);
+	}
+	return bytes;
+}
+
 /* Whether the unacknowledged entries leave room for another request. */
 bool microcluster_has_room(struct raft *r, unsigned i)
 {
@@ -59,6 +69,23 @@ bool microcluster_has_room(struct raft *r, unsigned i)
 	return true;
 }
 
+/* Asserts the rules for a request that ends with the entry `end`. */
+static void check_request(struct raft *r, const struct raft_progress *p, const struct raft_append_entries *args, raft_index end)
+{
+	bool has_entries = end > args->prev_log_index;
+	microcluster_assert(args->prev_log_index <= end && end <= logLastIndex(r->log));
+	microcluster_assert(end == logLastIndex(r->log) || p->follower.has_current_term || (p->features & MICROCLUSTER_EXACT));
+	microcluster_assert(args->leader_commit <= end || p->follower.has_current_term);
+	/* The log has no term for an entry that it has dropped. */
+	microcluster_assert(!p->follower.has_current_term || (p->match_index > 0 && p->match_index <= r->log->offset) ||
+			    logTermOf(r->log, p->match_index) == r->current_term);
+	if (has_entries && accepts_partial_log(p)) {
+		microcluster_assert(p->state == PROGRESS__PIPELINE);
+		microcluster_assert(end - args->prev_log_index <= REQUEST_BYTES / MIN_ENTRY_BYTES);
+		microcluster_assert(bytes_in_flight(r, p) < WINDOW_BYTES);
+	}
+}
+
 /* Returns how many entries the request may have. It may change the request's position and commit index. */
 unsigned microcluster_limit_request(struct raft *r, unsigned i, struct raft_append_entries *args)
 {
@@ -69,6 +96,7 @@ unsigned microcluster_limit_request(struct raft *r, unsigned i, struct raft_appe
 			args->prev_log_index = last_index;
 			args->prev_log_term = logLastTerm(r->log);
 		}
+		check_request(r, p, args, last_index);
 		return UINT_MAX;
 	}
 	raft_index end = args->prev_log_index;
@@ -81,6 +109,7 @@ unsigned microcluster_limit_request(struct raft *r, unsigned i, struct raft_appe
 	if (end < args->leader_commit && !p->follower.has_current_term) {
 		args->leader_commit = 0;
 	}
+	check_request(r, p, args, end);
 	return (unsigned)(end - args->prev_log_index);
 }
 
@@ -90,6 +119,7 @@ void microcluster_probe_again(struct raft *r, unsigned i)
 	struct raft_progress *p = &r->leader_state.progress[i];
 	p->next_index = max(p->next_index, p->snapshot_index + 1);
 	progressAbortSnapshot(r, i);
+	microcluster_assert(p->state == PROGRESS__PROBE && p->match_index < p->next_index);
 }
 
 static void send_now(struct raft *r, unsigned i)
@@ -119,6 +149,7 @@ static void handle_rejection(struct raft *r, unsigned i, raft_index rejected, ra
 		p->match_index = 0;
 		p->follower.has_current_term = false;
 	}
+	microcluster_assert(p->match_index < p->next_index);
 	/* The first probe waits for the heartbeat, or a follower that cannot store entries would get them in a loop. */
 	if (is_probing && (is_current || was_silent)) {
 		send_now(r, i);
@@ -129,6 +160,7 @@ static void handle_rejection(struct raft *r, unsigned i, raft_index rejected, ra
 bool microcluster_handle_response(struct raft *r, unsigned i, const struct raft_append_entries_result *result)
 {
 	struct raft_progress *p = &r->leader_state.progress[i];
+	microcluster_assert(r->state == RAFT_LEADER && i < r->configuration.n);
 	bool may_have_partial_log = accepts_partial_log(p);
 	progressSetFeatures(r, i, result->features);
 	if (may_have_partial_log && !accepts_partial_log(p)) {
@@ -180,6 +212,7 @@ void microcluster_track_snapshot(struct raft *r, uint64_t follower, uint64_t byt
 bool microcluster_has_snapshot_stalled(struct raft *r, unsigned i)
 {
 	const struct raft_progress *p = &r->leader_state.progress[i];
+	microcluster_assert(p->state == PROGRESS__SNAPSHOT);
 	raft_time since = max(p->snapshot_last_send, p->follower.progressed_at);
 	return !p->follower.snapshot.is_sending && r->io->time(r->io) - since >= r->install_snapshot_timeout;
 }
@@ -217,6 +250,7 @@ unsigned microcluster_retained_entries(struct raft *r, unsigned trailing)
 			bytes += logGet(r->log, index)->buf.len;
 		}
 		if (bytes <= microcluster_database_bytes(r->storage->vfs)) {
+			microcluster_assert(previous >= r->log->offset && end - previous > trailing);
 			trailing = (unsigned)(end - previous);
 		}
 	}

@@ -28,6 +28,7 @@
  * 2 MiB of other transactions. memory-model.ts has the same limit.
  */
 #define MAX_TRANSACTION_MIB 4086
+_Static_assert((MAX_TRANSACTION_MIB + 2ULL) * (MIB / 4096) * (4096 + sizeof(uint64_t)) <= UINT32_MAX, "an entry is too long");
 
 /* Whether the leader has room for `bytes` more in a transaction. SQLite's allocator calls it, so it must not use that. */
 bool microcluster_fits_heap(struct microcluster_writer *w, uint64_t bytes)
@@ -42,6 +43,7 @@ bool microcluster_fits_heap(struct microcluster_writer *w, uint64_t bytes)
 	if (w->least_resident == 0 || resident < w->least_resident) {
 		w->least_resident = resident;
 	}
+	microcluster_assert(w->least_resident <= resident);
 	uint64_t used = resident + bytes - w->least_resident;
 	/* A small transaction can be in the cache, in a journal and in the WAL. */
 	if (resident == 0 || used <= 4 * SMALL_TRANSACTION_BYTES || resident + bytes <= allocatable + PROCESS_BYTES) {
@@ -63,6 +65,7 @@ bool microcluster_fits_transaction(struct microcluster_writer *w, uint32_t count
 {
 	uint64_t bytes = (uint64_t)count * page_size;
 	sqlite3_uint64 largest = largest_transaction(w->resources.unused_memory);
+	microcluster_assert(largest >= SMALL_TRANSACTION_BYTES);
 	if (bytes > SMALL_TRANSACTION_BYTES) {
 		w->storage->judged.transaction = bytes;
 	}
@@ -94,6 +97,9 @@ bool microcluster_fits_memory(struct microcluster_writer *w, const struct microc
 	uint64_t needed = c->kind == MICROCLUSTER_INSERT ? (uint64_t)(size * DATABASE_FACTOR)
 			  : copies_rows                  ? (uint64_t)(size * SCHEMA_CHANGE_FACTOR)
 							 : needed_to_restart(size);
+	/* A small delete never gets here, and no write leaves a database with which a node cannot restart. */
+	microcluster_assert(c->kind != MICROCLUSTER_RESERVED || !microcluster_is_small(c->database));
+	microcluster_assert(needed >= needed_to_restart(size));
 	w->storage->judged.database = size;
 	w->storage->judged.needed = needed;
 	return needed <= w->resources.memory || microcluster_reject_growth(w, SQLITE_NOMEM, "memory", size, needed, w->resources.memory);
@@ -132,6 +138,16 @@ static raft_index last_droppable(struct raft *r)
 	return last;
 }
 
+/* Only for assertions, because it reads the whole log. */
+static inline uint64_t sum_of_entries(struct raft_log *log)
+{
+	uint64_t bytes = 0;
+	for (raft_index index = log->offset + 1; index <= log->offset + logNumEntries(log); index++) {
+		bytes += logGet(log, index)->buf.len;
+	}
+	return bytes;
+}
+
 /*
  * Drops entries that the snapshot covers from memory, if the log is much larger than usual, or if it leaves no room for
  * a snapshot from the leader.
@@ -150,12 +166,15 @@ void microcluster_trim_log(struct raft *r)
 		bytes -= logGet(r->log, ++index)->buf.len;
 	}
 	if (index > r->log->offset) {
+		microcluster_assert(index <= snapshot && index <= last_droppable(r));
 		uint64_t before = r->log->bytes;
 		s->before_log.term = logTermOf(r->log, index);
 		s->before_log.index = index;
 		logSnapshot(r->log, snapshot, (unsigned)(snapshot - index));
 		s->has_unused_memory |= before - r->log->bytes > SMALL_TRANSACTION_BYTES;
+		microcluster_assert(r->log->offset == s->before_log.index && s->before_log.term != 0);
 	}
+	microcluster_assert(r->log->bytes == sum_of_entries(r->log));
 }
 
 /* A crash can leave a compaction behind a snapshot. The node must then still replace its files. */
@@ -194,6 +213,7 @@ void microcluster_skip_segments(struct uv *uv, const struct raft_snapshot *snaps
 			break;
 		}
 	}
+	microcluster_assert(skipped == 0 || (segments[skipped - 1].end_index <= snapshot->index && !segments[skipped].is_open));
 	for (size_t i = 0; i < skipped; i++) {
 		resume_compaction(uv, &segments[i]);
 	}

@@ -5,6 +5,7 @@
  * do not support.
  */
 #include <err.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,10 @@
 /* Low, so that a short test takes snapshots and sends them to restarted nodes. */
 #define SNAPSHOT_INTERVAL 64
 #define NETWORK_LATENCY_MS 100
+#define MIB (1ULL << 20)
+
+void microcluster_set_memory(dqlite_node *node, uint64_t usable, uint64_t allocatable);
+void microcluster_scale_snapshots(dqlite_node *node, double scale);
 
 #ifdef __SANITIZE_THREAD__
 #include <pthread.h>
@@ -44,8 +49,13 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 
 	dqlite_node *node;
-	if (dqlite_node_create(strtoull(argv[1], NULL, 10), argv[2], argv[3], &node) ||
-	    dqlite_node_set_bind_address(node, argv[2]) ||
+	dqlite_node_id id = strtoull(argv[1], NULL, 10);
+	if (dqlite_node_create(id, argv[2], argv[3], &node)) {
+		errx(1, "Cannot create the node: %s", dqlite_node_errmsg(node));
+	}
+	/* Node 2 uses our snapshot policy, with an interval of at most 65 entries. */
+	microcluster_scale_snapshots(node, id == 2 ? 0.001 : 0);
+	if (dqlite_node_set_bind_address(node, argv[2]) ||
 	    dqlite_node_set_network_latency_ms(node, NETWORK_LATENCY_MS) ||
 	    dqlite_node_set_snapshot_params(node, SNAPSHOT_INTERVAL, SNAPSHOT_INTERVAL) ||
 	    dqlite_node_start(node)) {
@@ -54,7 +64,10 @@ int main(int argc, char **argv)
 	puts("ready");
 	fflush(stdout);
 
-	while (getchar() != EOF) {
+	/* Node 3 is briefly short of memory in every second, so that it trims its log and the leader rejects writes. */
+	struct pollfd input = { .fd = 0, .events = POLLIN };
+	for (unsigned step = 1; poll(&input, 1, 200) <= 0; step++) {
+		microcluster_set_memory(node, id == 3 && step % 5 == 0 ? MIB : 4096 * MIB, 4096 * MIB);
 	}
 	if (dqlite_node_stop(node)) {
 		errx(1, "Cannot stop the node: %s", dqlite_node_errmsg(node));

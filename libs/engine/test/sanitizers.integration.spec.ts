@@ -129,6 +129,10 @@ function operations(acknowledged: number[]): ((client: DqliteClient) => Promise<
     occasionally((client) =>
       client.exec(`${ENDLESS_ROWS} UPDATE total SET n = (SELECT count(*) FROM n)`, [], abortSoon()),
     ),
+    // Allocates enough for the leader to measure its memory.
+    occasionally((client) =>
+      client.exec('UPDATE total SET n = n WHERE length(hex(zeroblob(1e6)))'),
+    ),
     // Rolls back, because `total` has no such column.
     occasionally((client) =>
       client.transaction((lease) => lease.exec('DELETE FROM items; SELECT missing FROM total'), {

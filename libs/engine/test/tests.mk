@@ -8,7 +8,7 @@ include upstream-sources.mk
 UPSTREAM_PROGRAMS := unit-test integration-test raft-core-unit-test raft-core-integration-test \
 	raft-core-fuzzy-test raft-uv-unit-test raft-uv-integration-test
 
-FLAGS += -I. -DMUNIT_TEST_NAME_LEN=60
+FLAGS += -I. -DMUNIT_TEST_NAME_LEN=60 -DMICROCLUSTER_ASSERTIONS
 LINK = $(CC) -pthread $(CFLAGS) -o $@ $^ $(LDFLAGS) -luv -llz4 -lsqlite3 -ldl
 
 # A diff of a report can change a header.
