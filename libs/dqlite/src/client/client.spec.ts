@@ -110,7 +110,7 @@ describe('RETURNING', () => {
       const insert = "INSERT INTO t (v) VALUES ('r') RETURNING v";
       const rejected = {
         code: 'STATEMENT_REFUSED',
-        message: expect.stringContaining('docs/reference/engine.md'),
+        message: expect.stringContaining('Install the pinned engine'),
       };
 
       await expect(client.query(insert)).rejects.toMatchObject(rejected);

@@ -47,6 +47,6 @@ async function requireSupport(connection: DqliteConnection, wait: WaitOptions): 
     statement: 'VACUUM',
     reason:
       `the database library of the leader at ${connection.address} cannot compact a database. ` +
-      'Install the pinned engine of this release on every member (see docs/reference/engine.md)',
+      'Install the pinned engine of this release (the package @microcluster/engine-linux-<arch>) on every member',
   });
 }

@@ -140,7 +140,7 @@ export const DQLITE_ERRORS = {
     'The statement has {count} parameters, but the server at {address} accepts at most {limit}',
     'none',
     'not-executed',
-    'split the statement, or install the pinned engine on every member (see docs/reference/engine.md)',
+    'split the statement, or install the pinned engine (the package @microcluster/engine-linux-<arch>) on every member',
   ),
   COLUMN_HEADER_TOO_LARGE: entry(
     'The column names of the result take more than 4,080 bytes, which dqlite cannot send',
@@ -178,13 +178,13 @@ export const DQLITE_ERRORS = {
     'libdqlite could not be loaded (tried {tried})',
     'none',
     'not-executed',
-    "install a pinned engine that suits this machine's glibc, and do not omit optional dependencies (see docs/install.md#the-pinned-engine), or set MICROCLUSTER_LIBDQLITE to the path of a library",
+    "install a pinned engine (the package @microcluster/engine-linux-<arch>) that suits this machine's glibc, and do not omit optional dependencies, or set MICROCLUSTER_LIBDQLITE to the path of a library",
   ),
   LIBRARY_SYMBOL_MISSING: entry(
     'The library {library} has no function {symbol}',
     'none',
     'not-executed',
-    'install the pinned engine (see docs/reference/engine.md), and unset MICROCLUSTER_LIBDQLITE',
+    'install the pinned engine (the package @microcluster/engine-linux-<arch>), and unset MICROCLUSTER_LIBDQLITE',
   ),
   NODE_STATE: entry('Cannot {action}: the node is {state}', 'none', 'not-executed'),
   DIRECTORY_LOCKED: entry(

@@ -85,7 +85,7 @@ function missingValue({ property, index }: Dependency): DqliteError {
     statement: `A statement that uses ${property}`,
     reason:
       `the database generates that value when it runs the statement at index ${index}; ` +
-      'set it yourself, read it with a subquery (see docs/reference/typeorm.md#batches), or use transaction()',
+      'set it yourself, read it with a subquery, or use transaction()',
   });
 }
 

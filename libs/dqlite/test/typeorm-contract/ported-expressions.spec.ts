@@ -13,7 +13,7 @@ import { databasesOn, ENGINES } from './engines.fixture.js';
 import { recordWarnings } from './warnings.fixture.js';
 
 const UUID = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
-const NOT_TRANSLATED = /SQL is not translated.*docs\/reference\/typeorm\.md#sql-fragments/;
+const NOT_TRANSLATED = /SQL is not translated, so write it in SQLite's dialect/;
 
 /** The columns, with the values of the only row. In UTC, `at` is on the previous day. */
 const COLUMNS: Record<string, [EntitySchemaColumnOptions, unknown]> = {

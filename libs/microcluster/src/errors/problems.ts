@@ -240,7 +240,7 @@ export const PROBLEMS = {
   },
   DIRECT_IO_UNSUPPORTED: {
     description: 'its file system does not support direct I/O, which dqlite needs',
-    hint: 'move the state directory to a file system such as ext4 or XFS (see docs/operate/disk-faults.md#choose-a-file-system)',
+    hint: 'move the state directory to a file system such as ext4 or XFS',
   },
   QUOTA_EXCEEDED: {
     system: ['daemon-file', 'EDQUOT'],
@@ -504,11 +504,11 @@ export const PROBLEMS = {
   ENGINE_CAN_LOSE_DATA: {
     description: 'The installed libdqlite has a known bug that can lose an acknowledged write',
     // The package name depends on the member's platform, which a doctor on another machine does not know.
-    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon (see docs/install.md#the-pinned-engine)',
+    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon',
   },
   ENGINE_NOT_LOADED: {
     description: 'The pinned engine is installed, but cannot be loaded',
-    hint: 'if the error names a version of glibc, build the engine on a distribution that is no newer than this one (see docs/reference/engine.md#build-the-engine). Otherwise, install it again. Then restart the daemon',
+    hint: 'if the error names a version of glibc, build the engine with "npm run pack" in a clone of the framework, on a distribution that is no newer than this one, and install that package. Otherwise, install the engine again. Then restart the daemon',
   },
   ENGINES_DIFFER: {
     description: 'The members use different database engines',

@@ -128,7 +128,7 @@ function alreadyRead(content: FileContent): Error {
     );
   }
   return new UnsupportedMediaTypeException(
-    'The body has already been read, usually by the parser of its Content-Type. Send another type, or make the route leave its body unread (docs/services/files.md)',
+    'The body has already been read, usually by the parser of its Content-Type. Send another type, or give the route a parser that leaves the body unread, with addContentTypeParser()',
   );
 }
 

@@ -25,8 +25,8 @@ export async function assertEngineLoads({ root }: FileTree): Promise<void> {
       const reason = stderr.trim().replaceAll(`${root}/`, '') || `the loader ended with ${signal}`;
       throw new ToolError(
         `The pinned engine cannot be loaded on this machine: ${reason}\n` +
-          'If the error names a version of glibc, build the engine on the oldest distribution that you deploy to ' +
-          `(see docs/reference/engine.md#build-the-engine). Otherwise, install the package ${ENGINE} again.`,
+          'If the error names a version of glibc, build the engine with "npm run pack" in a clone of the framework, ' +
+          `on the oldest distribution that you deploy to. Otherwise, install the package ${ENGINE} again.`,
       );
     },
   );

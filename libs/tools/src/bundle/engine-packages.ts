@@ -21,7 +21,7 @@ export async function copyEngine(
   const engine = findPackage(ENGINE, bundle.root);
   if (!existsSync(source) || engine === undefined) {
     throw new ToolError(
-      `The pinned engine is not installed. Install the package ${ENGINE}, and do not omit optional dependencies (see docs/install.md#the-pinned-engine).`,
+      `The pinned engine is not installed. Install the package ${ENGINE}, and do not omit optional dependencies.`,
     );
   }
   return engine;

@@ -62,7 +62,7 @@ async function readPrograms(options: BundleOptions): Promise<Programs> {
   await assertImportsResolve(graph, external);
   if (!graph.imports.some(({ name }) => name === NEST)) {
     console.warn(
-      `Warning: ${settings.main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. See docs/develop/use-a-monorepo.md`,
+      `Warning: ${settings.main} does not import ${NEST}. If the build has bundled that package, the daemon runs only on this machine. Add the packages @microcluster/* to the bundler's externals.`,
     );
   }
   return { ...options, graph, dqlite, main, cli };

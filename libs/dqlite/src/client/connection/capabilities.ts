@@ -62,6 +62,6 @@ export function returningUnsupported(address: string): DqliteError {
     statement: 'A write with RETURNING',
     reason:
       `the database library of the leader at ${address} does not support RETURNING. ` +
-      'Install the pinned engine on every member (see docs/reference/engine.md), or read the rows with SELECT in the same transaction',
+      'Install the pinned engine (the package @microcluster/engine-linux-<arch>) on every member, or read the rows with SELECT in the same transaction',
   });
 }

@@ -3,9 +3,7 @@ import { tokens } from '../../client/sql/sql-tokens.js';
 import { DqliteError } from '../../errors/index.js';
 import { warnOnce } from '../warn-once.js';
 
-const MANUAL = 'docs/reference/typeorm.md#sql-fragments';
-
-export const NOT_TRANSLATED = `SQL is not translated, so write it in SQLite's dialect (see ${MANUAL})`;
+export const NOT_TRANSLATED = "SQL is not translated, so write it in SQLite's dialect";
 
 /** What SQLite and the data source report for the syntax, the functions and the array parameters of another dialect. */
 const OTHER_DIALECT =
@@ -27,7 +25,7 @@ export function warnAboutResult(fragment: string, difference: string): void {
   const text = fragment.slice(0, 1000).replaceAll(VALUE, '?').slice(0, 200);
   warnOnce(
     'DQLITE_RESULT_MAY_DIFFER',
-    `${text} can give another result than in the original database: ${difference} (see ${MANUAL}).`,
+    `${text} can give another result than in the original database: ${difference}.`,
   );
 }
 

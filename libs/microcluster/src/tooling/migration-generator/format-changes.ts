@@ -136,6 +136,6 @@ export function describeAssumedFormats({ assumed }: Formats, isAll: boolean): st
       : '';
   return [
     `No migration states the format of ${names.slice(0, isAll ? LISTED_COLUMNS : undefined).join(', ')}${more}, so the generator assumes that it has not changed, ` +
-      'for example between text and simple-json, or in the members of an enum array. If it has, see "Change a type" in the guide "Add a migration".',
+      'for example between text and simple-json, or in the members of an enum array. If it has, state the old format in the static property columnFormats of your last migration, and generate again.',
   ];
 }

@@ -72,7 +72,7 @@ export function likelyRenames(
     const flags = similar.map(({ name }) => `--rename ${path}=${name}`).join(' or ');
     return [
       `The column ${label(table, column.name)} may have been renamed to ${names}.\n` +
-        `  To keep its data, pass ${flags}. The upgrade then needs a pause, which the guide "Rename a column" avoids.\n` +
+        `  To keep its data, pass ${flags}. The upgrade then needs a pause. To avoid it, add the new column and keep both equal in one release, and drop the old one in the next.\n` +
         `  To delete its data, pass --drop ${path}.`,
     ];
   });
