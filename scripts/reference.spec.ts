@@ -102,7 +102,7 @@ it('every heading that a comment cites, as in protocol.md, "Trust", exists', () 
   expect(names.length).toBeGreaterThan(100);
 });
 
-it('every page that a message or a comment names exists', () => {
+it('every page that a script or a comment names exists', () => {
   const missing = [...texts].flatMap(([file, text]) =>
     [...text.matchAll(/\bdocs\/[\w/-]+\.md/g)]
       .filter(([page]) => !texts.has(page))

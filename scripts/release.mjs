@@ -12,9 +12,9 @@ import { arePinned } from '../libs/engine/recipe.mjs';
 import { callersPath, optionsOf, runScript } from './options.mjs';
 import {
   parseRepository,
-  publishedCode,
   publishedManifest,
   publishedReadme,
+  publishedTypes,
 } from './release/published-files.mjs';
 import {
   makeOutputFolder,
@@ -70,7 +70,7 @@ async function prepareForRegistry(unpacked, repository) {
   );
   await rewrite('README.md', publishedReadme);
   for (const file of await readdir(unpacked, { recursive: true })) {
-    if (/^dist\/.*\.(?:js|d\.ts)$/.test(file)) await rewrite(file, publishedCode);
+    if (/^dist\/.*\.d\.ts$/.test(file)) await rewrite(file, publishedTypes);
   }
 }
 

@@ -113,6 +113,23 @@ const containerMemory = {
   },
 };
 
+const MANUAL_PAGE = /\b[a-z][a-z-]*\.md\b|\bthe guide\b/;
+
+/** Rejects a string that cites a page of the manual. Comments may cite one. */
+const noManualPages = {
+  create(context) {
+    const check = (node, text) => {
+      if (!MANUAL_PAGE.test(text)) return;
+      context.report({ node, message: `A user's machine has no manual. State the step itself.` });
+    };
+    return {
+      Literal: (node) => check(node, node.raw),
+      JSXText: (node) => check(node, node.value),
+      TemplateElement: (node) => check(node, node.value.raw),
+    };
+  },
+};
+
 export default {
   meta: { name: 'microcluster' },
   rules: {
@@ -121,6 +138,7 @@ export default {
     'container-memory': containerMemory,
     'load-on-demand': loadOnDemand,
     'real-timers': realTimers,
+    'no-manual-pages': noManualPages,
     'no-typeorm-internals': noTypeormInternals,
   },
 };

@@ -19,6 +19,9 @@ const CASES = [
   ['client/c.ts', "import { freemem as free } from 'node:os';", ['container-memory']],
   ['client/d.ts', 'export const bytes = os.totalmem();', ['container-memory']],
   ['client/e.ts', "signal?.addEventListener('abort', end);", ['abort-handlers']],
+  ['client/f.ts', "fail('Install it (see docs/install.md)');", ['no-manual-pages']],
+  ['client/g.ts', 'fail(`${reason}. See the guide "Upgrade"`);', ['no-manual-pages']],
+  ['client/h.ts', "/** See docs/install.md. */ read('LICENSE.md');", []],
   ['module/b.ts', "export { a } from '../state/c.js';", []],
   ['state/a.spec.ts', "import '../module/a.js';", []],
 ] as const;

@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 /** A release has an engine for each of these platforms. */
 export const ENGINES = ['arm64', 'x64'].map((arch) => `@microcluster/engine-linux-${arch}`);
 
-/** The address is inserted into Markdown and into string literals, so it may contain nothing that needs escaping. */
+/** The address is inserted into Markdown and into comments, so it may contain nothing that needs escaping. */
 const REPOSITORY = /^(?:git\+)?(https:\/\/[\w.-]+(?::\d+)?(?:\/[\w.~-]+?)+?)(?:\.git)?\/?$/;
 
 /**
@@ -55,11 +55,11 @@ export function publishedReadme(markdown, origin) {
 }
 
 /**
- * Replaces the paths of the manual's pages, in hints and docstrings, with their addresses.
+ * Replaces the paths of the manual's pages, in the docstrings of a declaration file, with their addresses.
  *
  * @type {(code: string, origin: Origin) => string}
  */
-export function publishedCode(code, origin) {
+export function publishedTypes(code, origin) {
   return code.replaceAll(/(?<![\w./-])docs\/[\w/-]+\.md\b/g, (path) => addressOf(path, origin));
 }
 

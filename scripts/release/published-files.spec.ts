@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseRepository, publishedCode, publishedReadme } from './published-files.mjs';
+import { parseRepository, publishedReadme, publishedTypes } from './published-files.mjs';
 
 const repository = 'https://example.org/team/cluster';
 const origin = { repository, version: '1.2.3', folder: 'libs/cli' };
@@ -32,10 +32,10 @@ it('points only the relative links of a README to the tag', () => {
   );
 });
 
-it('replaces only the paths of the manual in code', () => {
+it('replaces only the paths of the manual in docstrings', () => {
   const kept = "'https://example.com/docs/install.md', 'docs/file.txt'";
 
-  expect(publishedCode(`${kept}, '(see docs/develop/retry-safely.md#c)'`, origin)).toBe(
+  expect(publishedTypes(`${kept}, '(see docs/develop/retry-safely.md#c)'`, origin)).toBe(
     `${kept}, '(see ${TAG}/docs/develop/retry-safely.md#c)'`,
   );
 });

@@ -57,7 +57,7 @@ describe.runIf(verdaccio && NPM_11 && NPM_12)('a release', () => {
     (name) => {
       const { repository, scripts } = JSON.parse(read(name, 'package/package.json'));
       const readme = read(name, 'package/README.md');
-      const code = name === ENGINE ? '' : read(name, 'package/dist/*.js');
+      const code = name === ENGINE ? '' : read(name, 'package/dist/*.d.ts');
       const paths = `${readme}${code}`
         .split(TAG_URL)
         .slice(1)
