@@ -4,7 +4,7 @@
  *   --cases NAME,...  the cases to run (default: all). scripts/bench/README.md describes them:
  *                     shop, overload, save, items, http, api-tokens, large-results, queue, watches, reconciler,
  *                     backups, large-database, verification, cluster-size, layouts, virtual-address, load-balancer,
- *                     footprint, growth, heartbeats, tcp, tunnel, data-source, go
+ *                     footprint, growth, tcp, tunnel, data-source
  *   --duration 3      seconds per measurement; ten times as long for overload, and thirty times for footprint
  *   --rounds 3        measurements per case; the cases alternate
  *   --workers 1,8,64  numbers of concurrent workers
@@ -24,13 +24,11 @@ import { existsSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasProgram } from '../libs/engine/support/run.mjs';
 import { build } from './build.mjs';
 import { exitWithError, optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 import { diskFloor } from './bench/floor.mjs';
-import { goBenchmark } from './bench/go-benchmark.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';
 import {
   comparisonTable,
@@ -43,12 +41,10 @@ import {
 import { measureInRounds } from './bench/rounds.mjs';
 import { ROW_NAMES } from './bench/shop-rows.mjs';
 
-const GO = 'dqlite-benchmark';
 /** The cases that start their own clusters, each with its module in `bench/` and the function that returns its rows. */
 const OWN_CLUSTERS = {
   http: ['http-cases', 'measureHttp'],
   'api-tokens': ['token-cases', 'measureTokens'],
-  heartbeats: ['heartbeat-cases', 'measureHeartbeats'],
   'large-results': ['large-results', 'measureLarge'],
   'large-database': ['growing-data', 'measureGrowingData'],
   verification: ['verification', 'measureVerification'],
@@ -64,7 +60,7 @@ const COSTS = {
   footprint: ['footprint-cases', 'measureFootprint'],
   growth: ['growth-cases', 'measureGrowth'],
 };
-const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'go', 'save', 'items'];
+const DATABASE_CASES = ['tcp', 'tunnel', 'data-source', 'save', 'items'];
 const CASES = [
   ...Object.keys({ ...OWN_CLUSTERS, ...COSTS }),
   'queue',
@@ -117,12 +113,8 @@ const networks = namesOf('networks', NETWORK_NAMES);
 
 const log = (text) => console.error(text);
 if (flags.setup) {
-  await setUp({ log, interop: cases.has('go') });
+  await setUp({ log });
   await build({ log });
-}
-if (cases.has('go') && !(await hasProgram(GO))) {
-  log(`${GO} is not installed (apt-get install go-dqlite): skipping the case go`);
-  cases.delete('go');
 }
 const library = await describeLibrary();
 const { directory } = openScratch('bench');
@@ -223,29 +215,23 @@ async function measureDatabase() {
   }
 }
 
-/** Runs the cases tcp, tunnel, data-source and go with one number of workers, on fresh clusters. */
+/** Runs the cases tcp, tunnel and data-source with one number of workers, on fresh clusters. */
 async function measure(folder, workers) {
   const closing = [];
   const writes = [];
   const reads = [];
   const add = (name, comparedWith, loads) => {
     writes.push({ name, comparedWith, operation: 'write', run: loads.write });
-    if (loads.read) reads.push({ name, comparedWith, operation: 'read', run: loads.read });
+    reads.push({ name, comparedWith, operation: 'read', run: loads.read });
     if (loads.close) closing.push(loads.close);
   };
   try {
-    if (cases.has('go')) {
-      let runs = 0;
-      const write = () =>
-        goBenchmark({ directory: join(folder, `go-${(runs += 1)}`), workers, durationMs });
-      add(GO, undefined, { write });
-    }
     if (cases.has('tcp')) {
       const { startTcpCluster } = await import('./bench/tcp-cluster.mjs');
       const { clientLoads } = await import('./bench/client-cases.mjs');
       const cluster = await startTcpCluster(folder);
       closing.push(cluster.close);
-      add('client, tcp', GO, await clientLoads(cluster, { workers, durationMs }));
+      add('client, tcp', undefined, await clientLoads(cluster, { workers, durationMs }));
     }
     if (cases.has('tunnel') || cases.has('data-source')) {
       const { startDaemonCluster } = await import('./bench/daemon-cluster.mjs');
