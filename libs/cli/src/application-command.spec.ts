@@ -35,7 +35,12 @@ describe('an application that provides the CLI', () => {
     expect((await notesctl(['completion', 'bash'])).out).toContain(
       'complete -o default -F _notesctl',
     );
-    expect((await notesctl(['frobnicate'])).err).toContain('for "notesctl"');
+    expect((await notesctl(['frobnicate'])).err).toContain('See "notesctl --help"');
+  });
+
+  it('lists its commands under their own heading, and suggests them', async () => {
+    expect((await notesctl(['--help'])).out).toContain('Application:\n  greet ');
+    expect((await notesctl(['gret'])).err).toContain('Did you mean greet?');
   });
 
   it.each([

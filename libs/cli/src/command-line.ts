@@ -1,4 +1,4 @@
-/** Helpers that declare commands with a timeout and strict usage checks. */
+/** Helpers that declare commands and their groups. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseTimeLimit } from '@microcluster/nest/operator-input';
 import { describeError } from './errors.js';
@@ -17,7 +17,7 @@ export function leaf(
   const limit = new Option('-t, --timeout <time>', 'timeout in seconds, or as 1m30s; 0 disables it')
     .default(parseTimeLimit(timeout), timeout)
     .argParser(parseTimeoutOption);
-  return strict(command).addOption(limit);
+  return command.showHelpAfterError().addOption(limit);
 }
 
 /** Adds `--target`. It rejects an empty name, with which the daemon would run the command itself. */
@@ -28,22 +28,18 @@ export function withTargetOption(command: Command): Command {
   });
 }
 
-/** Makes excess arguments a usage error. A command would otherwise inherit its group's tolerance for them. */
-export function strict(command: Command): Command {
-  return command.allowExcessArguments(false);
-}
-
-/** Makes a missing or unknown subcommand a usage error. */
+/** Declares a command that only has subcommands. Commander suggests the nearest one for an unknown name. */
 export function groupOf(command: Command): Command {
-  return command.allowExcessArguments(true).action((_options: unknown, self: Command) => {
-    const [unknown] = self.args;
-    const problem = unknown === undefined ? 'missing command' : `unknown command "${unknown}"`;
-    self.error(`error: ${problem} for "${fullName(self)}"`);
-  });
+  return command.helpCommand(false).showHelpAfterError(seeHelp(command));
 }
 
+export function seeHelp(command: Command): string {
+  return `See "${fullName(command)} --help".`;
+}
+
+/** It begins with `microctl`, which `program-name.ts` replaces. */
 function fullName(command: Command): string {
-  return command.parent ? `${fullName(command.parent)} ${command.name()}` : command.name();
+  return command.parent ? `${fullName(command.parent)} ${command.name()}` : 'microctl';
 }
 
 /**

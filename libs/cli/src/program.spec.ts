@@ -20,7 +20,8 @@ async function commandTree(path: string[] = []): Promise<Described[]> {
   const { code, out, err } = await microctl([...path, '--help']);
   expect({ code, err }).toEqual({ code: 0, err: '' });
   const usage = /^Usage: .*/.exec(out)?.[0].replace('[options]', '') ?? '';
-  const list = /^Commands:\n((?: .*\n)+)/m.exec(out)?.[1] ?? '';
+  const section = path.length === 0 ? /print help\n([^]*)/ : /^Commands:\n((?: .*\n)+)/m;
+  const list = section.exec(out)?.[1] ?? '';
   const names = list.match(/(?<=^ {2})\w\S*/gm) ?? [];
   const children = await Promise.all(names.map((name) => commandTree([...path, name])));
   const [required, optional] = [usage.split('<').length - 1, usage.split('[').length - 1];
@@ -37,7 +38,7 @@ function wrongUses({ path, isGroup, required, optional }: Described): string[][]
 }
 
 describe('microctl', () => {
-  it('exits with 1 and prints the help after every usage error of every command', async () => {
+  it('exits with 1 and prints the help or its command after every usage error', async () => {
     const uses = (await commandTree()).flatMap(wrongUses);
     expect(uses).toEqual(expect.arrayContaining([['import'], ['tokens', 'add'], ['cluster']]));
     for (const argv of [...uses, ['restore'], ['restore', '--yes'], ['backups', 'verify']]) {
@@ -46,14 +47,14 @@ describe('microctl', () => {
         argv,
         code: 1,
         out: '',
-        err: expect.stringMatching(/^Error: .*\nUsage: microctl /s),
+        err: expect.stringMatching(
+          /^(Error: .*\n)?(Usage: microctl |See "microctl [\w -]*--help")/s,
+        ),
       });
     }
   });
 
   it.each([
-    [['frobnicate'], 'unknown command "frobnicate" for "microctl"'],
-    [['cluster', 'frobnicate'], 'unknown command "frobnicate" for "microctl cluster"'],
     [['cluster', 'list', '--frobnicate'], "unknown option '--frobnicate'"],
     [['waitready', '--timeout', 'soon'], 'Invalid duration "soon"'],
     [
@@ -93,6 +94,28 @@ describe('microctl', () => {
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(err).toMatch(/^Error: /);
     expect(err).toContain(text);
+  });
+
+  it.each([
+    [['docter'], 'docter', 'doctor', 'microctl'],
+    [['clustr', 'list', '--format', 'json'], 'clustr', 'cluster', 'microctl'],
+    [['cluster', 'lst'], 'lst', 'list', 'microctl cluster'],
+    [['database', 'verfy'], 'verfy', 'verify', 'microctl database'],
+  ])(
+    'suggests the nearest command instead of the help: %j',
+    async (argv, typed, nearest, group) => {
+      expect(await microctl(argv)).toEqual({
+        code: 1,
+        out: '',
+        err: `Error: unknown command '${typed}'\n(Did you mean ${nearest}?)\nSee "${group} --help".\n`,
+      });
+    },
+  );
+
+  it('lists every command under a heading', async () => {
+    const { out } = await microctl(['--help']);
+    expect(out).toMatch(/^Formation:\n {2}init [^]*^Data:\n {2}sql /m);
+    expect(out).not.toMatch(/^Commands:/m);
   });
 
   it('takes the state directory from the environment', async () => {

@@ -4,7 +4,7 @@ import { visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { programNameRewriter } from './program-name.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
-import { groupOf, leaf, strict } from './command-line.js';
+import { groupOf, leaf } from './command-line.js';
 import {
   defineApiTokens,
   defineAudit,
@@ -15,9 +15,10 @@ import {
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
 import {
-  defineMaintenance,
   defineDescribe,
+  defineDoctor,
   defineEvents,
+  defineLifecycle,
   defineStatus,
   defineSupport,
 } from './definitions/daemon.js';
@@ -125,8 +126,7 @@ function createProgram(
   const program = new Command(name)
     .description(description)
     .version(version ?? packageVersion(), '--version', 'print the version')
-    .helpOption('-h, --help', 'print help')
-    .helpCommand(false);
+    .helpOption('-h, --help', 'print help');
   for (const [flags, meaning] of Object.entries(TARGET_OPTIONS)) {
     const isTaken = takenFlags.some(
       (flag) => flag !== '--state-dir' && flags.startsWith(`${flag} `),
@@ -141,7 +141,6 @@ function createProgram(
       writeErr: terminal.err,
       outputError: (text, write) => write(visible(text.replace(/^error: /, 'Error: '))),
     })
-    .showHelpAfterError()
     .exitOverride();
   return groupOf(program);
 }
@@ -156,7 +155,7 @@ function flagsOfAdded({ commands = [] }: CommandLineOptions, argv: readonly stri
   return Object.keys(added?.options ?? {}).flatMap((flags) => flags.split(/[ ,|]+/));
 }
 
-/** The help lists the commands in this order. */
+/** The help lists the headings and the commands in this order. */
 function defineCommands(
   program: Command,
   definitions: Definitions,
@@ -167,37 +166,54 @@ function defineCommands(
   // These built-in commands were added later, so an application's command with the same name takes precedence.
   const isAdded = (name: string): boolean =>
     added.some(({ usage }) => usage.split(' ')[0] === name);
-  defineInit(program, definitions);
-  defineCluster(program, definitions);
-  // A library's command group may have the same name.
+  // A library's command group may have the name of `status`, `database` or `users`.
   const { name: typed, subcommand } = peek(argv);
-  const isGroup = typed === 'status' && subcommand !== undefined;
-  if (!isAdded('status') && !isGroup) defineStatus(program, definitions);
-  if (!isAdded('describe')) defineDescribe(program, definitions);
-  defineEvents(program, definitions);
+
+  program.commandsGroup('Formation:');
+  defineInit(program, definitions);
   defineTokens(program, definitions);
   if (!isAdded('secret')) defineSecret(program, terminal);
   if (!isAdded('formation')) defineFormation(program, definitions);
-  if (!isAdded('virtual-address')) defineVirtualAddress(program, definitions, terminal);
+
+  program.commandsGroup('Cluster:');
+  defineCluster(program, definitions);
   defineCertificates(program, definitions);
+  if (!isAdded('virtual-address')) defineVirtualAddress(program, definitions, terminal);
+
+  program.commandsGroup('Monitoring:');
+  const isGroup = typed === 'status' && subcommand !== undefined;
+  if (!isAdded('status') && !isGroup) defineStatus(program, definitions);
+  defineDoctor(program, definitions);
+  if (!isAdded('describe')) defineDescribe(program, definitions);
+  defineEvents(program, definitions);
+  if (!isAdded('support')) defineSupport(program, definitions);
+
+  program.commandsGroup('Data:');
+  defineData(program, definitions);
+  if (!isAdded('backups')) defineBackups(program, definitions);
+  if (!isAdded('import')) defineImport(program, definitions);
+  const isOtherGroup = typed === 'database' && (subcommand ?? 'compact') !== 'compact';
+  if (!isAdded('database') && !isOtherGroup) defineDatabase(program, definitions);
+
+  program.commandsGroup('Access:');
   if (!isAdded('console')) defineConsole(program, definitions);
   if (!isAdded('users') && typed !== 'users') defineUsers(program, definitions);
   if (!isAdded('api-tokens')) defineApiTokens(program, definitions);
   if (!isAdded('sessions')) defineSessions(program, definitions);
   if (!isAdded('audit')) defineAudit(program, definitions);
-  defineData(program, definitions);
-  const isOtherGroup = typed === 'database' && (subcommand ?? 'compact') !== 'compact';
-  if (!isAdded('database') && !isOtherGroup) defineDatabase(program, definitions);
-  if (!isAdded('backups')) defineBackups(program, definitions);
-  if (!isAdded('import')) defineImport(program, definitions);
-  defineMaintenance(program, definitions);
-  if (!isAdded('support')) defineSupport(program, definitions);
+
+  program.commandsGroup('Daemon and shell:');
+  defineLifecycle(program, definitions);
   defineCompletion(program, terminal);
+
+  program.commandsGroup('Application:');
   for (const command of added) defineAdded(program, definitions, command);
 }
 
 function defineCompletion(program: Command, terminal: Terminal): void {
-  strict(program.command('completion <shell>'))
+  program
+    .command('completion <shell>')
+    .showHelpAfterError()
     .description('Print the completion script for bash, zsh or fish')
     .action(async (shell: string) => {
       const { completionScript } = await loadOnDemand(() => import('./completion.js'));

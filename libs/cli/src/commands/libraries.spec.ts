@@ -56,7 +56,7 @@ it.each(['status', 'database'])(
     const groups = { metadata: [{ ...GROUPS.metadata[0], name }] };
     const replies = [groups, { metadata: { message: 'Cleared' } }];
     expect((await microctl([name, 'clear', '--yes'], replies)).out).toBe('Cleared\n');
-    expect((await microctl([name, 'clear'], [GROUPS])).err).toContain(`Usage: microctl ${name}`);
+    expect((await microctl([name, 'clear'], [GROUPS])).err).toContain(`microctl ${name} `);
   },
 );
 
@@ -74,7 +74,7 @@ it('asks for confirmation on a terminal', async () => {
 
 it('lists the groups in the help, and does not fetch them for a built-in command', async () => {
   const { out } = await microctl(['--help'], [GROUPS]);
-  expect(out).toContain('Read the history log');
+  expect(out).toMatch(/^Libraries:\n {2}history +Read the history log/m);
   expect(out).not.toContain('Must not replace');
   expect((await microctl(['cluster', '--help'], [])).requests).toEqual([]);
   expect((await microctl(['--version'], [])).requests).toEqual([]);
@@ -84,7 +84,7 @@ it('explains an unknown command if the daemon cannot be asked', async () => {
   const terminal = recordingTerminal();
   expect(await run(['--state-dir', '/nonexistent', 'history', 'list'], {}, terminal)).toBe(1);
   expect(terminal.printed.err).toMatch(
-    /unknown command "history"[^]*The daemon may provide more commands/,
+    /unknown command 'history'[^]*The daemon may provide more commands/,
   );
   const older = await microctl(['history'], [{ status: 404, error: 'not found' }]);
   expect(older.err).not.toContain('The daemon may provide');

@@ -39,10 +39,7 @@ export function defineEvents(program: Command, { lazy }: Definitions): void {
     );
 }
 
-export function defineMaintenance(
-  program: Command,
-  { lazy, perform, withProgramName }: Definitions,
-): void {
+export function defineDoctor(program: Command, { perform, withProgramName }: Definitions): void {
   leaf(program, 'doctor', 'Diagnose the cluster and suggest repairs', '30s')
     .option('-f, --format <format>', FORMATS, 'table')
     .option('--fix', 'apply the safe repairs')
@@ -57,7 +54,9 @@ export function defineMaintenance(
         return doctor(settings, options, withProgramName);
       }),
     );
+}
 
+export function defineLifecycle(program: Command, { lazy }: Definitions): void {
   leaf(program, 'shutdown', 'Shut down the daemon gracefully', '2m').action(
     lazy(async () => (await import('../commands/shutdown.js')).shutdown),
   );

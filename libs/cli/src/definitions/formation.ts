@@ -1,14 +1,16 @@
 /** The commands for clusters that form with a shared secret. */
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
-import { groupOf, leaf, strict } from '../command-line.js';
+import { groupOf, leaf } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
 import type { Definitions } from './definitions.js';
 
 /** Needs neither a daemon nor a state directory. */
 export function defineSecret(program: Command, terminal: Terminal): void {
   const secret = groupOf(program.command('secret').description('Manage the shared secret'));
-  strict(secret.command('generate [file]'))
+  secret
+    .command('generate [file]')
+    .showHelpAfterError()
     .description('Generate the secret with which machines form a cluster')
     .addHelpText(
       'after',

@@ -2,7 +2,7 @@
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { CommandGroup } from '@microcluster/nest/client';
 import { Command } from 'commander';
-import { groupOf, leaf, withTargetOption } from '../command-line.js';
+import { groupOf, leaf, seeHelp, withTargetOption } from '../command-line.js';
 import { describeError } from '../errors.js';
 import { TARGET_OPTIONS, type TargetFlags, type TargetResolver } from '../target.js';
 import type { Terminal } from '../terminal.js';
@@ -45,6 +45,7 @@ export async function defineLibraryCommands(
       terminal,
       signal,
     });
+    program.commandsGroup('Libraries:');
     for (const group of groups)
       if (!isDefined(group.name)) defineGroup(program, definitions, group);
   } catch (error) {
@@ -54,10 +55,8 @@ export async function defineLibraryCommands(
       const { withRemoteHint } = await loadOnDemand(() => import('../remote-hint.js'));
       throw withRemoteHint(error, url ?? '');
     }
-    program.addHelpText(
-      'after',
-      `\nThe daemon may provide more commands, but they could not be listed: ${describeError(error)}`,
-    );
+    const note = `\nThe daemon may provide more commands, but they could not be listed: ${describeError(error)}`;
+    program.addHelpText('after', note).showHelpAfterError(`${seeHelp(program)}${note}`);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The commands that change the virtual address, and the one that configures keepalived, which needs no daemon. */
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
-import { groupOf, leaf, strict } from '../command-line.js';
+import { groupOf, leaf } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
 import type { Definitions } from './definitions.js';
 
@@ -19,7 +19,9 @@ export function defineVirtualAddress(
   leaf(group, 'clear', 'Clear the virtual address of the whole cluster', '60s')
     .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
     .action(lazy(async () => (await import('../commands/virtual-address.js')).clearVirtualAddress));
-  strict(group.command('config'))
+  group
+    .command('config')
+    .showHelpAfterError()
     .description("Print keepalived's configuration for this machine")
     .addHelpText('after', "\nRun it with the daemon's environment variables.")
     .action(async (_options: unknown, command: Command) => {
