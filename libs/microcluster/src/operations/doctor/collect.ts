@@ -6,7 +6,6 @@ import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -20,15 +19,20 @@ import { Address, sameAddress } from '../../protocol/address.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
-import { isLost } from '../../state/trust/lost-member.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { withClock } from './clock-probe.js';
 import { reportersOf } from './fact-queries.js';
 import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import { findFileSystemFault, readFileFacts, type FileFacts } from './file-facts.js';
-import { memberReportSchema, REPORT_PATH } from './report.js';
 import { SplitProbe } from './split-probe.js';
+import {
+  askMember,
+  combineResponses,
+  distinct,
+  failedResponse,
+  fetchReport,
+  type Endpoint,
+} from './survey-steps.js';
 import { REQUEST_TIMEOUT_MS, SURVEY_PATH, surveySchema } from './survey.js';
 
 /** A survey has several steps, and queries a large cluster in batches. */
@@ -52,11 +56,6 @@ export interface CollectOptions {
   readonly questionMs?: number;
   /** Called with a description of each step. */
   readonly onProgress?: (step: string) => void;
-}
-
-export interface Endpoint {
-  readonly name: string;
-  readonly address: string;
 }
 
 /** Failures become facts for the checks to report. Rejects only if `signal` aborts. */
@@ -162,19 +161,16 @@ async function queryMembers(
     ...(report?.nodes.map(({ address }) => ({ name: '', address })) ?? []),
   ]);
   const members = await mapWithLimit(endpoints, async (endpoint): Promise<MemberFacts> => {
-    const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
-    const response =
-      isSelf && daemonError === undefined
-        ? localResponse
-        : (lostResponse(endpoint, trusted) ?? (await queryMember(endpoint, access, call)));
-    return withClock({ ...endpoint, response }, async (address) =>
-      access.kind === 'skipped'
-        ? undefined
-        : readClock(
-            { address, ...access.credentials },
-            anySignal(timeLimit(call.timeoutMs), call.signal),
-          ),
-    );
+    const { address } = endpoint;
+    const isSelf = self !== undefined && sameAddress(address, self.address);
+    if (isSelf && daemonError === undefined) return { ...endpoint, response: localResponse };
+    return askMember(endpoint, trusted, {
+      report: () => queryMember(endpoint, access, call),
+      clock: async () =>
+        access.kind === 'skipped'
+          ? undefined
+          : readClock({ address, ...access.credentials }, limitOf(call)),
+    });
   });
   const forwarded = report?.listen_address === undefined ? undefined : report.name;
   const reach = members
@@ -188,41 +184,19 @@ async function queryMembers(
     return response.kind === 'report' ? { ...member, response } : member;
   });
   return {
-    now: currentDate(),
+    ...combineResponses(observed, report),
     self,
     daemonError,
-    formation: report?.formation,
-    settings: report?.settings,
     table,
-    ...withTestimonies(observed, forwarded),
     otherSide: await new SplitProbe(call.signal ?? new AbortController().signal).otherSide(members),
   };
 }
 
-/**
- * Evaluates the `reached` lists in the members' reports.
- *
- * @param forwarded the local member's name, if the others were asked to reach it too
- */
-export function withTestimonies(
-  members: readonly MemberFacts[],
-  forwarded: string | undefined,
-): Pick<Facts, 'members' | 'unreachableFrom'> {
-  const observers = (name: string, hasReached: boolean): string[] =>
-    reportersOf({ members })
-      .filter(({ report }) => report.reached?.includes(name) === hasReached)
-      .map((observer) => observer.name);
-  return {
-    members: members.map((member) =>
-      member.response.kind === 'unreachable'
-        ? { ...member, reachedBy: observers(member.name, true) }
-        : member,
-    ),
-    unreachableFrom: forwarded === undefined ? [] : observers(forwarded, false),
-  };
-}
-
 type Call = RequestOptions & { readonly timeoutMs: number };
+
+function limitOf({ timeoutMs, signal }: Call): AbortSignal {
+  return anySignal(timeLimit(timeoutMs), signal);
+}
 
 /** Requests a member's report. If the member has no such endpoint, requests its version instead. */
 async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
@@ -233,44 +207,6 @@ async function requestReport(client: MicroclusterClient, call: Call): Promise<Me
     if (status === 404) return requestVersion(client, call);
     return failedResponse(error, errorMessage(error));
   }
-}
-
-/** The response of a member whose report request has failed with `error`. */
-export function failedResponse(error: unknown, reason: string): MemberResponse {
-  if (isClientError(error, 'REPLIED') && error.status === 403) return { kind: 'forbidden', reason };
-  return {
-    kind: 'unreachable',
-    reason,
-    ...(isClientError(error, 'UNTRUSTED') && { isUntrusted: true }),
-  };
-}
-
-/** A member that a recovery has declared lost is not asked, because its report would describe another cluster. */
-export function lostResponse(
-  { name }: Endpoint,
-  trusted: readonly TrustedMember[],
-): MemberResponse | undefined {
-  return trusted.some((member) => member.name === name && isLost(member))
-    ? { kind: 'unreachable', reason: 'A recovery has declared it lost', isLost: true }
-    : undefined;
-}
-
-/** Requests a member's report, and compares its clock with the local one. */
-export async function fetchReport(
-  client: MicroclusterClient,
-  options: RequestOptions,
-): Promise<MemberResponse> {
-  const began = performance.now();
-  const body = await client.request('GET', REPORT_PATH, options);
-  const tookMs = performance.now() - began;
-  const middle = currentDate().getTime() - tookMs / 2;
-  const report = parseValue(memberReportSchema, body, 'report');
-  return {
-    kind: 'report',
-    report,
-    skewMs: report.time.getTime() - middle,
-    uncertaintyMs: tookMs / 2,
-  };
 }
 
 async function requestVersion(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
@@ -329,7 +265,7 @@ async function checkHostName(
 ): Promise<MemberResponse | undefined> {
   const { host } = Address.parse(address);
   try {
-    await resolver.resolve(host, anySignal(timeLimit(call.timeoutMs), call.signal));
+    await resolver.resolve(host, limitOf(call));
     return undefined;
   } catch (error) {
     const { description } =
@@ -363,17 +299,6 @@ function selfOf(config: Endpoint | undefined, response: MemberResponse): Endpoin
 async function trustedMembers(directory: string): Promise<TrustedMember[]> {
   const files = await readTrustFiles(directory).catch(() => undefined);
   return [...(files?.entries.values() ?? [])];
-}
-
-/** Removes duplicate addresses. The first occurrence provides the name. */
-export function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
-  const found: Endpoint[] = [];
-  for (const { name, address } of endpoints) {
-    if (address === '') continue;
-    if (!found.some((endpoint) => sameAddress(endpoint.address, address)))
-      found.push({ name, address });
-  }
-  return found;
 }
 
 export function requestTimeoutOf({ requestTimeoutMs, questionMs }: CollectOptions): number {

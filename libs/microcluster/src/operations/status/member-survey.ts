@@ -1,7 +1,7 @@
 /** Collects the doctor's facts inside a daemon: within a fixed time, and over the pooled connections to the members. */
 import { isSmallCluster } from '@microcluster/dqlite/internal/cluster-size';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -22,20 +22,19 @@ import type { RunningHook } from '../../protocol/running-hooks.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
-import { withClock } from '../doctor/clock-probe.js';
-import {
-  distinct,
-  failedResponse,
-  fetchReport,
-  lostResponse,
-  withTestimonies,
-  type Endpoint,
-} from '../doctor/collect.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
 import { readFileFacts, type FileFacts } from '../doctor/file-facts.js';
 import { fetchSummary, localSummary, type MemberSummary } from '../doctor/member-summary.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
+import {
+  askMember,
+  combineResponses,
+  distinct,
+  failedResponse,
+  fetchReport,
+  type Endpoint,
+} from '../doctor/survey-steps.js';
 import { VirtualAddress } from '../virtual-address/virtual-address.js';
 import { ENTRY_SIZED_HEADERS } from './link-probe.js';
 import { RecentReports } from './recent-reports.js';
@@ -185,29 +184,26 @@ export class MemberSurvey {
       ),
     ]);
     const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
-    const { members, unreachableFrom } = withTestimonies(
+    const combined = combineResponses(
       [
         ...called.slice(0, 1).map((member) => ({ ...member, response: local })),
         ...(timeoutMs === undefined ? this.recent.fillIn(responses, performance.now()) : responses),
       ],
-      isForwarded ? report.name : undefined,
+      report,
     );
+    const { members } = combined;
     const hasTimeout = members.some(
       ({ response }) => response.kind === 'unreachable' && response.isTimeout === true,
     );
     return {
       ...files,
-      now: currentDate(),
+      ...combined,
       self,
       daemonError: undefined,
-      formation: report.formation,
-      settings: report.settings,
       table: tableOf(rows, members),
       isTableStale: isStale,
       ...(hasTimeout && timeoutMs === undefined && { hasBriefTimeout: true }),
-      members,
       otherSide: await this.split.otherSide(members, this.limit('split', scale)),
-      unreachableFrom,
     };
   }
 
@@ -245,8 +241,6 @@ export class MemberSurvey {
     scale: number,
     { reach, links }: Record<'reach' | 'links', readonly string[]>,
   ): Promise<MemberFacts> {
-    const lost = lostResponse(member, this.peers.others());
-    if (lost !== undefined) return { ...member, response: lost };
     const query = {
       timeout_ms: String(this.limitMs('reportQueries', scale)),
       ...(reach.length > 0 && { reach: reach.join(',') }),
@@ -258,12 +252,13 @@ export class MemberSurvey {
       timeoutMs: this.limitMs('report', scale),
       signal: this.daemon.signal,
     };
-    const response = await this.peers
-      .with(member.address, (client) => fetchReport(client, options))
-      .catch((error: unknown) => withoutReport(member, error));
-    return withClock({ ...member, response }, (address) =>
-      this.peers.readClock(address, this.limit('clock', scale)),
-    );
+    return askMember(member, this.peers.others(), {
+      report: () =>
+        this.peers
+          .with(member.address, (client) => fetchReport(client, options))
+          .catch((error: unknown) => withoutReport(member, error)),
+      clock: () => this.peers.readClock(member.address, this.limit('clock', scale)),
+    });
   }
 
   private async readRows(signal: AbortSignal): Promise<Pick<PresenceCheck, 'rows' | 'isStale'>> {
