@@ -223,7 +223,7 @@ async function measure(folder, workers) {
   const add = (name, comparedWith, loads) => {
     writes.push({ name, comparedWith, operation: 'write', run: loads.write });
     reads.push({ name, comparedWith, operation: 'read', run: loads.read });
-    if (loads.close) closing.push(loads.close);
+    closing.push(loads.close);
   };
   try {
     if (cases.has('tcp')) {
