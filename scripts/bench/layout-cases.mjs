@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { waitFor } from '../demo/wait.mjs';
 import { startDaemonCluster } from './daemon-cluster.mjs';
-import { findObstacle, openDelayedNetwork } from './delayed-network.mjs';
+import { findDelayObstacle, openDelayedNetwork } from './delayed-network.mjs';
 import { letters, underLoad } from './load.mjs';
 import { measureInRounds, ratiosOf } from './rounds.mjs';
 
@@ -26,7 +26,7 @@ const FIVE = '5 voters';
  * @returns results in the format of `measureInRounds()`
  */
 export async function measureLayouts(directory, options) {
-  const obstacle = await findObstacle();
+  const obstacle = findDelayObstacle();
   if (obstacle !== undefined) {
     options.log(
       `Skipping the case layouts, which needs root, iproute2 and /dev/net/tun: ${obstacle}`,

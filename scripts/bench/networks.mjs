@@ -1,5 +1,5 @@
 /** The networks on which a case can place three machines and its clients. */
-import { findObstacle, openDelayedNetwork } from './delayed-network.mjs';
+import { findDelayObstacle, openDelayedNetwork } from './delayed-network.mjs';
 
 /**
  * @typedef {object} Machine
@@ -36,7 +36,7 @@ export const NETWORK_NAMES = ['loopback', '1ms'];
  */
 export async function openNetwork(name, log) {
   if (name === 'loopback') return LOOPBACK;
-  const obstacle = await findObstacle();
+  const obstacle = findDelayObstacle();
   if (obstacle === undefined) return openDelayedNetwork(1);
   log(`Skipping the network ${name}, which needs root, iproute2 and /dev/net/tun: ${obstacle}`);
   return undefined;

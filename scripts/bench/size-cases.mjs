@@ -1,7 +1,7 @@
 /** Measures how clusters of several sizes form, idle and recover. */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findObstacle } from './private-loopback.mjs';
+import { findLoopbackObstacle } from './private-loopback.mjs';
 import { SizedCluster } from './sized-cluster.mjs';
 
 const PARTITION_MS = 20_000;
@@ -10,7 +10,7 @@ const IDLE_MS = 20_000;
 
 /** @param {{sizes: readonly number[], log: (text: string) => void}} options */
 export async function measureSizes(directory, { sizes, log }) {
-  const obstacle = await findObstacle();
+  const obstacle = findLoopbackObstacle();
   if (obstacle !== undefined) {
     log(`Skipping the case cluster-size, which needs root and iproute2: ${obstacle}`);
     return [];

@@ -28,6 +28,7 @@ export const SHARED = [
   'package.json',
   'scripts/build.mjs',
   'scripts/demo/launcher.mjs',
+  'scripts/namespaces.mjs',
   'test/support/',
   'tsconfig.base.json',
   'vitest.config.ts',

@@ -17,7 +17,7 @@ export async function main(args: readonly string[]): Promise<number> {
     interruption.abort();
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupt);
-  // Ctrl-C also stops a `tee` that reads this output, and the namespaces and mounts must still be removed.
+  // Ctrl-C also stops a `tee` that reads this output, and the mounts must still be removed.
   process.stdout.on('error', () => interruption.abort());
   const log = (text: string): void => void process.stdout.write(`${text}\n`);
   log(`seed ${options.seed}: repeat this run with --seed ${options.seed}`);

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findObstacle } from '../../scripts/bench/private-loopback.mjs';
+import { findLoopbackObstacle } from '../../scripts/bench/private-loopback.mjs';
 import { SizedCluster } from '../../scripts/bench/sized-cluster.mjs';
 
 const MEMBERS = 10;
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 600_000;
 /** Long enough for the members to lose their leader and their connections. */
 const PARTITION_MS = 12_000;
 
-describe.skipIf((await findObstacle()) !== undefined)(
+describe.skipIf(findLoopbackObstacle() !== undefined)(
   'ten members',
   { timeout: TIMEOUT_MS },
   () => {

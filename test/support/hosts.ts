@@ -1,26 +1,18 @@
-/**
- * Simulated machines on one network. Each has its own network namespace, host name and `/etc/hosts`.
- *
- * The namespaces have no names. Each is held by a process that exits when the test process does, so a killed run leaves
- * none behind, and test files can run concurrently. Nothing outside the namespaces is reachable from them.
- */
-import {
-  type ChildProcess,
-  execFile,
-  spawn,
-  type SpawnOptions,
-  spawnSync,
-} from 'node:child_process';
-import { once } from 'node:events';
+/** Simulated machines on one network. Each has its own network namespace, host name and `/etc/hosts`. */
+import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { z } from 'zod';
 import { ProcessGroups } from './process-group.js';
 import { type ParsedResponse, toParsedResponse } from '../../scripts/demo/requests.mjs';
+import {
+  createBridgedNetwork,
+  findObstacle,
+  type Namespace,
+  run,
+} from '../../scripts/namespaces.mjs';
 
-const TIMEOUT_MS = 60_000;
 const REQUEST_PROGRAM = join(import.meta.dirname, 'host-request.mjs');
 const HOSTS_FILE_BYTES = 4_096;
 /** Mounts the files in the folder `$0` over those in `/etc`, and runs the arguments. */
@@ -31,8 +23,7 @@ const responseSchema = z.object({ status: z.number(), text: z.string(), code: z.
 
 /** Whether {@link Hosts.create} works here. It needs root, `iproute2` and `util-linux`. Use it with `skipIf`. */
 export const canCreateHosts =
-  spawnSync('unshare', ['--net', '--mount', '--uts', 'ip', 'link', 'add', 'type', 'veth'])
-    .status === 0;
+  findObstacle('unshare', '--mount', 'ip', 'link', 'add', 'type', 'veth') === undefined;
 
 /** The IP `198.18.SUBNET.NUMBER`. The range is reserved for tests (RFC 2544), and all of it is on the hosts' link. */
 export function ipIn(subnet: number, number: number): string {
@@ -50,11 +41,11 @@ export class Host {
   constructor(
     readonly name: string,
     readonly directory: string,
-    namespace: number,
+    readonly namespace: Namespace,
     private readonly groups: ProcessGroups,
   ) {
     const mount = ['unshare', '--mount', 'sh', '-c', WITH_OWN_FILES, directory];
-    this.prefix = [...enter(namespace), ...mount];
+    this.prefix = [...namespace.prefix, ...mount];
   }
 
   /** Starts a process in its own process group, which is killed when the hosts close or the test process exits. */
@@ -94,7 +85,7 @@ export class Host {
  */
 export class Hosts implements AsyncDisposable {
   private readonly hosts: Host[] = [];
-  private readonly holders: ChildProcess[] = [];
+  private network: { close(): Promise<void> } | undefined;
   private readonly groups = new ProcessGroups('the hosts');
 
   private constructor(readonly directory: string) {}
@@ -102,9 +93,11 @@ export class Hosts implements AsyncDisposable {
   static async create(count: number): Promise<Hosts> {
     const hosts = new Hosts(await mkdtemp(join(tmpdir(), 'microcluster-hosts-')));
     try {
-      const hub = await hosts.createNamespace('hub');
-      await ip(enter(hub), 'link add hub0 up type bridge');
-      for (let number = 1; number <= count; number++) await hosts.addHost(`n${number}`, hub);
+      const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
+      const network = await createBridgedNetwork(names);
+      hosts.network = network;
+      for (const [at, namespace] of network.hosts.entries())
+        await hosts.addHost(`n${at + 1}`, namespace);
       await hosts.renumber(0);
       return hosts;
     } catch (error) {
@@ -145,12 +138,12 @@ export class Hosts implements AsyncDisposable {
       this.hosts.map(async (host) => {
         const next = ips[host.name];
         const add = next ? [`address add ${next}/16 dev eth0`] : [];
-        if (next !== undefined) await ip(host.prefix, 'address flush dev eth0', ...add);
+        if (next !== undefined) await host.namespace.ip('address flush dev eth0', ...add);
         host.ip = next ?? host.ip;
       }),
     );
     // A real DHCP client announces its IP, which updates the neighbors' ARP caches.
-    await Promise.all(this.hosts.map((host) => ip(host.prefix, 'neighbor flush dev eth0')));
+    await Promise.all(this.hosts.map((host) => host.namespace.ip('neighbor flush dev eth0')));
     if (updateNames) await this.updateNames();
   }
 
@@ -177,7 +170,7 @@ export class Hosts implements AsyncDisposable {
   /** Kills the processes from {@link Host.spawn}, releases the namespaces and deletes the folder. */
   async close(): Promise<void> {
     await this.groups.destroy();
-    for (const holder of this.holders) holder.stdin?.destroy();
+    await this.network?.close();
     if (process.env['KEEP_TEST_FILES']) console.log(`kept ${this.directory}`);
     else await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
@@ -186,43 +179,12 @@ export class Hosts implements AsyncDisposable {
     await this.close();
   }
 
-  private async addHost(name: string, hub: number): Promise<void> {
+  private async addHost(name: string, namespace: Namespace): Promise<void> {
     const directory = join(this.directory, name);
     await mkdir(directory);
     await writeFile(join(directory, 'hosts'), '');
     // Nothing listens there, so an unknown name fails immediately.
     await writeFile(join(directory, 'resolv.conf'), 'nameserver 127.0.0.1\n');
-    const namespace = await this.createNamespace(name);
-    const peer = `type veth peer name eth0 netns ${namespace}`;
-    await ip(enter(hub), `link add name ${name} up master hub0 ${peer}`);
-    await ip(enter(namespace), 'link set lo up', 'link set eth0 up');
     this.hosts.push(new Host(name, directory, namespace, this.groups));
   }
-
-  /** @returns the ID of the process that holds the namespaces until its standard input closes */
-  private async createNamespace(hostName: string): Promise<number> {
-    const script = 'echo "$0" > /proc/sys/kernel/hostname && echo ready && exec cat';
-    const holder = spawn('unshare', ['--net', '--uts', 'sh', '-c', script, hostName], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-    this.holders.push(holder);
-    await once(holder.stdout, 'data', { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (holder.pid === undefined) throw new Error('unshare did not start');
-    return holder.pid;
-  }
-}
-
-function enter(namespace: number): readonly string[] {
-  return ['nsenter', '--target', String(namespace), '--net', '--uts'];
-}
-
-async function ip(prefix: readonly string[], ...commands: string[]): Promise<void> {
-  await run([...prefix, 'ip', '-batch', '-'], `${commands.join('\n')}\n`);
-}
-
-async function run([command = '', ...args]: readonly string[], input = ''): Promise<string> {
-  const running = promisify(execFile)(command, args, { timeout: TIMEOUT_MS });
-  // The command may exit without reading its input.
-  running.child.stdin?.on('error', () => undefined).end(input);
-  return (await running).stdout;
 }

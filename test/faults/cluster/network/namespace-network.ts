@@ -3,8 +3,7 @@
  * is not changed. nftables drops packets in the receiver's namespace, and a proxy in the sender's namespace delays
  * them.
  */
-import { randomBytes } from 'node:crypto';
-import { run } from '../command.js';
+import { createBridgedNetwork, run } from '../../../../scripts/namespaces.mjs';
 import { LinkProxies } from './link-proxies.js';
 import type { LinkCondition, Network, Placement } from './network.js';
 
@@ -18,21 +17,19 @@ export class NamespaceNetwork implements Network {
   private proxies: LinkProxies | undefined;
 
   private constructor(
-    private readonly hub: string,
-    private readonly namespaces: readonly string[],
+    private readonly namespaces: Awaited<ReturnType<typeof createBridgedNetwork>>,
   ) {
-    this.addresses = namespaces.map((_, host) => `${ipOf(host)}:${PORT}`);
+    this.addresses = namespaces.hosts.map((_, host) => `${ipOf(host)}:${PORT}`);
   }
 
   /** @throws Error if this process lacks the privileges or a program is missing; it cleans up first */
   static async create(hosts: number): Promise<NamespaceNetwork> {
-    const name = `faults-${process.pid}-${randomBytes(3).toString('hex')}`;
-    const network = new NamespaceNetwork(
-      `${name}-hub`,
-      Array.from({ length: hosts }, (_, host) => `${name}-${host}`),
-    );
+    const namespaces = await createBridgedNetwork(Array.from({ length: hosts }, () => undefined));
+    const network = new NamespaceNetwork(namespaces);
     try {
-      await network.build();
+      for (const [at, host] of namespaces.hosts.entries())
+        await host.ip(`address add ${ipOf(at)}/24 dev eth0`);
+      await network.shape([]);
       network.proxies = await LinkProxies.start(
         network.addresses,
         (host) => network.placement(host).prefix,
@@ -45,16 +42,15 @@ export class NamespaceNetwork implements Network {
   }
 
   placement(host: number): Placement {
-    return {
-      prefix: ['ip', 'netns', 'exec', this.namespaces[host] ?? ''],
-      env: this.proxies?.env(host) ?? {},
-    };
+    const namespace = this.namespaces.hosts[host];
+    if (namespace === undefined) throw new Error(`there is no host ${host}`);
+    return { prefix: namespace.prefix, env: this.proxies?.env(host) ?? {} };
   }
 
   async shape(conditions: readonly LinkCondition[]): Promise<void> {
     await Promise.all([
-      ...this.namespaces.map((namespace, host) =>
-        run(['ip', 'netns', 'exec', namespace, 'nft', '-f', '-'], ruleset(host, conditions)),
+      ...this.namespaces.hosts.map(({ prefix }, host) =>
+        run([...prefix, 'nft', '-f', '-'], ruleset(host, conditions)),
       ),
       this.proxies?.shape(
         conditions.map(({ from, to, delayMs, bytesPerSecond, isOutboundOnly = false }) => ({
@@ -71,40 +67,19 @@ export class NamespaceNetwork implements Network {
   async limitBandwidth(host: number, bitsPerSecond: number): Promise<void> {
     const bucket = `root tbf rate ${bitsPerSecond}bit burst 32kb latency 50ms`.split(' ');
     // A queue limits only what its interface sends, so each end of the link needs one.
-    await run(['tc', '-n', this.hub, 'qdisc', 'replace', 'dev', `port${host}`, ...bucket]);
-    const namespace = this.namespaces[host] ?? '';
-    await run(['tc', '-n', namespace, 'qdisc', 'replace', 'dev', 'eth0', ...bucket]);
+    const limit = (prefix: readonly string[], device: string) =>
+      run([...prefix, 'tc', 'qdisc', 'replace', 'dev', device, ...bucket]);
+    await limit(this.namespaces.hub.prefix, `port${host}`);
+    await limit(this.placement(host).prefix, 'eth0');
   }
 
   async close(): Promise<void> {
     await this.proxies?.close();
-    const existing = await run(['ip', 'netns', 'list']);
-    const ours = existing
-      .split('\n')
-      .map((line) => line.split(' ')[0] ?? '')
-      .filter((name) => name === this.hub || this.namespaces.includes(name));
-    await Promise.all(ours.map((name) => run(['ip', 'netns', 'delete', name])));
+    await this.namespaces.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  private async build(): Promise<void> {
-    await run(['ip', 'netns', 'add', this.hub]);
-    await run(['ip', '-n', this.hub, 'link', 'add', 'bridge', 'type', 'bridge']);
-    await run(['ip', '-n', this.hub, 'link', 'set', 'bridge', 'up']);
-    for (const [host, namespace] of this.namespaces.entries()) {
-      const port = `port${host}`;
-      await run(['ip', 'netns', 'add', namespace]);
-      const pair = ['type', 'veth', 'peer', 'name', port, 'netns', this.hub];
-      await run(['ip', '-n', namespace, 'link', 'add', 'eth0', ...pair]);
-      await run(['ip', '-n', this.hub, 'link', 'set', port, 'master', 'bridge', 'up']);
-      await run(['ip', '-n', namespace, 'addr', 'add', `${ipOf(host)}/24`, 'dev', 'eth0']);
-      await run(['ip', '-n', namespace, 'link', 'set', 'eth0', 'up']);
-      await run(['ip', '-n', namespace, 'link', 'set', 'lo', 'up']);
-    }
-    await this.shape([]);
   }
 }
 

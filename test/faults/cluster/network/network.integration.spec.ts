@@ -108,14 +108,12 @@ it.runIf(mayUseNamespaces)(
 );
 
 it.runIf(mayUseNamespaces)('no namespace is left behind', async () => {
-  const before = await run(['ip', 'netns', 'list']);
   const made = await NamespaceNetwork.create(2);
-  const [, , , namespace = ''] = made.placement(0).prefix;
-  expect(await run(['ip', 'netns', 'list'])).toContain(namespace);
+  const command = [...made.placement(0).prefix, 'true'];
+  await run(command);
   await made.close();
   await made.close();
-  expect(await run(['ip', 'netns', 'list'])).not.toContain(namespace);
-  expect(before).not.toContain(namespace);
+  await expect(run(command)).rejects.toThrow('No such file');
 });
 
 /** @returns the server's output */

@@ -1,4 +1,4 @@
-/** Keeps an unnamed network namespace alive, and measures the round trip to another one with a UDP echo. */
+/** Measures the round trip to a probe in another network namespace with a UDP echo. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
