@@ -1,11 +1,14 @@
 /** An exclusive lock on a node's directory, released by the kernel when its holder dies. */
 import { closeSync, constants, openSync } from 'node:fs';
+import os from 'node:os';
 import { join } from 'node:path';
 import { DqliteError, errorMessage } from '../errors/index.js';
-import { LINUX, libc } from './libc.js';
+import { libc } from './libc.js';
 
 /** Not `dqlite-lock`: libdqlite 1.16.5 and later lock that one themselves (dqlite-protocol.md, "Server versions"). */
 const LOCK_FILE = 'node.lock';
+/** `LOCK_EX | LOCK_NB`, on Linux and macOS. Their error numbers differ. */
+const LOCK_EX_NB = 2 | 4;
 
 /** Reserves a directory for one node. Old versions of libdqlite would run two nodes on the same files. */
 export class DirectoryLock {
@@ -32,10 +35,11 @@ export class DirectoryLock {
       const reason = errorMessage(cause);
       throw new DqliteError('STATE_FILES', { file, reason }, { cause });
     }
-    if (c.flock(fd, LINUX.LOCK_EX_NB) !== 0) {
+    if (c.flock(fd, LOCK_EX_NB) !== 0) {
       const errno = c.errno();
       closeSync(fd);
-      if (errno === LINUX.EWOULDBLOCK) throw new DqliteError('DIRECTORY_LOCKED', { directory });
+      if (errno === os.constants.errno.EWOULDBLOCK)
+        throw new DqliteError('DIRECTORY_LOCKED', { directory });
       // A network file system may not support locks. That is a different problem from another node holding the lock.
       const reason = `it cannot be locked (error number ${errno}); use a local file system`;
       throw new DqliteError('STATE_FILES', { file, reason });

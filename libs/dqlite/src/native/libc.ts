@@ -1,4 +1,9 @@
-/** The handful of C library calls that Node lacks: raw sockets, their options, file locks and file systems (Linux). */
+/**
+ * The handful of C library calls that Node lacks: raw sockets, their options, file locks and file systems.
+ *
+ * On macOS, call only `flock` and `statvfs`. The other calls take Linux's constants, and `fcntl` and `ioctl` are
+ * variadic, so Apple's arm64 would look for their last argument on the stack.
+ */
 import { koffi } from './koffi.js';
 
 /** Constants of the Linux ABI, equal on every architecture that Node supports there. */
@@ -28,9 +33,7 @@ export const LINUX = {
   FD_CLOEXEC: 1,
   O_NONBLOCK: 0o4000,
   SHUT_RDWR: 2,
-  LOCK_EX_NB: 2 | 4,
   POSIX_FADV_DONTNEED: 4,
-  EWOULDBLOCK: 11,
   EINVAL: 22,
   EINPROGRESS: 115,
 } as const;
@@ -80,6 +83,7 @@ function bind(): LibC {
   const ffi = koffi();
   // The process's global scope contains the C library, regardless of its file name.
   const scope = ffi.load(null);
+  let fadvise: LibC['fadvise'] | undefined;
   return {
     socket: scope.func('socket', 'int', ['int', 'int', 'int']),
     connect: scope.func('connect', 'int', ['int', 'void *', 'uint32_t']),
@@ -93,7 +97,9 @@ function bind(): LibC {
     getpeername: scope.func('getpeername', 'int', ['int', 'void *', 'void *']),
     fcntl: scope.func('fcntl', 'int', ['int', 'int', 'int']),
     flock: scope.func('flock', 'int', ['int', 'int']),
-    fadvise: scope.func('posix_fadvise', 'int', ['int', 'long', 'long', 'int']),
+    // Bind it on demand, because macOS lacks it.
+    fadvise: (...args) =>
+      (fadvise ??= scope.func('posix_fadvise', 'int', ['int', 'long', 'long', 'int']))(...args),
     ioctl: scope.func('ioctl', 'int', ['int', 'unsigned long', 'void *']),
     statvfs: scope.func('statvfs', 'int', ['str', 'void *']),
     errno: () => ffi.errno(),

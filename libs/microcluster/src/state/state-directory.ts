@@ -15,7 +15,7 @@ import { acquireStateLock, type StateLock } from './state-lock.js';
 import { finishWipe, wipeState } from './wipe.js';
 
 /** The kernel's limit on the length of a Unix socket path, excluding the terminating zero byte. */
-const MAX_SOCKET_PATH_BYTES = 107;
+const MAX_SOCKET_PATH_BYTES = process.platform === 'darwin' ? 103 : 107;
 
 /** An open state directory. Only one daemon can have it open at a time. */
 export class StateDirectory {

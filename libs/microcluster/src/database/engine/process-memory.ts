@@ -1,8 +1,9 @@
 /**
- * Reads the memory of a process, and the limits of its machine and its container (Linux only). No other file may read
+ * Reads the memory of a process, and the limits of its machine and its container. No other file may read
  * those limits, because `os.freemem()` and `os.totalmem()` report the host.
  */
 import { readFile } from 'node:fs/promises';
+import { totalmem } from 'node:os';
 import path from 'node:path';
 
 /** In bytes. */
@@ -44,6 +45,11 @@ const NO_LIMIT: MemoryLimit = { total: Infinity, available: Infinity };
  * @throws a system error if the process does not exist, or an error that names the figure that the system does not report
  */
 export async function processMemory(pid: number, root = '/'): Promise<ProcessMemory> {
+  if (process.platform === 'darwin') {
+    // Only the embedded engine runs there, so `pid` is this process. `os.freemem()` omits what macOS can reclaim.
+    const [used, total] = [process.memoryUsage.rss(), totalmem()];
+    return { used, own: used, total, available: total - used };
+  }
   const read = (file: string) => readFile(path.join(root, 'proc', file), 'utf8');
   const status = await read(`${pid}/status`);
   const machine = await read('meminfo');
