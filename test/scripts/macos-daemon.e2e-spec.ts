@@ -1,4 +1,6 @@
 /** A daemon with the embedded engine, on Linux that imitates macOS. */
+import { execFileSync } from 'node:child_process';
+import { readFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
@@ -36,6 +38,24 @@ it('serves, locks its state directory, and restarts after a kill', async () => {
   await daemon.start();
   await daemon.control('waitready');
   expect(await daemon.control('sql', 'SELECT count(*) + 41 FROM notes')).toContain('41');
+});
+
+it('passes the doctor, and restores a backup from a pipe without leaving a copy', async () => {
+  const [folder, TMPDIR] = [await temporaryFolder(), await temporaryFolder()];
+  const [backup, pipe] = [join(folder, 'backup.mcb'), join(folder, 'pipe')];
+  const daemon = await daemonIn(folder, 103, { ...likeMacOs(), TMPDIR });
+  await daemon.start();
+  await daemon.bootstrap();
+  await daemon.control('backup', backup);
+  execFileSync('mkfifo', [pipe]);
+
+  const written = writeFile(pipe, await readFile(backup));
+  await daemon.control('restore', pipe, '--yes');
+  await written;
+
+  expect((await readdir(TMPDIR)).filter((name) => name.startsWith('backup-'))).toEqual([]);
+  for (const command of ['status', 'doctor'])
+    expect((await daemon.tryControl(command)).out).toMatch(/^(?!.*(?:ENOENT|\/proc|Linux)).*n1/s);
 });
 
 it('rejects a socket path of more than 103 bytes, which Linux accepts', async () => {

@@ -7,5 +7,7 @@ export default defineConfig({
     // The tests start real members, which takes a few seconds.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    // The default reporter does not say why a test is skipped.
+    reporters: 'verbose',
   },
 });

@@ -7,7 +7,7 @@ import path from 'node:path';
 const leftOver = new Set<string>();
 let watching = false;
 
-/** Creates a directory with a short path, because the path of a Unix socket is limited to 107 bytes. */
+/** Creates a directory with a short path, because the path of a Unix socket is limited to 103 bytes on macOS. */
 export async function makeTemporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'mc-test-'));
   leftOver.add(directory);

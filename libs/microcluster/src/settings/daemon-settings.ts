@@ -288,7 +288,7 @@ export interface TypeormArgs {
 export interface DynamicSettings {
   /**
    * This member's state directory, which is created if needed. The path of the control socket inside it is limited to
-   * 107 bytes. Default: the environment variable `STATE_DIR`.
+   * 107 bytes, or 103 on macOS. Default: the environment variable `STATE_DIR`.
    */
   readonly stateDir?: string;
   /** The application's version, as any non-empty string. `GET /core/1.0` reports it. */

@@ -36,7 +36,8 @@ export async function startApplication(
   const { plan, logger, addresses, daemon, routes, override, configure } = deps;
   const adjustment = adjustmentFor({
     stateDir: plan.stateDir,
-    engine: 'dqlite',
+    // Decide by the platform and not by what is installed, so that a missing engine fails on Linux.
+    engine: process.platform === 'darwin' ? 'sqlite' : 'dqlite',
     logger,
     addresses,
     daemon,

@@ -5,7 +5,10 @@ import type { ConfigureApplication, MemberOverride, ProcessDaemonArgs } from './
 
 /** The options that apply wherever the members run. */
 export interface ClusterOptions {
-  /** The number of members. Default 3, the smallest cluster that tolerates the loss of any one member. */
+  /**
+   * The number of members. Default 3, the smallest cluster that tolerates the loss of any one member. On macOS, the
+   * default and the maximum are 1, and the member runs on the embedded engine.
+   */
   readonly members?: number;
   /**
    * Puts a proxy between each pair of members. `partition` and `slow` require it, and so does `pause` for members in

@@ -83,9 +83,16 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     createMember: MemberFactory<Member>,
     options: ClusterOptions,
   ): Promise<TestCluster<Member>> {
-    const { members: count = 3, form = true, config = {}, limitMs = FORM_TIMEOUT_MS } = options;
+    const isMacOs = process.platform === 'darwin';
+    const count = options.members ?? (isMacOs ? 1 : 3);
+    const { form = true, config = {}, limitMs = FORM_TIMEOUT_MS } = options;
     if (!Number.isInteger(count) || count < 1) {
       throw new TypeError(`The number of members must be an integer of at least 1, not ${count}`);
+    }
+    if (isMacOs && count > 1) {
+      throw new Error(
+        `A cluster of ${count} members needs Linux; skip this test if process.platform is 'darwin', or use one member`,
+      );
     }
     const directory = await makeTemporaryDirectory();
     const plans = await Promise.all(

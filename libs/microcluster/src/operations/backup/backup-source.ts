@@ -133,12 +133,16 @@ async function* decrypted(
   }
 }
 
-/** The file has no name while it holds data, so not even a killed process leaves plaintext behind. */
+/**
+ * On Linux, the file has no name while it holds data, so not even a killed process leaves plaintext behind. macOS
+ * cannot reopen such a file, because all readers of `/dev/fd/N` share one offset.
+ */
 async function withUnlinkedFile<T>(bytes: Bytes, work: (file: string) => Promise<T>): Promise<T> {
   const name = path.join(tmpdir(), `backup-${randomUUID()}`);
   const handle = await open(name, 'wx', 0o600);
+  const isUnlinked = process.platform === 'linux';
   try {
-    await rm(name);
+    if (isUnlinked) await rm(name);
     try {
       for await (const chunk of bytes) await handle.writeFile(chunk);
     } catch (cause) {
@@ -146,8 +150,8 @@ async function withUnlinkedFile<T>(bytes: Bytes, work: (file: string) => Promise
       const advice = 'set TMPDIR to a directory with more free space';
       throw new Error(`The backup does not fit into ${tmpdir()}; ${advice}`, { cause });
     }
-    return await work(`/proc/self/fd/${handle.fd}`);
+    return await work(isUnlinked ? `/proc/self/fd/${handle.fd}` : name);
   } finally {
-    await handle.close();
+    await handle.close().finally(() => rm(name, { force: true }));
   }
 }

@@ -80,8 +80,9 @@ export class MemberProcess {
     try {
       process.kill(-pid, signal);
     } catch (error) {
-      // The process has just exited.
-      if (!(types.isNativeError(error) && 'code' in error && error.code === 'ESRCH')) throw error;
+      // The process has just exited. macOS reports EPERM until it is reaped.
+      const code = types.isNativeError(error) && 'code' in error && error.code;
+      if (code !== 'ESRCH' && code !== 'EPERM') throw error;
     }
   }
 
