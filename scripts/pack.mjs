@@ -8,6 +8,7 @@ import './require-node.mjs';
 import { EngineBuildError } from '../libs/engine/cache.mjs';
 import { callersPath } from './options.mjs';
 import { makeOutputFolder, packClone } from './release/tarballs.mjs';
+import { isMacOs } from './setup.mjs';
 
 const NO_ENGINE = '--no-engine';
 
@@ -19,7 +20,8 @@ try {
   }
   const target = callersPath(folder);
   await makeOutputFolder(target);
-  await packClone(target, { hasEngine: !args.includes(NO_ENGINE) });
+  await packClone(target, { hasEngine: !args.includes(NO_ENGINE) && !isMacOs });
+  if (isMacOs) console.log('The pinned engine was not packed, because only Linux can build it.');
   console.log(`The packages are in ${target}. In an application, run: npm install ${target}/*.tgz`);
 } catch (error) {
   console.error(`Error: ${error.message}`);

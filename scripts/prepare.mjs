@@ -11,7 +11,7 @@ import { build } from './build.mjs';
 import { gitEngineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
 import { runScript } from './options.mjs';
-import { root } from './setup.mjs';
+import { isMacOs, root } from './setup.mjs';
 
 // npm also runs `prepare` after an installation in the repository itself, where a build would undo `npm ci --omit=dev`.
 const { npm_lifecycle_event: event, npm_config_local_prefix: project } = process.env;
@@ -29,6 +29,7 @@ await runScript(async () => {
 
 /** Installs no system package. If the engine cannot be built, the application uses the distribution's library. */
 async function addEngine() {
+  if (isMacOs) return;
   const folder = gitEngineFolderOf(root);
   try {
     await installEngine(root, { folder, log: console.error });

@@ -35,6 +35,8 @@ import { hasSystemDqlite, installSystemPackages } from './setup/system-packages.
 
 /** The repository. */
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
+/** macOS gets only the npm packages and the embedded engine. */
+export const isMacOs = process.platform === 'darwin';
 
 /**
  * Installs whatever is missing.
@@ -53,11 +55,11 @@ export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
 export async function setUp({
   log = console.log,
   embedded = true,
-  interop = process.env['CI'] === 'true',
+  interop = process.env['CI'] === 'true' && !isMacOs,
   faults = false,
   clocks = false,
   inspection = false,
-  pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
+  pinned = process.env['MICROCLUSTER_LIBDQLITE'] || isMacOs ? 'skipped' : 'preferred',
   meanwhile,
 } = {}) {
   const whatIsWanted = () =>
@@ -70,6 +72,7 @@ export async function setUp({
 
 /** Whether a daemon of this clone finds a library for clusters. */
 export async function hasDqlite() {
+  if (isMacOs) return false;
   const named = process.env['MICROCLUSTER_LIBDQLITE'];
   if (named) return existsSync(named);
   return (await isEngineInstalled(root)) || hasSystemDqlite();
@@ -91,7 +94,7 @@ async function whatIsMissing({ embedded, interop, faults, clocks, inspection, pi
     clockCompiler: clocks && !(await hasProgram('cc')),
     engineCompiler: engine && (await missingTools()).length > 0,
     compiler: sqlite3 && !(await hasCompiler()),
-    sqliteLibrary: sqlite3 && !(await hasSqliteLibrary()),
+    sqliteLibrary: sqlite3 && !isMacOs && !(await hasSqliteLibrary()),
   };
 }
 

@@ -10,7 +10,7 @@ import './require-node.mjs';
 import { spawn } from 'node:child_process';
 import { setUpAndBuild } from './build.mjs';
 import { exitWithError } from './options.mjs';
-import { root } from './setup.mjs';
+import { isMacOs, root } from './setup.mjs';
 import { filesOf } from './test-groups.mjs';
 
 const log = (text) => console.log(text.replaceAll(/^/gm, '[setup] '));
@@ -36,6 +36,7 @@ async function selectsFiles(args) {
 
 let args;
 try {
+  if (isMacOs) throw new Error("The framework's own tests need Linux; use a development container");
   await setUpAndBuild({ log, tests: true });
   args = await vitestArguments(process.argv.slice(2));
 } catch (error) {

@@ -119,6 +119,42 @@ jobs:
           path: build/site
           if-no-files-found: error
 
+  # Works on a generated project as a developer on macOS does, with the embedded engine.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+
+      - run: npm run create -- "$RUNNER_TEMP/notes"
+
+      - name: Install, build, test and generate a migration
+        run: |
+          cd "$RUNNER_TEMP/notes"
+          npm ci
+          npm run build
+          npm test
+          perl -pi -e 's/^}/  \@Column("text", { nullable: true })\n  title: string;\n}/' src/notes/note.entity.ts
+          npm run migration:generate -- add-title
+          npm run migration:check
+
+      - name: Run dev, write a note, and open the console
+        run: |
+          cd "$RUNNER_TEMP/notes"
+          node_modules/.bin/microcluster dev --port 0 > dev.log 2>&1 &
+          dev=$!
+          trap 'kill "$dev"; wait; cat dev.log' EXIT
+          for _ in $(seq 180); do grep -q 'Watching for changes' dev.log || sleep 1; done
+          url() { grep -m 1 "$1" dev.log | grep -o 'http://[^ #]*'; }
+          curl --fail --max-time 60 "$(url 'n1 .*http:')/notes" --json '{"text":"hello"}'
+          curl --fail --max-time 60 "$(url 'Console')" | grep -i '<html'
+
   # Builds what would be published on each architecture, and tests that engine on it.
   packages:
     strategy:

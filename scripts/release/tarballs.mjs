@@ -1,7 +1,7 @@
 /** Packs the packages of this clone into a folder. */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { engineFolderOf, gitEngineFolderOf } from '../../libs/engine/cache.mjs';
 import { build } from '../build.mjs';
 import { root, setUp } from '../setup.mjs';
@@ -35,12 +35,13 @@ export async function makeOutputFolder(target) {
 }
 
 /** Old tarballs must go, or `*.tgz` would install two versions. */
-export async function removeTarballs(folder) {
-  for (const file of await tarballsIn(folder)) await rm(file);
+export async function removeTarballs(folder, keptNames = []) {
+  for (const file of await tarballsIn(folder))
+    if (!keptNames.includes(basename(file))) await rm(file);
 }
 
 /**
- * Runs the setup and the build, and replaces our tarballs in `target`.
+ * Runs the setup and the build, and replaces our tarballs in `target`. Keeps this version's engines for other platforms.
  *
  * @param {string} target an existing folder
  * @param {{hasEngine: boolean}} options
@@ -51,7 +52,14 @@ export async function packClone(target, { hasEngine }) {
   // `prepare.mjs` may have put the engine here, but @microcluster/dqlite must be platform-independent.
   await rm(gitEngineFolderOf(root), { recursive: true, force: true });
   await removeOutputsWithoutSource();
-  await removeTarballs(target);
+  const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
+  const others = ['linux-arm64', 'linux-x64'].filter(
+    (it) => it !== `${process.platform}-${process.arch}`,
+  );
+  await removeTarballs(
+    target,
+    others.map((it) => `microcluster-engine-${it}-${version}.tgz`),
+  );
   await npmPack(['--workspaces'], target);
   if (hasEngine) await npmPack([engineFolderOf(root)], target);
 }

@@ -91,9 +91,10 @@ describe('a tarball', () => {
   });
 });
 
-it('packing removes earlier packages of any version and platform, and no other file', async () => {
+it("packing removes earlier packages, but keeps the other architecture's engine and other files", async () => {
   const { code, output } = await project.inNewFolder(`
     touch microcluster-{console,nest,services,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
+    touch microcluster-engine-linux-{x64,arm64}-${VERSION}.tgz
     npm run --prefix '${REPOSITORY}' pack -- "$PWD" --no-engine > /dev/null
     ls`);
 
@@ -103,6 +104,7 @@ it('packing removes earlier packages of any version and platform, and no other f
     `microcluster-console-${VERSION}.tgz`,
     `microcluster-create-${VERSION}.tgz`,
     `microcluster-dqlite-${VERSION}.tgz`,
+    `microcluster-engine-linux-${process.arch === 'x64' ? 'arm64' : 'x64'}-${VERSION}.tgz`,
     `microcluster-nest-${VERSION}.tgz`,
     'microcluster-notes-1.0.0.tgz',
     `microcluster-services-${VERSION}.tgz`,

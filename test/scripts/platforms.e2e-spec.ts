@@ -1,7 +1,7 @@
 /** What our programs say on a machine that cannot run them. The tests replace `process.platform`. */
 import { cp, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { REPOSITORY } from '../support/programs.js';
 import { startScript } from './script.js';
@@ -18,45 +18,51 @@ function runOn(platform: string, ...args: string[]) {
   return startScript('--import', `data:text/javascript,${encodeURIComponent(code)}`, ...args);
 }
 
-describe.each(['darwin', 'win32'])('on %s', (platform) => {
-  const message =
-    `Microcluster needs Linux, but this system is ${platform}; ` +
-    'use WSL 2 or a development container (see docs/install.md#macos-and-windows)';
+const needsLinux = (platform: string) =>
+  `Microcluster needs Linux, but this system is ${platform}; use WSL 2 or a development container`;
+const BUNDLE = ['libs/tools/dist/main.js', 'bundle', '--out', 'FOLDER'];
+const DEB = ['libs/tools/dist/main.js', 'deb', '--out', 'FOLDER'];
 
-  it.each([
-    ['npm run setup', ['scripts/setup.mjs']],
-    ['npm run build', ['scripts/build.mjs']],
-    ['the generator', ['libs/create/dist/main.js', '--no-install', 'FOLDER']],
-    ['microcluster dev', ['libs/tools/dist/main.js', 'dev']],
-    ['microcluster bundle', ['libs/tools/dist/main.js', 'bundle', '--out', 'FOLDER']],
-    ['microcluster deb', ['libs/tools/dist/main.js', 'deb', '--out', 'FOLDER']],
-    ['a daemon', [DAEMON, '--state-dir', 'FOLDER']],
-  ])('%s fails with one message, and writes nothing', async (_name, args) => {
+it.each([
+  ['win32', 'npm run setup', ['scripts/setup.mjs'], needsLinux('win32')],
+  ['win32', 'npm run build', ['scripts/build.mjs'], needsLinux('win32')],
+  [
+    'win32',
+    'the generator',
+    ['libs/create/dist/main.js', '--no-install', 'FOLDER'],
+    needsLinux('win32'),
+  ],
+  ['win32', 'microcluster dev', ['libs/tools/dist/main.js', 'dev'], needsLinux('win32')],
+  ['win32', 'microcluster bundle', BUNDLE, needsLinux('win32')],
+  ['win32', 'microcluster deb', DEB, needsLinux('win32')],
+  ['win32', 'a daemon', [DAEMON, '--state-dir', 'FOLDER'], needsLinux('win32')],
+  ['darwin', 'npm test', ['scripts/test.mjs', 'FOLDER'], 'own tests need Linux'],
+  ['darwin', 'npm run engine', ['scripts/engine.mjs'], 'needs Linux'],
+  ['darwin', 'microcluster bundle', BUNDLE, 'Run it in CI or in a development container'],
+  ['darwin', 'microcluster deb', DEB, 'Run it in CI or in a development container'],
+  ['darwin', 'a daemon', [DAEMON, '--state-dir', 'FOLDER'], 'MICROCLUSTER_ENGINE=sqlite'],
+])(
+  'on %s, %s fails with one message, and writes nothing',
+  async (platform, _name, args, advice) => {
     const folder = await temporaryFolder();
     const script = await runOn(platform, ...args.map((arg) => (arg === 'FOLDER' ? folder : arg)));
 
     expect(await script.code, script.output()).toBe(1);
-    expect(script.output()).toBe(`Error: ${message}\n`);
+    expect(script.output()).toMatch(/^Error: .*\n$/);
+    expect(script.output()).toContain(advice);
     expect(await readdir(folder)).toEqual([]);
-  });
+  },
+);
 
-  it('@microcluster/dqlite gives the same advice', async () => {
+it.each(['darwin', 'win32'])(
+  'on %s, @microcluster/dqlite gives the same advice',
+  async (platform) => {
     const script = await runOn(platform, '--input-type=module', '-e', `${DQLITE} findLibrary();`);
 
     expect(await script.code).toBe(1);
-    expect(script.output()).toContain(message);
-  });
-});
-
-it('does not reject a member on the embedded engine on macOS', async () => {
-  const engine = "data:text/javascript,process.env.MICROCLUSTER_ENGINE='sqlite'";
-  const state = await temporaryFolder();
-  const daemon = await runOn('darwin', '--import', engine, DAEMON, '--state-dir', state);
-
-  await expect.poll(() => readdir(state), { timeout: 30_000 }).toContain('control.socket');
-  daemon.child.kill();
-  expect(await daemon.code, daemon.output()).toBe(0);
-});
+    expect(script.output()).toContain(needsLinux(platform));
+  },
+);
 
 it("names the optional dependencies if koffi's binary is missing", async () => {
   const folder = await temporaryFolder();

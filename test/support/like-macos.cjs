@@ -11,6 +11,8 @@ const koffi = require('koffi');
 /** What the embedded engine may call. Any other function is missing on macOS, or needs other constants there. */
 const PORTABLE_FUNCTIONS = ['flock', 'statvfs'];
 const EWOULDBLOCK = { linux: 11, darwin: 35 };
+const O_EXLOCK = 0x20;
+const LOCK_EX_NB = 2 | 4;
 
 /** Whether our code called the caller of this function. */
 function isCalledByUs() {
@@ -39,6 +41,15 @@ function load(file) {
 const errno = () => (koffi.errno() === EWOULDBLOCK.linux ? EWOULDBLOCK.darwin : koffi.errno());
 require.cache[require.resolve('koffi')].exports = { ...koffi, load, errno };
 os.constants.errno = { ...os.constants.errno, EWOULDBLOCK: EWOULDBLOCK.darwin };
+
+const { openSync } = fs;
+fs.openSync = (path, flags, ...rest) => {
+  const fd = openSync(path, flags, ...rest);
+  if (typeof flags !== 'number' || (flags & O_EXLOCK) === 0) return fd;
+  if (koffi.load(null).func('int flock(int, int)')(fd, LOCK_EX_NB) === 0) return fd;
+  fs.closeSync(fd);
+  throw Object.assign(new Error('EAGAIN: the file is locked'), { code: 'EAGAIN' });
+};
 
 for (const [functions, names] of [
   [fs, ['existsSync', 'openSync', 'readFileSync', 'readdirSync', 'readlinkSync']],

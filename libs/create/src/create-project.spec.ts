@@ -83,6 +83,19 @@ describe('our packages', () => {
     }
   });
 
+  it('include the engines of both architectures, as optional dependencies', async () => {
+    const project = temporaryFolder();
+    const engines = ['engine-linux-arm64', 'engine-linux-x64'];
+
+    await create(project, fromTarballs([...LIBRARIES, ...engines]));
+
+    const manifest = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
+    expect(Object.keys(manifest.optionalDependencies)).toEqual(
+      engines.map((it) => `@microcluster/${it}`),
+    );
+    expect(Object.keys(manifest.dependencies).join()).not.toContain('engine');
+  });
+
   it('may lack the engine, with a warning', async () => {
     const project = temporaryFolder();
     const lines: string[] = [];

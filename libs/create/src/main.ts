@@ -46,10 +46,10 @@ async function main(signal: AbortSignal): Promise<void> {
   const { version } = JSON.parse(readFileSync(join(GENERATOR, 'package.json'), 'utf8'));
   if (values.help) return console.log(USAGE);
   if (values.version) return console.log(version);
-  if (process.platform !== 'linux') {
+  if (!['linux', 'darwin'].includes(process.platform)) {
     throw new CreateError(
       `Microcluster needs Linux, but this system is ${process.platform}; ` +
-        'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+        'use WSL 2 or a development container',
     );
   }
   const [folder, ...others] = positionals;
@@ -76,7 +76,8 @@ async function main(signal: AbortSignal): Promise<void> {
     ...(install ? [] : ['npm install']),
     'npm run dev',
   ];
-  console.log(`\nThe project is ready. Start a cluster of three members:\n`);
+  const members = process.platform === 'darwin' ? 'one member' : 'a cluster of three members';
+  console.log(`\nThe project is ready. Start ${members}:\n`);
   for (const step of steps) console.log(`  ${step}`);
 }
 

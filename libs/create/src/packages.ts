@@ -8,13 +8,15 @@ import type { Origin } from './origin.js';
 import { run } from './run.js';
 
 export const VENDOR = 'vendor';
-const OWN_ENGINE = `@microcluster/engine-${process.platform}-${process.arch}`;
+const ENGINES = ['arm64', 'x64'].map((arch) => `@microcluster/engine-linux-${arch}`);
 
 type Dependencies = Record<string, string>;
 
 interface Manifest {
   dependencies: Dependencies;
   devDependencies: Dependencies;
+  optionalDependencies?: Dependencies;
+  allowScripts?: Record<string, boolean>;
 }
 
 export interface PackageOptions {
@@ -31,6 +33,12 @@ export async function addPackages(directory: string, options: PackageOptions): P
   const path = join(directory, 'package.json');
   const manifest = JSON.parse(await readFile(path, 'utf8')) as Manifest;
 
+  if (process.platform === 'darwin') {
+    // macOS has only the embedded engine. npm 12 blocks an install script that is not listed.
+    const entries = Object.entries({ ...manifest.devDependencies, sqlite3: '^6.0.1' });
+    manifest.devDependencies = Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
+    manifest.allowScripts = { sqlite3: true };
+  }
   if (origin.kind === 'registry') {
     // The packages require each other in exactly the same version. `@microcluster/dqlite` brings the engine.
     for (const [list, name] of ourPackages(manifest)) list[name] = version;
@@ -44,8 +52,9 @@ export async function addPackages(directory: string, options: PackageOptions): P
   await writeFile(path, `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
 
-function ourPackages({ dependencies, devDependencies }: Manifest): [Dependencies, string][] {
-  return [dependencies, devDependencies].flatMap((list) =>
+function ourPackages(manifest: Manifest): [Dependencies, string][] {
+  const { dependencies, devDependencies, optionalDependencies = {} } = manifest;
+  return [dependencies, devDependencies, optionalDependencies].flatMap((list) =>
     Object.keys(list)
       .filter((name) => name.startsWith('@microcluster/'))
       .map((name): [Dependencies, string] => [list, name]),
@@ -60,11 +69,9 @@ async function vendor(
   { version, log }: PackageOptions,
 ): Promise<void> {
   const fileOf = (name: string): string => `${name.slice(1).replace('/', '-')}-${version}.tgz`;
-  const hasEngine = existsSync(join(tarballs, fileOf(OWN_ENGINE)));
-  if (hasEngine) {
-    const entries = Object.entries({ ...manifest.dependencies, [OWN_ENGINE]: version });
-    manifest.dependencies = Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
-  }
+  const engines = ENGINES.filter((name) => existsSync(join(tarballs, fileOf(name))));
+  // A required engine would make the installation fail on every other platform.
+  manifest.optionalDependencies = Object.fromEntries(engines.map((name) => [name, version]));
   await mkdir(join(directory, VENDOR));
   for (const [list, name] of ourPackages(manifest)) {
     const file = fileOf(name);
@@ -76,9 +83,11 @@ async function vendor(
     await copyFile(join(tarballs, file), join(directory, VENDOR, file));
     list[name] = `file:${VENDOR}/${file}`;
   }
-  if (!hasEngine) {
+  if (!engines.includes(`@microcluster/engine-linux-${process.arch}`)) {
     log(
-      `Warning: ${tarballs} has no ${fileOf(OWN_ENGINE)}, so the project needs the distribution's libdqlite.`,
+      `Warning: The project has no engine for Linux on ${process.arch}. There it needs the distribution's libdqlite, ` +
+        'and cannot be bundled or built as an image. To add an engine, run "npm run pack -- DIR" in a clone on Linux, ' +
+        'copy the engine from DIR to vendor, and run "npm install --save-optional ./vendor/microcluster-engine-*.tgz".',
     );
   }
 }

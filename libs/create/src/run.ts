@@ -29,7 +29,11 @@ export async function run(
     stdio: ['ignore', quiet ? 'ignore' : 'inherit', 'inherit'],
   });
   const kill = (): void => {
-    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+    try {
+      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+    } catch {
+      // macOS reports EPERM for a group that has just exited.
+    }
   };
   signal.addEventListener('abort', kill);
   try {

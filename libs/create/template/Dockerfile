@@ -4,7 +4,10 @@ ARG BASE_IMAGE=node:24-bookworm-slim
 FROM ${BASE_IMAGE} AS build
 WORKDIR /project
 COPY . .
+# Skip the embedded engine that developers on macOS install, because this image cannot compile it.
+RUN npm pkg delete devDependencies.sqlite3
 RUN --mount=type=cache,target=/root/.npm npm ci --no-audit --no-fund
+# Fails without an engine for the image's architecture. To choose the architecture, pass --platform to docker build.
 RUN npm run bundle
 
 FROM ${BASE_IMAGE}

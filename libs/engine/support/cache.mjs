@@ -48,6 +48,8 @@ function usersCache() {
  * @returns {Promise<string>}
  */
 export async function cacheEntry(cache, name, fill, { refresh = false, log = console.log } = {}) {
+  if (process.platform === 'darwin')
+    throw new Error('This step needs Linux; use a development container');
   const entry = join(cache, name);
   const create = async () => {
     if (existsSync(entry) && !refresh) return;

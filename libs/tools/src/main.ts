@@ -14,11 +14,15 @@ try {
   process.exitCode = 1;
 }
 
-/** These commands need the engine. The others can work on the embedded one. */
+/** These commands need the pinned engine, except that `dev` runs on the embedded one on macOS. */
 function requireLinux(command: string): void {
-  if (process.platform === 'linux' || !['dev', 'bundle', 'deb'].includes(command)) return;
+  const { platform } = process;
+  const commands = platform === 'darwin' ? ['bundle', 'deb'] : ['dev', 'bundle', 'deb'];
+  if (platform === 'linux' || !commands.includes(command)) return;
   throw new ToolError(
-    `Microcluster needs Linux, but this system is ${process.platform}; ` +
-      'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+    platform === 'darwin'
+      ? `"microcluster ${command}" needs Linux, because it ships this machine's binaries. ` +
+          'Run it in CI or in a development container, or build an image with "docker build".'
+      : `Microcluster needs Linux, but this system is ${platform}; use WSL 2 or a development container`,
   );
 }

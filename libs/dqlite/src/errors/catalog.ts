@@ -166,7 +166,7 @@ export const DQLITE_ERRORS = {
     'Microcluster needs Linux, but this system is {platform}',
     'none',
     'not-executed',
-    'use WSL 2 or a development container (see docs/install.md#macos-and-windows)',
+    'use WSL 2 or a development container. On macOS, you can also run a single member with MICROCLUSTER_ENGINE=sqlite',
   ),
   KOFFI_MISSING: entry(
     'Cannot load the npm package koffi ({reason})',

@@ -21,7 +21,15 @@ export async function copyEngine(
   const engine = findPackage(ENGINE, bundle.root);
   if (!existsSync(source) || engine === undefined) {
     throw new ToolError(
-      `The pinned engine is not installed. Install the package ${ENGINE}, and do not omit optional dependencies.`,
+      `The pinned engine is not installed. Install the package ${ENGINE}, and do not omit optional dependencies. ` +
+        `If the project has a vendor folder, run "npm run pack -- DIR" in a clone of the framework on ${PLATFORM}, ` +
+        'copy the engine from DIR to vendor, and run "npm install --save-optional ./vendor/microcluster-engine-*.tgz".',
+    );
+  }
+  // After an update on the other architecture, npm can still install the previous engine from its cache.
+  if (engine.version !== dqlite.version) {
+    console.warn(
+      `Warning: ${ENGINE} has version ${engine.version}, but the framework has ${dqlite.version}. Update the engine.`,
     );
   }
   return engine;
