@@ -308,7 +308,7 @@ export const GROUPS = {
     files: ['test/package/'],
     covers: [
       MANIFEST,
-      'docs/develop/use-a-monorepo.md',
+      'docs/develop/update-the-framework.md',
       'docs/install.md',
       'libs/create/src/',
       'libs/engine/cache.mjs',

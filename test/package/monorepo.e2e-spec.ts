@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { codeBlocks } from '../docs/document.js';
+import { blocksBelow } from '../docs/document.js';
 import { expectCopyToServe } from './copied-project.js';
 import { Dev, groups, READY } from './dev-run.js';
 import { GeneratedProject } from './generated-project.js';
@@ -33,7 +33,7 @@ async function run(script: string): Promise<string> {
 
 beforeAll(async () => {
   workspace = await GeneratedProject.installed();
-  const [settings, rspack] = await codeBlocks('docs/develop/use-a-monorepo.md');
+  const [settings, rspack] = await blocksBelow('docs/install.md', '## In a monorepo');
   await run(`
     rm node_modules/.package-lock.json
     npm install --save-dev @nestjs/cli@12 @rspack/core@2 webpack-node-externals@3 tsconfig-paths-webpack-plugin@4

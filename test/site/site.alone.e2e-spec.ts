@@ -33,7 +33,7 @@ const SEARCHES = [
   ['changelog', '/CHANGELOG.html'],
   ['systemd unit', '/docs/reference/systemd.html'],
   ['jest', '/docs/develop/test-your-application.html'],
-  ['monorepo', '/docs/develop/use-a-monorepo.html'],
+  ['monorepo', '/docs/install.html'],
   ['change IP address', '/docs/operate/addresses.html'],
   ['reset password', '/docs/operate/users.html'],
   ['disk full', '/docs/troubleshooting.html'],
