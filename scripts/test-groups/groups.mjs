@@ -304,7 +304,7 @@ export const GROUPS = {
   installers: {
     about:
       'The packages, and their installation with npm, pnpm and Yarn: from a folder, a git URL and a registry',
-    minutes: 22,
+    minutes: 25,
     files: ['test/package/'],
     covers: [
       MANIFEST,

@@ -119,6 +119,7 @@ describe('on Linux', () => {
       `sed --in-place '/engine-linux/,/^    }/s/"${process.arch}"/"${OTHER_ARCH}"/' package-lock.json
       npm ci
       test ! -e node_modules/@microcluster/engine-linux-${process.arch}
+      npm pkg set author="A <a@example.com>"
       ${LINK_SQLITE3}`,
     );
 

@@ -3,6 +3,7 @@
  * those limits, because `os.freemem()` and `os.totalmem()` report the host.
  */
 import { readFile } from 'node:fs/promises';
+// oxlint-disable-next-line microcluster/container-memory -- macOS has no cgroups
 import { totalmem } from 'node:os';
 import path from 'node:path';
 
