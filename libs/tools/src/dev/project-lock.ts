@@ -1,18 +1,21 @@
 /** Allows one development cluster and one build per project. */
-import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { realpath } from 'node:fs/promises';
-import { createServer } from 'node:net';
+import { closeSync, mkdirSync, openSync } from 'node:fs';
+import os from 'node:os';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import koffi from 'koffi';
 import { ToolError } from '../tool-error.js';
+import { STATE_FOLDER } from './dev-state.js';
 
-/** Node 20 pads a shorter address with NUL bytes and later versions do not, so they would use different locks. */
-const ADDRESS_BYTES = 108;
+/** `LOCK_EX | LOCK_NB`, on Linux and macOS. */
+const LOCK_EX_NB = 2 | 4;
 const POLL_MS = 100;
 
 /** @returns a function that releases the lock */
-export async function lockProject(directory: string): Promise<() => void> {
-  const unlock = await tryLock('dev', directory);
+export function lockProject(directory: string): () => void {
+  const folder = join(directory, STATE_FOLDER);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const unlock = tryLock(folder);
   if (unlock !== undefined) return unlock;
   throw new ToolError(
     `A development cluster is already running in ${directory}. Stop it with Ctrl-C in its terminal first.`,
@@ -26,27 +29,22 @@ export async function withBuildLock(
   print: (line: string) => void,
   work: () => Promise<void>,
 ): Promise<void> {
-  let unlock = await tryLock('build', directory);
+  let unlock = tryLock(directory);
   if (unlock === undefined) print('Waiting for another microcluster command in this project');
   while (unlock === undefined) {
     await setTimeout(POLL_MS, undefined, { signal });
-    unlock = await tryLock('build', directory);
+    unlock = tryLock(directory);
   }
   await work().finally(unlock);
 }
 
-/** A lock is an abstract Unix socket, which the kernel releases however this process ends. */
-async function tryLock(purpose: string, directory: string): Promise<(() => void) | undefined> {
-  const id = createHash('sha256')
-    .update(await realpath(directory))
-    .digest('hex');
-  const address = `\0microcluster-${purpose}-${id}`.padEnd(ADDRESS_BYTES, '-');
-  const server = createServer((socket) => socket.destroy()).listen(address);
-  try {
-    await once(server, 'listening');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
-    return undefined;
-  }
-  return () => void server.close();
+/** Locks the folder itself, which leaves no file behind. The kernel releases the lock however this process ends. */
+function tryLock(folder: string): (() => void) | undefined {
+  const flock = koffi.load(null).func('flock', 'int', ['int', 'int']);
+  const fd = openSync(folder, 'r');
+  if (flock(fd, LOCK_EX_NB) === 0) return () => closeSync(fd);
+  const errno = koffi.errno();
+  closeSync(fd);
+  if (errno === os.constants.errno.EWOULDBLOCK) return undefined;
+  throw new ToolError(`Cannot lock ${folder} (error number ${errno}). Use a local file system.`);
 }
