@@ -158,7 +158,7 @@ it('prints no link if the project does not import the console', () => {
 });
 
 it('reports the migration that was edited between the runs', async () => {
-  expect(await dev.until(/Revert the edit.*--reset/)).toMatch(
+  expect(await dev.until(/Revert the edit.*--data NAME.*--reset/s)).toMatch(
     /Migration 1 \(CreateNotes\d{13}\) was edited after it was applied/,
   );
 });

@@ -19,13 +19,23 @@ export function createProgram(): Command {
     .description('Run a cluster on this machine, and restart it when the code changes')
     .option(
       '--members <count>',
-      'the number of members (default: 3, or as many as last time)',
+      'the number of members (default: 3, 1 on macOS, or as many as last time)',
       integer(1, 9),
     )
     .option(
       '--port <port>',
       "the first member's HTTP port, or 0 for any (default: the first free one from 3000)",
       integer(0, 65_500),
+    )
+    .option(
+      '--inspect [port]',
+      'open a debugger port for each member (default: the first free ones from 9229)',
+      integer(1_024, 65_400),
+    )
+    .option(
+      '--data <name>',
+      'move the current data aside, and use the data with this name, which is empty at first',
+      dataName,
     )
     .option('--reset', "delete the cluster's data first")
     .action(async (flags) => (await import('./commands/dev.js')).run(flags));
@@ -115,6 +125,13 @@ export function createProgram(): Command {
 
 function collect(value: string, earlier: readonly string[] = []): string[] {
   return [...earlier, value];
+}
+
+function dataName(text: string): string {
+  if (/^\w[\w./-]{0,79}$/.test(text)) return text;
+  throw new InvalidArgumentError(
+    'Use up to 80 letters, digits and "_./-", and begin with a letter.',
+  );
 }
 
 function integer(min: number, max: number): (text: string) => number {

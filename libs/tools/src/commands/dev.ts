@@ -1,11 +1,11 @@
 /** `microcluster dev`: runs a cluster on this machine, and rebuilds and restarts it when the code changes. */
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { anySignal } from '@microcluster/nest/timers';
 import { consoleLink } from '../dev/console-link.js';
 import { DevCluster } from '../dev/dev-cluster.js';
-import { DevState, resetCommand, STATE_FOLDER } from '../dev/dev-state.js';
+import { DevState, emptyDataAdvice, STATE_FOLDER, type DataOptions } from '../dev/dev-state.js';
+import { installations, waitForInstallation } from '../dev/installation.js';
 import { printProblem, printStatus } from '../dev/output.js';
 import { planMembers, type PlanOptions } from '../dev/plan-members.js';
 import { lockProject, withBuildLock } from '../dev/project-lock.js';
@@ -17,12 +17,13 @@ import { requestPlan } from '../migration/request-plan.js';
 import { readProject, type Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
 
-export interface DevOptions extends PlanOptions {
-  /** Deletes the cluster's data first. */
-  readonly reset?: boolean;
-}
-
-export async function run({ reset = false, ...options }: DevOptions): Promise<void> {
+export async function run(options: PlanOptions & DataOptions): Promise<void> {
+  if (process.platform === 'darwin' && (options.members ?? 1) > 1) {
+    throw new ToolError(
+      'Several members need the dqlite engine, which runs only on Linux. Omit --members to run one member with ' +
+        'the embedded engine, or run this command in a Linux container or virtual machine.',
+    );
+  }
   const project = await readProject();
   const { directory, manifest, programs } = project;
   if (manifest.scripts['build'] === undefined) {
@@ -31,11 +32,10 @@ export async function run({ reset = false, ...options }: DevOptions): Promise<vo
     );
   }
   const stop = stopSignal();
-  const unlock = await lockProject(directory);
+  const unlock = lockProject(directory);
   let state: DevState | undefined;
   try {
-    state = await DevState.open(directory, { reset });
-    if (reset) printStatus('Deleted the development data.');
+    state = await DevState.open(directory, options);
     const cluster = new DevCluster(directory, state, await planMembers(state, options));
     await develop(project, cluster, stop);
   } finally {
@@ -50,26 +50,33 @@ async function develop(
   stop: AbortSignal,
 ): Promise<void> {
   const sources = await SourceWatcher.start(directory, programs.main);
+  let isRetry = false;
   try {
     while (!stop.aborted) {
       const superseded = anySignal(sources.nextChange(), stop);
+      const before = installations(directory);
+      let isReady = false;
       await withBuildLock(directory, superseded, printStatus, async () => {
         const project = await build(directory, cluster, superseded);
         if (project === undefined) return;
-        const [problems] = await Promise.all([
+        const [problems, hasStarted] = await Promise.all([
           checkMigrations(project, superseded),
           restart(project, cluster, superseded, stop),
         ]);
+        isReady = hasStarted;
         // Printed last, because the members' logs would bury it.
         if (!superseded.aborted) problems.forEach(printProblem);
       }).catch((error: unknown) => {
         if (!superseded.aborted) throw error;
       });
-      if (!superseded.aborted) await once(superseded, 'abort');
+      // Retry a failure that an installation has overlapped, but only once, because the build itself may install.
+      const after = installations(directory);
+      isRetry = !isRetry && !isReady && !superseded.aborted && after.join() !== before.join();
+      await waitForInstallation(directory, isRetry ? before : after, superseded);
     }
   } finally {
     if (cluster.isRunning) printStatus('Stopping the members');
-    await Promise.all([cluster.stop(), sources.close()]);
+    await Promise.all([cluster.stop(AbortSignal.abort()), sources.close()]);
   }
 }
 
@@ -110,33 +117,40 @@ async function checkMigrations(project: Project, signal: AbortSignal): Promise<s
   }
 }
 
+/** @returns whether the cluster has started */
 async function restart(
   project: Project,
   cluster: DevCluster,
   superseded: AbortSignal,
   stop: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
   printStatus(cluster.isRunning ? 'Restarting the members' : 'Starting the members');
-  await cluster.stop();
-  if (superseded.aborted) return;
+  await cluster.stop(stop);
+  if (superseded.aborted) return false;
+  let hasStarted = false;
   try {
     await cluster.start(project.programs.main, superseded, stop);
+    hasStarted = true;
     printStatus(await describeCluster(project, cluster, stop));
   } catch (error) {
-    if (superseded.aborted) return;
+    if (superseded.aborted) return false;
     printProblem(
       `The cluster did not start: ${(error as Error).message}\n` +
-        `Waiting for a change. If you have removed or reordered a migration, restore it, or stop and run ` +
-        `"${resetCommand(project.directory)}" to delete the development data.`,
+        `Waiting for a change. If the migrations differ from the applied ones, as on another branch, restore them, ` +
+        `or stop and use other data.\n${emptyDataAdvice(project.directory)}`,
     );
   }
-  for (const migration of cluster.editedMigrations) {
+  const edited = cluster.editedMigrations;
+  for (const migration of edited) {
+    printProblem(`${migration} was edited after it was applied, and does not run again.`);
+  }
+  if (edited.length > 0) {
     printProblem(
-      `${migration} was edited after it was applied, and does not run again.\n` +
-        `Revert the edit and append a new migration. If you have not released it yet, you can instead stop and run ` +
-        `"${resetCommand(project.directory)}", which deletes the development data.`,
+      `Revert the edit and append a new migration. If you have switched branches, or have not released it yet, ` +
+        `stop and use other data instead.\n${emptyDataAdvice(project.directory)}`,
     );
   }
+  return hasStarted;
 }
 
 async function describeCluster(
@@ -156,6 +170,9 @@ async function describeCluster(
   return [
     'The cluster is ready:',
     ...rows,
+    ...cluster.members.flatMap(({ name, debuggerAddress }) =>
+      debuggerAddress ? `Debugger of ${name}: ${debuggerAddress}` : [],
+    ),
     ...(first ? [`Console: ${await consoleLink(first, signal)}`] : []),
     `Command line: ${program} --state-dir ${shown} cluster list`,
     'Watching for changes. Press Ctrl-C to stop.',

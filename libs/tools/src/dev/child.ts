@@ -65,10 +65,10 @@ export class Child {
     return this.exited.finally(() => signal.removeEventListener('abort', kill));
   }
 
-  /** Sends SIGTERM, and kills the process if it is still running after `graceMs`. */
-  async stop(graceMs: number): Promise<Exit> {
+  /** Sends SIGTERM, and calls `onTimeout` if the process is still running after `graceMs`. */
+  async stop(graceMs: number, onTimeout: () => void): Promise<Exit> {
     this.process.kill('SIGTERM');
-    const timer = setTimeout(() => this.kill(), graceMs);
+    const timer = setTimeout(onTimeout, graceMs);
     return this.exited.finally(() => clearTimeout(timer));
   }
 

@@ -15,6 +15,7 @@ import { printMemberLine, printProblem } from './output.js';
 import type { MemberPlan } from './plan-members.js';
 
 const PRELOAD = new URL('report-migrations.js', import.meta.url).href;
+const INSPECT_PRELOAD = new URL('inspected-member.js', import.meta.url).href;
 const STOP_GRACE_MS = 10_000;
 
 const reportSchema = z.object({ migrations: migrationsSchema });
@@ -65,19 +66,26 @@ export class DevCluster {
     }
   }
 
-  /** Stops all members together. A member with an unmarked migration would wait for the others anyway. */
-  async stop(): Promise<void> {
+  /**
+   * Stops all members together. A member with an unmarked migration would wait for the others anyway.
+   *
+   * @param stop aborts when the tool exits. Until then, a member that may be paused in a debugger is not killed.
+   */
+  async stop(stop: AbortSignal): Promise<void> {
     const children = [...this.running];
     this.running.clear();
     await Promise.all(
-      children.map(async ([{ name }, child]) => {
-        const began = performance.now();
-        await child.stop(STOP_GRACE_MS);
-        if (performance.now() - began < STOP_GRACE_MS) return;
-        printProblem(
-          `${name} did not shut down within ${STOP_GRACE_MS / 1_000} s, and was killed.`,
-        );
-      }),
+      children.map(([{ name, debuggerAddress }, child]) =>
+        child.stop(STOP_GRACE_MS, () => {
+          const mayBePaused = debuggerAddress !== undefined && !stop.aborted;
+          printProblem(
+            mayBePaused
+              ? `${name} has not shut down yet. If it is paused, resume it in the debugger. Ctrl-C kills it.`
+              : `${name} did not shut down within ${STOP_GRACE_MS / 1_000} s, and was killed.`,
+          );
+          void child.wait(mayBePaused ? stop : AbortSignal.abort());
+        }),
+      ),
     );
   }
 
@@ -95,7 +103,10 @@ export class DevCluster {
   }
 
   private spawn(member: MemberPlan, main: string): Child {
-    return new Child(process.execPath, ['--enable-source-maps', '--import', PRELOAD, main], {
+    const { debuggerAddress } = member;
+    const flags = ['--enable-source-maps', '--import', PRELOAD];
+    if (debuggerAddress) flags.push(`--inspect=${debuggerAddress}`, '--import', INSPECT_PRELOAD);
+    return new Child(process.execPath, [...flags, main], {
       cwd: this.project,
       env: {
         ...inheritedEnvironment(),

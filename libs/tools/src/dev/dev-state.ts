@@ -6,11 +6,13 @@ import { z } from 'zod';
 import { scriptCommand } from '../package-manager.js';
 import { ToolError } from '../tool-error.js';
 import { migrationsSchema } from './applied-migrations.js';
+import { currentDataSet, dataFiles, useDataSet } from './data-sets.js';
+import { printStatus } from './output.js';
 
 export const STATE_FOLDER = '.microcluster';
 const RECORD_FILE = 'dev.json';
-/** The kernel's limit for the path of a Unix socket. */
-const MAX_SOCKET_PATH_BYTES = 107;
+/** The kernel's limit for the path of a Unix socket on macOS. Linux allows 107. */
+const MAX_SOCKET_PATH_BYTES = 103;
 
 const recordSchema = z.object({
   /** For each member, the port at which the others reach it. The cluster stores these addresses too. */
@@ -19,8 +21,20 @@ const recordSchema = z.object({
 });
 type DevRecord = z.infer<typeof recordSchema>;
 
-export function resetCommand(project: string): string {
-  return scriptCommand(project, 'dev', '--reset');
+export interface DataOptions {
+  /** The name of the data to use. Default: the same as last time. */
+  readonly data?: string;
+  /** Deletes that data first. */
+  readonly reset?: boolean;
+}
+
+/** Says how to start without the current data. `flags` are added to both commands. */
+export function emptyDataAdvice(project: string, flags = ''): string {
+  const command = (args: string): string => `"${scriptCommand(project, 'dev', args + flags)}"`;
+  return (
+    `To move the development data aside and use other data, run ${command('--data NAME')} with a name of your choice.\n` +
+    `"--data ${currentDataSet(join(project, STATE_FOLDER))}" brings it back. To delete it instead, run ${command('--reset')}.`
+  );
 }
 
 export class DevState {
@@ -33,12 +47,23 @@ export class DevState {
   ) {}
 
   /** The caller must hold the project's lock. */
-  static async open(project: string, { reset }: { readonly reset: boolean }): Promise<DevState> {
+  static async open(project: string, { data, reset }: DataOptions): Promise<DevState> {
     const folder = join(project, STATE_FOLDER);
-    if (reset) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
     await mkdir(folder, { recursive: true, mode: 0o700 });
     // Ignore the folder in git, because it holds private keys, and the project's .gitignore may not name it.
     writeFileSync(join(folder, '.gitignore'), '*\n');
+    const previous = currentDataSet(folder);
+    const name = data ?? previous;
+    useDataSet(folder, name);
+    if (name !== previous) {
+      const command = scriptCommand(project, 'dev', `--data ${previous}`);
+      printStatus(`Moved the data "${previous}" aside. To get it back, run "${command}".`);
+    }
+    if (reset) {
+      for (const file of dataFiles(folder))
+        await rm(join(folder, file), { recursive: true, maxRetries: 5 });
+      printStatus(`Deleted the development data "${name}".`);
+    } else if (name !== 'default') printStatus(`Using the development data "${name}".`);
     const record = readRecord(project);
     if (Buffer.byteLength(join(folder, 'n1/control.socket')) <= MAX_SOCKET_PATH_BYTES) {
       return new DevState(project, folder, undefined, record);
@@ -69,9 +94,6 @@ function readRecord(project: string): DevRecord {
     return recordSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { ports: [], migrations: [] };
-    throw new ToolError(
-      `Cannot read ${file}. To delete the development data and start again, run "${resetCommand(project)}".`,
-      { cause },
-    );
+    throw new ToolError(`Cannot read ${file}. ${emptyDataAdvice(project)}`, { cause });
   }
 }

@@ -72,5 +72,5 @@ it('suggests a reset if its record is damaged', async () => {
   await plan();
   await writeFile(join(project, '.microcluster/dev.json'), '{');
 
-  await expect(plan()).rejects.toThrow(/Cannot read .*dev\.json.*--reset/);
+  await expect(plan()).rejects.toThrow(/Cannot read .*dev\.json.*--reset/s);
 });
