@@ -14,7 +14,9 @@ const IGNORED_VARIABLES = [
 ];
 
 export function inheritedEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(
+  const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.includes(name)),
   );
+  // Only the embedded engine runs on macOS.
+  return process.platform === 'darwin' ? { ...env, MICROCLUSTER_ENGINE: 'sqlite' } : env;
 }

@@ -21,6 +21,9 @@ export function stopSignal(): AbortSignal {
 
 /** Whether npm is the parent of this process, or of the shell that has started it. */
 function isRunByNpm(): boolean {
+  // macOS has no /proc. Its shell replaces itself with the script's command, and process 1 adopts an orphan.
+  if (process.platform === 'darwin')
+    return 'npm_lifecycle_event' in process.env && process.ppid !== 1;
   const parent = processInfo(process.ppid);
   return [parent, processInfo(parent.ppid)].some(({ name }) => name.startsWith('npm '));
 }
