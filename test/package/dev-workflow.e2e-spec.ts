@@ -74,7 +74,7 @@ it('builds again after "npm ci"', async () => {
   const project = projectWith(daemon(), `node -r team-helpers -e 0 && ${COPY}`);
   await npm(project, 'install', '--package-lock-only', './helpers');
   const dev = start(project, '--members', '1');
-  await dev.until(/The build exited/);
+  expect(await dev.until(/The build exited/)).toContain('team-helpers');
 
   await npm(project, 'ci');
 
@@ -89,7 +89,9 @@ it('repeats a failed build only once if the build itself installs packages', asy
   await dev.until(WAITING);
 
   const builds = (): number => dev.output.split('Building').length - 1;
-  await expect(expect.poll(builds, { timeout: 3_000 }).toBe(3)).rejects.toThrow();
+  await expect(expect.poll(builds, { timeout: 3_000 }).toBe(3)).rejects.toThrow(
+    'expected 2 to be 3',
+  );
 });
 
 it('moves the data of a branch aside, and brings it back', async () => {
@@ -132,7 +134,9 @@ it('opens a debugger port for each member, and waits for a paused member', async
   expect(new Set([...addresses, `${HOST}:${busy}`]).size).toBe(3);
   const attach = async (address: string | undefined): Promise<WebSocket> => {
     const targets = await (await fetch(`http://${address}/json`)).json();
-    const socket = new WebSocket((targets as [Record<string, string>])[0]['webSocketDebuggerUrl']!);
+    const socket = new WebSocket(
+      (targets as [{ webSocketDebuggerUrl: string }])[0].webSocketDebuggerUrl,
+    );
     onTestFinished(() => socket.close());
     await once(socket, 'open');
     socket.send('{"id":1,"method":"Debugger.enable"}');

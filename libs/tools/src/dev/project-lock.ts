@@ -1,9 +1,10 @@
 /** Allows one development cluster and one build per project. */
 import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import os from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import koffi from 'koffi';
+import type Koffi from 'koffi';
 import { ToolError } from '../tool-error.js';
 import { STATE_FOLDER } from './dev-state.js';
 
@@ -40,6 +41,7 @@ export async function withBuildLock(
 
 /** Locks the folder itself, which leaves no file behind. The kernel releases the lock however this process ends. */
 function tryLock(folder: string): (() => void) | undefined {
+  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
   const flock = koffi.load(null).func('flock', 'int', ['int', 'int']);
   const fd = openSync(folder, 'r');
   if (flock(fd, LOCK_EX_NB) === 0) return () => closeSync(fd);
