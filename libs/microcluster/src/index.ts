@@ -150,6 +150,7 @@ export { DATABASE_EPOCH_SQL } from './database/tables/database-epoch.js';
 export type { ExternalUpdate, SchemaUpdate, SqlExecutor } from './settings/schema-update.js';
 export { expectSchema } from './database/migrations/data-checks/expect-schema.js';
 export { verifyValues } from './database/migrations/data-checks/verify-values.js';
+export { namedMigration } from './settings/migration-identity.js';
 export { contract, expand } from './settings/migration-marks.js';
 export { applicationTables, type ApplicationTable } from './database/tables/application-tables.js';
 export { parsePreview, previewSql } from './database/sql/value-preview.js';

@@ -37,6 +37,7 @@ import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import { errorMessage } from '../../errors/causes.js';
+import { isDatabaseFullError } from '../../errors/database-full.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';
 import { kindOf, markedExtensions, withoutMark } from '../../settings/migration-marks.js';
@@ -262,9 +263,13 @@ export class UpgradeCoordinator implements MarkedRelease {
     if (isOrdinaryRestart(name, this, state)) {
       // Check with a read first. All members may start at once, and would spend most of their start waiting for the
       // write lock.
-      if (await this.read((executor) => migrator.isApplied(executor), signal))
-        this.publishMigrations();
-      else await this.apply({ upTo: () => new Map() });
+      if (!(await this.read((executor) => migrator.isApplied(executor), signal))) {
+        // This only completes the records, which can wait for a start at which the database has room.
+        await migrator.apply({ upTo: () => new Map() }).catch((error: unknown) => {
+          if (!isDatabaseFullError(error)) throw error;
+        });
+      }
+      this.publishMigrations();
       return false;
     }
     await this.dryRun.beforeAnnouncement(name, state, hasFailed, signal);

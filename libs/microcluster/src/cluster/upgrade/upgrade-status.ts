@@ -1,6 +1,6 @@
 /** Describes the state of an upgrade for the status, the doctor and the probes. Pure. */
 import { isHalfJoined } from '../../database/migrations/apply/check-versions.js';
-import { migrationName } from '../../database/migrations/apply/migrations.js';
+import { migrationName } from '../../settings/migration-identity.js';
 import { schemaOf, type SchemaState } from '../../database/migrations/apply/schema-state.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
 import type { MigrationLists } from './migrator.js';

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { FeatureVersions } from '../../settings/features.js';
+import { identitySchema } from '../../settings/migration-identity.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
 
@@ -17,7 +18,9 @@ export const storedFeatureSchema = z.object({
   restore: z.enum(['replace', 'keep']),
   excludeFromBackup: z.array(z.string()),
 });
-export type StoredFeature = z.output<typeof storedFeatureSchema>;
+/** The history is absent if a release up to 0.5 has stored the feature, and from a backup's header, which is small. */
+const withHistory = storedFeatureSchema.extend({ history: z.array(identitySchema).optional() });
+export type StoredFeature = z.output<typeof withHistory>;
 
 const schemaRow = z.object({ name: z.string(), version: z.coerce.number(), policy: z.string() });
 const releaseRow = z.object({
@@ -37,7 +40,7 @@ export class FeaturesTable {
     const rows = await this.executor.query('SELECT * FROM core_feature_schemas ORDER BY name');
     return rows.map((row) => {
       const { name, version, policy } = schemaRow.parse(row);
-      return storedFeatureSchema.parse({ ...JSON.parse(policy), name, version });
+      return withHistory.parse({ ...JSON.parse(policy), name, version });
     });
   }
 

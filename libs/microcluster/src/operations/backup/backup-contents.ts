@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
 import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
 import {
-  migrationHistory,
+  migrationHistories,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
 import {
@@ -58,8 +58,8 @@ export async function* backupContents(
 
 export interface BackupSchema {
   readonly objects: readonly SchemaObject[];
-  /** Empty in the backups of earlier releases. */
-  readonly history: MigrationHistory;
+  /** By owner. Empty in the backups of earlier releases. */
+  readonly histories: ReadonlyMap<string, MigrationHistory>;
   readonly expansions: readonly Expansion[];
   readonly members: readonly MemberKeys[];
 }
@@ -80,7 +80,7 @@ export async function backupSchema(
       if (record.kind === 'rows' && record.table === MEMBERS)
         members.push(...parseMemberKeys(record));
     }
-    return { objects, history: new Map(), expansions: [], members };
+    return { objects, histories: new Map(), expansions: [], members };
   }
   const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
   let database: FileDatabase | undefined;
@@ -89,7 +89,7 @@ export async function backupSchema(
     const executor = executorOn(database.connection, options);
     return {
       objects: await schemaObjects(database.connection, options),
-      history: await migrationHistory(executor),
+      histories: await migrationHistories(executor),
       expansions: await new CompatibilityTable(executor).list(),
       members: await readMemberKeys(executor),
     };

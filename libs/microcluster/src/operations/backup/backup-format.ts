@@ -17,7 +17,7 @@ export const headerSchema = z.object({
   member: z.string(),
   /** The number of migrations applied to the database. */
   schema: z.object({ internal: z.int().min(0), external: z.int().min(0) }),
-  /** The name of the application's first migration, if that is a migration class. Older backups name no other. */
+  /** The name of the application's first migration, if that name is stable. Older backups name no other. */
   firstUpdate: z.string().optional(),
   /** Whether the backup preserves rowids, `user_version` and `application_id`. Older backups do not. */
   exact: z.boolean().optional(),

@@ -592,6 +592,17 @@ describe.each(ENGINES)('the application of a backup on $name', ({ open }) => {
     });
   }
 
+  it('is rejected if it has a hotfix in the place of another migration', async () => {
+    const fix: SchemaUpdate = async (db) => void (await db.execute('DELETE FROM notes'));
+    await migrate(shop, [...ours, fix]);
+    await migrate(other, [notes, fix]);
+    await backUp(other);
+    await expect(restore(shop, [...ours, fix])).rejects.toThrow(
+      "its migration 2 is fix, which is this cluster's migration 3",
+    );
+    expect(await namesIn(shop, 'orders')).toEqual(['ours']);
+  });
+
   it.each([
     ['its first migration', [devices], backUp, 'its first migration is AddDevices'],
     ['a later migration', [notes, devices], backUp, 'its migration 2 is AddDevices'],

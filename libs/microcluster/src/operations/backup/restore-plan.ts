@@ -1,9 +1,10 @@
 /** Decides whether a backup fits the cluster, and what restoring it replaces. It changes nothing. */
 import type { SqlEngine } from '@microcluster/dqlite';
+import { describeVersion } from '../../cluster/upgrade/plan-upgrade.js';
 import type { SchemaObject } from '../../database/copy/contents.js';
 import {
-  areDifferentMigrations,
-  migrationHistory,
+  findMisplaced,
+  migrationHistories,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
 import type { CopiedRows } from '../../database/member-rows/match-members.js';
@@ -27,6 +28,7 @@ import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { timestampOf } from '../../settings/migration-identity.js';
 import type { FeatureVersions } from '../../settings/features.js';
 import { backupSchema, type BackupSchema } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
@@ -77,7 +79,8 @@ export async function planRestore(
   options: CallOptions,
 ): Promise<RestorePlan> {
   const executor = executorOn(connection, options);
-  rejectOtherHistory(backup, await migrationHistory(executor));
+  const histories = await migrationHistories(executor);
+  rejectOtherHistory(backup, APPLICATION, backup.header.schema.external, histories);
   rejectNewerFramework(backup, versions);
   const features = planFeatures(
     await new FeaturesTable(executor).schemas(),
@@ -85,7 +88,10 @@ export async function planRestore(
   );
   const inBackup = new Map([[APPLICATION, backup.header.schema.external]]);
   for (const { name } of features.dropped) inBackup.set(name, 0);
-  for (const { name, version } of features.restored) inBackup.set(name, version);
+  for (const { name, version } of features.restored) {
+    rejectOtherHistory(backup, name, version, histories);
+    inBackup.set(name, version);
+  }
   const local = new Map(versions.features).set(APPLICATION, versions.external);
   const state = await readSchemaState(executor);
   requireUsableSchema({ ...backup, versions: inBackup }, local, state);
@@ -151,18 +157,27 @@ function tableNames(objects: readonly SchemaObject[]): string[] {
 }
 
 function rejectOtherHistory(
-  { header, history, source }: InspectedBackup,
-  inCluster: MigrationHistory,
+  { header, histories, source }: InspectedBackup,
+  owner: string,
+  version: number,
+  clusterHistories: ReadonlyMap<string, MigrationHistory>,
 ): void {
-  for (const [version, ours] of inCluster) {
-    const theirs = version === 1 ? header.firstUpdate : history.get(version);
-    if (version > header.schema.external || !areDifferentMigrations(theirs, ours)) continue;
-    const migration = version === 1 ? 'first migration' : `migration ${version}`;
-    const reason =
-      `${source} is from another application: its ${migration} is ${theirs}, but this cluster's is ${ours}. ` +
-      'Nothing was changed. Check that this is the right cluster';
-    throw new MicroclusterError('CONFLICT', { reason });
-  }
+  const inCluster = clusterHistories.get(owner) ?? [];
+  const applied = histories.get(owner)?.slice(0, version) ?? [];
+  const name = owner === APPLICATION ? header.firstUpdate : undefined;
+  if (name !== undefined && version > 0) applied[0] ??= { name, id: timestampOf(name) };
+  const { index, movedTo } = findMisplaced(applied, inCluster) ?? {};
+  if (index === undefined) return;
+  const migration =
+    index === 0 && owner === APPLICATION ? 'first migration' : describeVersion(owner, index + 1);
+  const theirs = `its ${migration} is ${applied[index]?.name || 'an unnamed function'}`;
+  const reason =
+    movedTo === undefined
+      ? `${source} is from another application: ${theirs}, but this cluster's is ${inCluster[index]?.name}. ` +
+        'Nothing was changed. Check that this is the right cluster'
+      : `${source} has another order of migrations: ${theirs}, which is this cluster's migration ${movedTo + 1}. ` +
+        'Nothing was changed. Restore it on a new cluster of the release that created it';
+  throw new MicroclusterError('CONFLICT', { reason });
 }
 
 function rejectNewerFramework(

@@ -21,7 +21,7 @@ import {
   withConnection,
 } from '../../database/sql/any-connection.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
-import { FeaturesTable } from '../../database/tables/features-table.js';
+import { FeaturesTable, storedFeatureSchema } from '../../database/tables/features-table.js';
 import { readSchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -114,8 +114,9 @@ async function copyInto(
       await from.begin('deferred', options);
       const executor = executorOn(from, options);
       const schema = await readSchemaVersions(executor);
-      const first = (await migrationHistory(executor)).get(1);
-      const features = await new FeaturesTable(executor).schemas();
+      const [first] = await migrationHistory(executor);
+      const stored = await new FeaturesTable(executor).schemas();
+      const features = stored.map((feature) => storedFeatureSchema.parse(feature));
       const epoch = await new DatabaseEpoch(executor).read();
       const created = currentDate().toISOString();
       const records = withoutExcludedRows(
@@ -133,7 +134,7 @@ async function copyInto(
         member,
         schema: { ...schema },
         exact: true,
-        ...(first !== undefined && { firstUpdate: first }),
+        ...(first?.id !== undefined && { firstUpdate: first.name }),
         ...(epoch !== undefined && { features, epoch }),
       };
     } finally {

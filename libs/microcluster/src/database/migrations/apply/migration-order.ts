@@ -1,99 +1,142 @@
 /**
- * Records the name of the migration at each version. Versions are only positions in a list. Without the names, a
+ * Records which migration was applied at each version. Versions are only positions in a list. Without the records, a
  * reordered list or another application's list would be accepted, and a migration would run twice or never.
  */
 import { z } from 'zod';
-import type { SqlExecutor } from '../../../settings/schema-update.js';
+import {
+  identityOf,
+  identitySchema,
+  timestampOf,
+  type MigrationIdentity,
+} from '../../../settings/migration-identity.js';
+import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
 import { hasTable } from '../../sql/has-table.js';
+import { APPLICATION } from '../../tables/compatibility-table.js';
+import { FeaturesTable } from '../../tables/features-table.js';
 
-/** Go members do not use this table. It is created with its first row, so it may be missing. */
+/**
+ * The application's records. A feature's are in its row of `core_feature_schemas`. Go members do not use this table. It
+ * is created with its first row, so it may be missing. Releases up to 0.5 record only classes, and no `identity`.
+ */
 const TABLE = 'core_schema_updates';
-const rowSchema = z.object({ version: z.coerce.number(), name: z.string() });
+const rowSchema = z.object({
+  version: z.coerce.number(),
+  name: z.string(),
+  identity: z.string().nullish(),
+});
 
-/** A TypeORM migration's name ends with a timestamp, which survives renaming. A migration function has none. */
-export function timestampOf(name: string | undefined): string | undefined {
-  return /\d{13}$/.exec(name ?? '')?.[0];
+/** Names that many migrations have, or that a minifier assigns. Bundlers append a suffix such as `$1`. */
+const GENERIC_NAME = /^(?:.{0,2}|default|migrate|migration)(?:\$\d+)?$/;
+
+/** Migrations in order. The entry of a migration without a record is `undefined`. */
+export type MigrationHistory = readonly (MigrationIdentity | undefined)[];
+
+/** The records of the application and of each feature, by owner. */
+export async function migrationHistories(
+  executor: SqlExecutor,
+): Promise<Map<string, MigrationHistory>> {
+  const features = await new FeaturesTable(executor).schemas();
+  const histories = features.map(({ name, history = [] }) => [name, history] as const);
+  return new Map([[APPLICATION, await migrationHistory(executor)], ...histories]);
 }
-
-/** The names of the applied migration classes by their versions, in order. Migration functions are not recorded. */
-export type MigrationHistory = ReadonlyMap<number, string>;
 
 export async function migrationHistory(
   executor: Pick<SqlExecutor, 'query'>,
 ): Promise<MigrationHistory> {
-  if (!(await hasTable(executor, TABLE))) return new Map();
-  const rows = await executor.query(`SELECT version, name FROM ${TABLE} ORDER BY version`);
-  return new Map(
-    rows.map((row) => rowSchema.parse(row)).map(({ version, name }) => [version, name]),
-  );
+  if (!(await hasTable(executor, TABLE))) return [];
+  const history: MigrationIdentity[] = [];
+  for (const row of await executor.query(`SELECT * FROM ${TABLE}`)) {
+    const { version, name, identity } = rowSchema.parse(row);
+    history[version - 1] = identity
+      ? identitySchema.parse(JSON.parse(identity))
+      : { name, id: timestampOf(name) };
+  }
+  return [...history];
 }
 
-/** Whether two names belong to different migrations. A name without a timestamp matches any other. */
-export function areDifferentMigrations(
-  one: string | undefined,
-  other: string | undefined,
-): boolean {
-  const [stamp, otherStamp] = [timestampOf(one), timestampOf(other)];
-  return stamp !== undefined && otherStamp !== undefined && stamp !== otherStamp;
+/** A migration without an id may be any other, because a release may rename, rewrite or replace it. */
+function haveDifferentIds(one?: MigrationIdentity, other?: MigrationIdentity): boolean {
+  return one?.id !== undefined && other?.id !== undefined && one.id !== other.id;
 }
 
-/**
- * Finds the first applied migration that differs from this release's migration of the same version.
- *
- * @param names the names of this release's migrations, in order
- * @param have how many migrations the database has
- */
-export async function findMisplacedMigration(
-  executor: SqlExecutor,
-  names: readonly string[],
-  applied: number,
-): Promise<{ readonly version: number; readonly reason: string } | undefined> {
-  const found = [...(await migrationHistory(executor))].find(
-    ([version, name]) => version <= applied && areDifferentMigrations(name, names[version - 1]),
-  );
-  if (found === undefined) return undefined;
-  const [version, name] = found;
-  const reason =
-    `the database has ${name} as migration ${version}, but this release has ${names[version - 1]}. Append new ` +
-    'migrations to the list, and do not reorder existing ones. Also check that this is not the state directory ' +
-    'of another application';
-  return { version, reason };
-}
-
-/** Whether {@link recordMigrationNames} has nothing to record. @param names those of all migrations, in order */
-export async function hasMigrationNames(
-  executor: SqlExecutor,
-  names: readonly string[],
-): Promise<boolean> {
-  const history = await migrationHistory(executor);
-  return names.every(
-    (name, index) => timestampOf(name) === undefined || history.get(index + 1) === name,
-  );
+/** The index in `list` of the applied migration at `index`, or `undefined` if nothing identifies it. */
+export function locate(
+  applied: MigrationHistory,
+  index: number,
+  list: MigrationHistory,
+): number | undefined {
+  const record = applied[index];
+  // The source text outranks a function's own name, which may only state its position, as `update2` does.
+  const keys = list[index]?.id ? (['name', 'checksum'] as const) : (['checksum', 'name'] as const);
+  for (const key of ['id', ...keys] as const) {
+    const value = record?.[key];
+    if (value === undefined || (key === 'name' && GENERIC_NAME.test(value))) continue;
+    // A value that several migrations share identifies none of them, as with the closures of one factory.
+    if (applied.filter((it) => it?.[key] === value).length > 1) continue;
+    const found = list.flatMap((it, at) =>
+      it?.[key] === value && !haveDifferentIds(it, record) ? [at] : [],
+    );
+    if (found.length === 1 || (found.length > 1 && !found.includes(index))) return found[0];
+  }
+  return undefined;
 }
 
 /**
- * Records the name of each migration.
- *
- * @param names the names of all migrations, in order
- * @param from how many of them are already recorded
+ * Finds the first applied migration that `list` has moved, or has replaced with one of another id. Migrations that have
+ * only exchanged their positions are accepted, because each has run once. That lets the lists of two branches converge.
  */
-export async function recordMigrationNames(
+export function findMisplaced(
+  applied: MigrationHistory,
+  list: MigrationHistory,
+): { readonly index: number; readonly movedTo: number | undefined } | undefined {
+  const misplaced = applied.slice(0, list.length).flatMap((record, index) => {
+    const movedTo = locate(applied, index, list);
+    const isInPlace = (movedTo ?? index) === index && !haveDifferentIds(record, list[index]);
+    return isInPlace ? [] : [{ index, movedTo }];
+  });
+  const isExchange = misplaced.every(({ index }) => misplaced.some((it) => it.movedTo === index));
+  return isExchange ? undefined : misplaced[0];
+}
+
+/**
+ * The records for the first `count` of `migrations`. A missing record is filled in from the list. An existing one keeps
+ * describing what has run, unless the migration has gained an id, or has a new name with the same id.
+ *
+ * @param applied the records before the pending migrations ran
+ */
+export function updatedHistory(
+  applied: MigrationHistory,
+  migrations: readonly ExternalUpdate[],
+  count: number = migrations.length,
+): MigrationIdentity[] {
+  const list = migrations.map(identityOf);
+  return list.slice(0, count).map((own, index) => {
+    const record = applied[index];
+    if (record === undefined) return own;
+    const isRenamed = own.id !== undefined && (own.id !== record.id || own.name !== record.name);
+    return isRenamed && (locate(applied, index, list) ?? index) === index ? own : record;
+  });
+}
+
+/** Stores the entries of `history` that are not in `stored`. */
+export async function recordHistory(
   executor: SqlExecutor,
-  names: readonly string[],
-  from: number,
+  history: readonly MigrationIdentity[],
+  stored: MigrationHistory,
 ): Promise<void> {
-  const notes = names
-    .map((name, index) => ({ name, version: index + 1 }))
-    .filter(({ name, version }) => version > from && timestampOf(name) !== undefined);
-  if (notes.length === 0) return;
+  const rows = history.flatMap((it, index) => (it === stored[index] ? [] : [[index + 1, it]]));
+  if (rows.length === 0) return;
   await executor.execute(
     `CREATE TABLE IF NOT EXISTS ${TABLE} (version INTEGER PRIMARY KEY NOT NULL, name TEXT NOT NULL)`,
   );
-  // Replace a row if a restored backup lacked that migration. If all rows are up to date, this writes nothing.
+  const columns = await executor.query('SELECT name FROM pragma_table_info(?)', [TABLE]);
+  if (!columns.some(({ name }) => name === 'identity'))
+    await executor.execute(`ALTER TABLE ${TABLE} ADD COLUMN identity TEXT`);
+  // Replace a row if a restored backup lacked that migration.
   await executor.execute(
-    `INSERT OR REPLACE INTO ${TABLE} (version, name)
-       SELECT json_extract(value, '$.version') AS v, json_extract(value, '$.name') AS n FROM json_each(?)
-       WHERE (v, n) NOT IN (SELECT version, name FROM ${TABLE})`,
-    [JSON.stringify(notes)],
+    `INSERT OR REPLACE INTO ${TABLE} (version, name, identity)
+       SELECT json_extract(value, '$[0]'), json_extract(value, '$[1].name'), json_extract(value, '$[1]')
+       FROM json_each(?)`,
+    [JSON.stringify(rows)],
   );
 }

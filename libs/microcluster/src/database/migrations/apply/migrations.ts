@@ -6,10 +6,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { Type } from '@nestjs/common';
-import type { MigrationInterface } from 'typeorm';
 import { isDatabaseFullError } from '../../../errors/database-full.js';
 import type { Feature } from '../../../settings/features.js';
 import { declarationOf } from '../../../settings/migration-declarations.js';
+import {
+  identityOf,
+  isMigrationClass,
+  migrationName,
+} from '../../../settings/migration-identity.js';
 import { kindOf } from '../../../settings/migration-marks.js';
 import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
 import { breakingChanges } from '../expand-check/breaking-changes.js';
@@ -35,10 +39,17 @@ import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
 import {
-  findMisplacedMigration,
-  hasMigrationNames,
-  recordMigrationNames,
+  findMisplaced,
+  migrationHistory,
+  recordHistory,
+  updatedHistory,
+  type MigrationHistory,
 } from './migration-order.js';
+
+export const ORDER_ADVICE =
+  'Append new migrations to the list, and do not reorder released ones. A fix for an earlier version needs the same ' +
+  'position on every branch, so put it before the unreleased migrations. If both orders are already released, first ' +
+  "install a release that keeps this database's order and appends the migrations that it lacks";
 
 export interface MigrationOptions {
   /**
@@ -141,18 +152,35 @@ export async function isMigrated(
     versions.internal === INTERNAL_MIGRATIONS.length &&
     versions.external === external.length &&
     features.every((feature) => isStored(feature, schemas)) &&
-    (await hasMigrationNames(executor, recordedNames(external)))
+    isRecorded(await migrationHistory(executor), external)
   );
+}
+
+function isRecorded(history: MigrationHistory, migrations: readonly ExternalUpdate[]): boolean {
+  return updatedHistory(history, migrations).every((it, index) => it === history[index]);
+}
+
+/** @throws SchemaUpdateError if the records of the applied migrations show that one would run twice or never */
+export function rejectMisplaced(
+  owner: string,
+  applied: MigrationHistory,
+  migrations: readonly ExternalUpdate[],
+): void {
+  const list = migrations.map(identityOf);
+  const { index, movedTo } = findMisplaced(applied, list) ?? {};
+  if (index === undefined) return;
+  const [recorded, own] = [applied, list].map((it) => it[index]?.name || 'an unnamed function');
+  const advice =
+    movedTo === undefined
+      ? `If both are the same migration, keep its name with namedMigration('${recorded}', migration). Also check that this is not the state directory of another application`
+      : `The applied migration is now migration ${movedTo + 1}. If that one only has the same name or code, rename or rewrite it`;
+  const reason = `the database has ${recorded} as migration ${index + 1}, but this release has ${own}. ${ORDER_ADVICE}. ${advice}`;
+  throw SchemaUpdateError.failed('external', index + 1, ownerLabel(owner), new Error(reason));
 }
 
 /** Whether any migration was applied. */
 export function hasApplied({ internal, external, features = [] }: AppliedMigrations): boolean {
   return internal.length + external.length + features.length > 0;
-}
-
-/** The name of a migration function, or TypeORM's name of a migration class. It may be empty. */
-export function migrationName(migration: ExternalUpdate): string {
-  return (isMigrationClass(migration) ? new migration().name : undefined) ?? migration.name;
 }
 
 async function applyInternal(
@@ -186,8 +214,9 @@ async function applyFeatures(
   const schemas = await new FeaturesTable(run.session).schemas();
   const applied = [];
   for (const feature of features) {
-    if (isStored(feature, schemas)) continue;
     const stored = schemas.find(({ name }) => name === feature.name);
+    rejectMisplaced(feature.name, stored?.history ?? [], feature.migrations);
+    if (isStored(feature, schemas)) continue;
     applied.push(...(await applyFeature(run, feature, stored)));
   }
   return applied;
@@ -198,7 +227,8 @@ function isStored(feature: Feature, schemas: readonly StoredFeature[]): boolean 
   return (
     stored?.version === feature.migrations.length &&
     stored.restore === feature.restore &&
-    isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup)
+    isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup) &&
+    isRecorded(stored.history ?? [], feature.migrations)
   );
 }
 
@@ -208,7 +238,7 @@ async function applyFeature(
   { name, migrations, restore, excludeFromBackup }: Feature,
   stored: StoredFeature | undefined,
 ): Promise<NonNullable<AppliedMigrations['features']>> {
-  const { version: applied = 0, tables: owned = [] } = stored ?? {};
+  const { version: applied = 0, tables: owned = [], history = [] } = stored ?? {};
   const { session } = run;
   const missing = await missingMigrations(run, name, migrations, applied);
   // Keep the policy of the newer release, which knows all of the feature's tables.
@@ -222,6 +252,7 @@ async function applyFeature(
     tables: (await tableNames(session)).filter((it) => owned.includes(it) || !before.includes(it)),
     restore,
     excludeFromBackup: [...excludeFromBackup],
+    history: updatedHistory(history, migrations, applied + missing.length),
   });
   return missing.map(({ version }) => ({ name, version }));
 }
@@ -244,26 +275,19 @@ async function applyApplication(
   const { session } = run;
   const { external: applied } = await readSchemaVersions(session);
   const missing = await missingMigrations(run, APPLICATION, migrations, applied);
-  const names = recordedNames(migrations.slice(0, applied + missing.length));
-  const misplaced = await findMisplacedMigration(session, names, applied);
-  if (misplaced) {
-    const { version, reason } = misplaced;
-    throw SchemaUpdateError.failed('external', version, 'external', new Error(reason));
-  }
+  const history = (await migrationHistory(session)).slice(0, applied);
+  rejectMisplaced(APPLICATION, history, migrations);
   for (const pending of missing) {
     await applyOne(run, pending);
     const record = () => recordSchemaVersion(session, 'external', pending.version, now);
     await (kindOf(pending.migration) === 'expand' ? withoutSchemaGuard(session, record) : record());
   }
-  // If no migration was missing, record the whole list: the database may predate the table of migration names.
-  await recordMigrationNames(session, names, missing.length === 0 ? 0 : applied);
-  return missing.map(({ version }) => version);
-}
-
-function recordedNames(migrations: readonly ExternalUpdate[]): string[] {
-  return migrations.map((migration) =>
-    isMigrationClass(migration) ? migrationName(migration) : '',
+  await recordHistory(
+    session,
+    updatedHistory(history, migrations, applied + missing.length),
+    history,
   );
+  return missing.map(({ version }) => version);
 }
 
 export interface PendingMigration {
@@ -335,9 +359,4 @@ async function execute(migration: ExternalUpdate, session: SqlSession): Promise<
   }
   await createMetadataTable(queryRunner);
   await new migration().up(queryRunner);
-}
-
-function isMigrationClass(update: ExternalUpdate): update is new () => MigrationInterface {
-  const prototype: unknown = update.prototype;
-  return typeof prototype === 'object' && prototype !== null && 'up' in prototype;
 }
