@@ -36,9 +36,10 @@ async function rejected(command: string): Promise<string> {
 }
 
 it('fails the check after the entity has changed', async () => {
-  for (const source of await blocksOf(GUIDE, 'ts')) {
-    await project.write(/src\S+/.exec(source)?.[0] ?? '', source);
-  }
+  const [property] = await blocksBelow(GUIDE, '## Generate a migration');
+  await project.edit(ENTITY, 'text: string;', `text: string;\n${property.text}`);
+  const [migration] = await blocksBelow(GUIDE, '## Write a migration');
+  await project.write('src/migrations/index-length.ts', migration.text);
   await project.edit(
     LIST,
     '];',
@@ -51,7 +52,7 @@ it('fails the check after the entity has changed', async () => {
 });
 
 it('generates the migration with the commands and the output of the guide', async () => {
-  const [expected = ''] = await blocksOf(GUIDE, 'text');
+  const [, expected = ''] = await blocksOf(GUIDE, 'text');
   const commands = (await blocksBelow(GUIDE, '## Generate a migration')).filter(
     ({ language }) => language === 'sh',
   );

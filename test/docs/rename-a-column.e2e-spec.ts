@@ -13,7 +13,8 @@ import {
 } from './release-project.js';
 import { Sandbox } from './sandbox.js';
 
-const GUIDE = 'docs/develop/rename-a-column.md';
+const GUIDE = 'docs/develop/add-a-migration.md';
+const ENTITY = 'src/notes/note.entity.ts';
 
 /** The template has no route that updates a note or reads a single one. */
 const ROUTES = `
@@ -35,17 +36,16 @@ async function buildReleases(sandbox: Sandbox): Promise<ReleaseProject> {
   const project = await ReleaseProject.create(sandbox);
   await project.edit('src/notes/notes.controller.ts', /}\s*$/, ROUTES);
   await project.release(0);
-  for (const [at, heading] of ['## First release', '## Second release'].entries()) {
-    for (const block of await blocksBelow(GUIDE, heading)) {
-      await project.run(commandsOf(block));
-      // The guide describes this edit in prose.
-      if (block.text.includes('function syncBody')) {
-        await project.edit(LIST, /^/, "import { syncBody } from './sync-body.js';\n");
-        await project.edit(LIST, /,?\s*];/, ', expand(syncBody)];');
-      }
-    }
-    await project.run(`cp -r dist release-${at + 1}`);
-  }
+  const [bothColumns, syncBody] = await blocksBelow(GUIDE, '### First release');
+  const [newColumn] = await blocksBelow(GUIDE, '### Second release');
+  await project.edit(ENTITY, /@Column\('text'\)\s+text: string;/, bothColumns.text);
+  await project.run(`microcluster migration generate add-body\n${commandsOf(syncBody)}`);
+  await project.edit(LIST, /^/, "import { syncBody } from './sync-body.js';\n");
+  await project.edit(LIST, /,?\s*];/, ', expand(syncBody)];');
+  await project.run('microcluster migration check && cp -r dist release-1');
+  await project.edit(ENTITY, bothColumns.text, newColumn.text);
+  await project.run('microcluster migration generate drop-text');
+  await project.run('microcluster migration check && cp -r dist release-2');
   return project;
 }
 
