@@ -90,7 +90,7 @@ export function entitiesOf(model: Model): EntitySchema[] {
           joinColumn: it.references ? { referencedColumnName: it.references } : true,
           createForeignKeyConstraints: false,
           // TypeORM rejects a cycle of eager relations.
-          eager: at < 2 && it.isEager,
+          eager: at < 2 && it.isEager === true,
         },
         previous: {
           type: isPreviousUnique ? 'one-to-one' : 'one-to-many',

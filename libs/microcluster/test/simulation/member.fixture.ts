@@ -218,10 +218,11 @@ export class SimulatedMember {
       peers,
       propagation,
       hooks,
+      logger: silentLogger,
       isOpen: () => true,
     };
     const calls = new RemovalCalls({ ...common, applications: common.peers });
-    const shared = { ...common, calls, coreTables, queue, failpoints, logger: silentLogger };
+    const shared = { ...common, calls, coreTables, queue, failpoints };
     const upgrades = RELEASE;
     const admission = {
       ...shared,
