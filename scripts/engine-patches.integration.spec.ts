@@ -138,6 +138,13 @@ it.each([
   expect(sh('git log --all -m --patch')).toContain('+work');
 });
 
+it('does not save an earlier commit that is only checked out', async () => {
+  const { sh, save } = await exported();
+  sh('git checkout --quiet HEAD^');
+
+  expect(save).toThrow('is not on a branch');
+});
+
 it('does not export into a folder with other files', async () => {
   const { engine } = await exported();
   const tree = new PatchTree(join(engine, 'patches'), 'libdqlite', '1.0', engine);

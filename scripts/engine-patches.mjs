@@ -1,7 +1,7 @@
 /**
  * Exports the engine's patches as commits, or saves those commits as patches: `npm run engine:patches -- --save`.
  *
- *   --out DIR   the folder of the Git repositories libdqlite/ and sqlite/ (default: build/patches)
+ *   --out DIR   the folder of the Git repositories libdqlite/ and sqlite/ (default: .patch-trees)
  *   --save      writes their commits to patches/ and c/ in libs/engine
  *
  * Each repository has the tag `release`, followed by one commit for each patch.
@@ -37,7 +37,8 @@ const { out, save } = optionsOf(import.meta.filename, {
   save: { type: 'boolean' },
 });
 await runScript(async () => {
-  const parent = out === undefined ? join(root, 'build', 'patches') : callersPath(out);
+  // Not in build/, because `npm run clean` would delete the unsaved commits.
+  const parent = out === undefined ? join(root, '.patch-trees') : callersPath(out);
   const engine = join(root, 'libs', 'engine');
   const libdqlite = new PatchTree(parent, 'libdqlite', LIBDQLITE.version, engine);
   const sqlite = new PatchTree(parent, 'sqlite', SQLITE.version, engine);

@@ -23,7 +23,7 @@ it('exports the source that is built, and saves it again without a change', asyn
   await runOrThrow(process.execPath, ['scripts/engine-patches.mjs'], { cwd });
   await runOrThrow(process.execPath, ['scripts/engine-patches.mjs', '--save'], { cwd });
 
-  expect(await compare(join(cwd, 'build/patches/libdqlite'), join(folder, 'built'))).toEqual(SAME);
+  expect(await compare(join(cwd, '.patch-trees/libdqlite'), join(folder, 'built'))).toEqual(SAME);
   expect(await compare(join(cwd, 'libs/engine'), import.meta.dirname)).toEqual(SAME);
 });
 

@@ -43,9 +43,18 @@ function assertSavable(tree) {
     throw new Error(`${folder} is not an export. Run "npm run engine:patches" first.`);
   }
   tree.assertClean();
+  // An earlier commit lacks the later patches, so saving it would delete them.
+  if (tree.git(['rev-parse', '--abbrev-ref', 'HEAD']).trim() === 'HEAD') {
+    throw new Error(
+      `${folder} is not on a branch. Switch to the branch that has the whole series.`,
+    );
+  }
   if (!tree.isCurrent()) throw tree.outdatedError();
   if (!tree.hasRelease(pinned)) {
-    throw new Error(`${folder} lacks the pinned release ${pinned}. Run "npm run engine:patches".`);
+    throw new Error(
+      `${folder} lacks the pinned release ${pinned}. Run "npm run engine:patches". If the archive has only a later ` +
+        'release, first set MICROCLUSTER_ENGINE_SOURCE and MICROCLUSTER_SQLITE_SOURCE to the pinned tarballs.',
+    );
   }
   const missing = tree.git(['rev-list', 'HEAD..refs/tags/release']);
   if (missing !== '' || tree.git(['rev-list', '--merges', 'HEAD', '--']) !== '') {

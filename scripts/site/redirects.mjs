@@ -37,7 +37,7 @@ export function writeRedirects(site) {
   fs.writeFileSync(
     join(site, SCRIPT),
     `{
-const url = location.pathname.replace(/(?<!html|[/])$/, '.html') + location.hash;
+const url = location.pathname.replace(/[/]$/, '/index').replace(/(?<!html)$/, '.html') + location.hash;
 const target = (${currentUrl})(${JSON.stringify(MOVED)}, url);
 if (target !== url) location.replace(target);
 }`,

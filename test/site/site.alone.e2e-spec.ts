@@ -178,6 +178,7 @@ describe.skipIf(!TOOLS_ARE_REQUIRED && !(await findChromium()))('in a browser', 
   it.each([
     ['/docs/how-to/upgrade.html#rollback', '/docs/operate/upgrade.html#rollback'],
     ['/docs/how-to/use-a-monorepo.html', '/docs/install.html#in-a-monorepo'],
+    ['/docs/#contribute', '/docs/internals/index.html#contribute'],
     ['/CHANGELOG.html#review-your-routes', '/docs/upgrade-steps.html#review-your-routes'],
   ])('redirects %s to %s', async (old, current) => {
     await page.goto(ORIGIN + old, { waitUntil: 'commit' });

@@ -77,7 +77,7 @@ function advise(drop: Drop): string {
   return (
     `${describe(drop)}\n` +
     '  To prevent the loss, remove the drop from that migration, or delete that migration and the later ones and generate them again. ' +
-    'If a cluster has applied the migration, keep it in the list but empty its up(), and append a migration that adds the item where it is missing. In both cases, first roll back the members that run the release with the drop.\n' +
+    'If a cluster has applied the migration, keep it in the list without the drop, and append a migration that adds the item where it is missing. In both cases, first roll back the members that run the release with the drop.\n' +
     `  To accept the loss, generate a migration with --accept-drop ${pathOf(drop)}.`
   );
 }
