@@ -149,7 +149,7 @@ jobs:
           cd "$RUNNER_TEMP/notes"
           node_modules/.bin/microcluster dev --port 0 > dev.log 2>&1 &
           dev=$!
-          trap 'kill "$dev"; wait; cat dev.log' EXIT
+          trap 'kill "$dev" || true; wait; cat dev.log' EXIT
           for _ in $(seq 180); do grep -q 'Watching for changes' dev.log || sleep 1; done
           url() { grep -m 1 "$1" dev.log | grep -o 'http://[^ #]*'; }
           curl --fail --max-time 60 "$(url 'n1 .*http:')/notes" --json '{"text":"hello"}'

@@ -128,7 +128,8 @@ function collect(value: string, earlier: readonly string[] = []): string[] {
 }
 
 function dataName(text: string): string {
-  if (/^\w[\w./-]{0,79}$/.test(text)) return text;
+  // Ignore the case, as the default file system of macOS does.
+  if (/^\w[\w./-]{0,79}$/.test(text)) return text.toLowerCase();
   throw new InvalidArgumentError(
     'Use up to 80 letters, digits and "_./-", and begin with a letter.',
   );

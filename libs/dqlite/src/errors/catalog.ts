@@ -247,7 +247,7 @@ export const DQLITE_ERRORS = {
     'The npm package sqlite3 is not installed or was not compiled for this Node.js',
     'none',
     'not-executed',
-    "run 'npm install sqlite3'. On npm 12, then run 'npm install-scripts approve sqlite3' and 'npm rebuild sqlite3'. Compiling it requires a C++ compiler, make and python3",
+    "run 'npm install sqlite3', with --save-dev if only development and tests use it. On npm 12, then run 'npm install-scripts approve sqlite3' and 'npm rebuild sqlite3'. Compiling it requires a C++ compiler, make and python3",
   ),
   // Shared commits
   /** The callback's error may depend on [data that was never committed](../explanation/shared-commits.md). */

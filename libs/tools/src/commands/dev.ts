@@ -55,15 +55,16 @@ async function develop(
     while (!stop.aborted) {
       const superseded = anySignal(sources.nextChange(), stop);
       const before = installations(directory);
-      let isReady = false;
+      let loaded: readonly string[] | undefined;
       await withBuildLock(directory, superseded, printStatus, async () => {
         const project = await build(directory, cluster, superseded);
         if (project === undefined) return;
+        const built = installations(directory);
         const [problems, hasStarted] = await Promise.all([
           checkMigrations(project, superseded),
           restart(project, cluster, superseded, stop),
         ]);
-        isReady = hasStarted;
+        if (hasStarted) loaded = built;
         // Printed last, because the members' logs would bury it.
         if (!superseded.aborted) problems.forEach(printProblem);
       }).catch((error: unknown) => {
@@ -71,8 +72,8 @@ async function develop(
       });
       // Retry a failure that an installation has overlapped, but only once, because the build itself may install.
       const after = installations(directory);
-      isRetry = !isRetry && !isReady && !superseded.aborted && after.join() !== before.join();
-      await waitForInstallation(directory, isRetry ? before : after, superseded);
+      isRetry = !isRetry && !loaded && !superseded.aborted && after.join() !== before.join();
+      await waitForInstallation(directory, loaded ?? (isRetry ? before : after), superseded);
     }
   } finally {
     if (cluster.isRunning) printStatus('Stopping the members');
