@@ -153,39 +153,35 @@ describe.each(['the application', 'a feature'])('the migrations of %s', (owner) 
   it.each([
     ['named', 'named', 'discount', "namedMigration('toCents'"],
     ['named', 'class', 'discount', "namedMigration('toCents'"],
-    ['function', 'class', 'coupons', 'lacks the table coupons'],
-    ['anonymous', 'anonymous', 'coupons', 'lacks the table coupons'],
   ])('reject a hotfix (%s) that was never merged (%s)', async (fix, other, step, message) => {
     const hotfix = [Prices, FORMS[fix]('toCents')];
     await form(hotfix);
     expect(await rejection(hotfix, [Prices, FORMS[other](step)])).toMatch(message);
   });
 
-  it('reject a hotfix among the closures of one factory by the missing table', async () => {
-    const hotfix = ['prices', 'toCents'].map(closure);
-    await form(hotfix);
-    expect(await rejection(hotfix, ['prices', 'coupons', 'toCents'].map(closure))).toMatch(
-      'table coupons',
-    );
-  });
-
-  it('reject a hotfix that release 0.5 has applied, and record it at the next start', async () => {
-    const [fix, coupons, discount] = ['toCents', 'coupons', 'discount'].map(FORMS.function);
+  it('record the functions that release 0.5 has applied at the next start', async () => {
+    const [fix, discount] = ['toCents', 'discount'].map(FORMS.function);
     await form([Prices, fix]);
     await forgetFunctions();
-    expect(await rejection([Prices, fix], [Prices, coupons, fix])).toMatch(
-      'lacks the table coupons',
-    );
+    await start([Prices, fix]);
     expect(await rejection([Prices, fix], [Prices, discount, fix])).toMatch('is now migration 3');
   });
 
-  it('accept a list without records whose last index was dropped by hand', async () => {
-    const list = [Prices, (db) => db.execute('CREATE INDEX by_amount ON prices (amount)')];
+  it('accept a list without records whose last table was dropped, and run no migration again', async () => {
+    let runs = 0;
+    const list = [Prices, (db) => db.execute(`CREATE TABLE staging AS SELECT ${++runs} AS run`)];
     await form(list);
     await forgetFunctions();
-    await engine.run('DROP INDEX by_amount');
+    await engine.run('DROP TABLE staging');
     await start([...list, FORMS.function('toCents')]);
-    expect(await price()).toBe(500);
+    expect([await price(), runs]).toEqual([500, 1]);
+  });
+
+  it('accept an emptied function whose code is appended under another name', async () => {
+    await form([Prices, FORMS.function('discount')]);
+    const again = compile(`async function discountAgain(db) ${body('discount')}`);
+    await start([Prices, compile('async function discount() {}'), again]);
+    expect(await price()).toBe(3);
   });
 
   const all = { ...FORMS, closure };

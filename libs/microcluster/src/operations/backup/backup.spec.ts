@@ -24,6 +24,8 @@ import type { SchemaObject } from '../../database/copy/contents.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
+import { parseFeature } from '../../settings/features.js';
+import { namedMigration } from '../../settings/migration-identity.js';
 import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
 import { writeBackupFile } from './write-backup-file.js';
 import { openFileDatabase } from './file-database.js';
@@ -601,6 +603,32 @@ describe.each(ENGINES)('the application of a backup on $name', ({ open }) => {
       "its migration 2 is fix, which is this cluster's migration 3",
     );
     expect(await namesIn(shop, 'orders')).toEqual(['ours']);
+  });
+
+  it("is rejected if it has a feature's hotfix in a position that the release has exchanged", async () => {
+    const [first, fix, second] = ['first', 'fix', 'second'].map((name) =>
+      namedMigration(name, (db) => db.execute(`CREATE TABLE IF NOT EXISTS ${name} (id INTEGER)`)),
+    );
+    const apply = (dataSource, migrations) =>
+      sessionsOf(dataSource)((session) =>
+        applyMigrations(session, {
+          extensions: [],
+          external: ours,
+          features: [parseFeature({ name: 'library', migrations })],
+        }),
+      );
+    await apply(shop.dataSource, [first, fix]);
+    await backUp(shop);
+    await apply(shop.dataSource, [first, fix, second]);
+    const update = async (engine) => {
+      const restored = await shop.dataSource.onEngine(engine).initialize();
+      await apply(restored, [first, second, fix]).finally(() => restored.destroy());
+    };
+    const release = { ...versions, external: 2, features: new Map([['library', 3]]) };
+
+    await expect(
+      restoreBackup(shop.engine, file, 'The backup', release, update, signal),
+    ).rejects.toThrow('the database has fix as migration 2');
   });
 
   it.each([

@@ -96,7 +96,11 @@ export async function restoreBackup(
     for (const owner of plan.owners) await compatibility.replace(owner, backup.expansions);
     const features = new FeaturesTable(executor);
     for (const { name } of plan.features.dropped) await features.removeSchema(name);
-    for (const feature of plan.features.restored) await features.storeSchema(feature);
+    for (const feature of plan.features.restored) {
+      // Keep the backup's records, with which the pending migrations are compared.
+      const history = backup.histories.get(feature.name)?.filter((it) => it !== undefined) ?? [];
+      await features.storeSchema({ ...feature, history });
+    }
     await dropContents(connection, plan.isReplaced, options);
     const records = backupContents(file, source, sql.name, signal);
     const checked = rejectClusterTableAccess(records, plan.current, source);

@@ -66,8 +66,11 @@ export function locate(
   list: MigrationHistory,
 ): number | undefined {
   const record = applied[index];
-  // The source text outranks a function's own name, which may only state its position, as `update2` does.
-  const keys = list[index]?.id ? (['name', 'checksum'] as const) : (['checksum', 'name'] as const);
+  const own = list[index];
+  // The source text outranks a function's name if that has changed, or may only state a position, as `update2` does.
+  const trustsName =
+    own?.id !== undefined || (own?.name === record?.name && !/\d$/.test(own?.name ?? ''));
+  const keys = trustsName ? (['name', 'checksum'] as const) : (['checksum', 'name'] as const);
   for (const key of ['id', ...keys] as const) {
     const value = record?.[key];
     if (value === undefined || (key === 'name' && GENERIC_NAME.test(value))) continue;

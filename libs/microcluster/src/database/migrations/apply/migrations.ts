@@ -46,7 +46,7 @@ import {
   type MigrationHistory,
 } from './migration-order.js';
 
-export const ORDER_ADVICE =
+const ORDER_ADVICE =
   'Append new migrations to the list, and do not reorder released ones. A fix for an earlier version needs the same ' +
   'position on every branch, so put it before the unreleased migrations. If both orders are already released, first ' +
   "install a release that keeps this database's order and appends the migrations that it lacks";
