@@ -39,7 +39,7 @@ export async function managementServerPage(root) {
 
 ## Scopes
 
-\`operator\` includes the scopes of \`viewer\`. \`admin\` includes all scopes, and the control socket has them all. Applications and libraries can [declare their own](../develop/write-a-library.md#serve-people-and-scripts).
+\`operator\` includes the scopes of \`viewer\`. \`admin\` includes all scopes, and the control socket has them all. Applications and libraries can [declare their own](../develop/protect-a-route.md#require-a-scope).
 
 ${table(
   ['Scope', 'Weakest preset', 'Allows'],
