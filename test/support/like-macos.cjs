@@ -3,7 +3,7 @@
  * `/proc` or `/sys`. Node and other packages still see Linux, because their binaries are for Linux.
  */
 const fs = require('node:fs');
-const { syncBuiltinESMExports } = require('node:module');
+const Module = require('node:module');
 const { Server } = require('node:net');
 const os = require('node:os');
 const koffi = require('koffi');
@@ -39,7 +39,11 @@ function load(file) {
   };
 }
 const errno = () => (koffi.errno() === EWOULDBLOCK.linux ? EWOULDBLOCK.darwin : koffi.errno());
-require.cache[require.resolve('koffi')].exports = { ...koffi, load, errno };
+// Replace every copy of the package, because a generated project has its own.
+const { require: requireModule } = Module.prototype;
+Module.prototype.require = function (name) {
+  return name === 'koffi' ? { ...koffi, load, errno } : requireModule.call(this, name);
+};
 os.constants.errno = { ...os.constants.errno, EWOULDBLOCK: EWOULDBLOCK.darwin };
 
 const { openSync } = fs;
@@ -63,7 +67,7 @@ for (const [functions, names] of [
     };
   }
 }
-syncBuiltinESMExports();
+Module.syncBuiltinESMExports();
 
 const { listen } = Server.prototype;
 Server.prototype.listen = function (address, ...rest) {

@@ -66,7 +66,7 @@ export function entitiesOf(model: Model): EntitySchema[] {
     const isPreviousUnique = model[(at + 2) % 3].relation === 'one-to-one';
     return new EntitySchema<ObjectLiteral>({
       name: nameOf(at),
-      orderBy: it.orderBy,
+      ...(it.orderBy && { orderBy: it.orderBy }),
       columns: {
         ...Object.fromEntries(keys.map(([name, column]) => [name, { ...column, primary: true }])),
         rank: { type: 'integer', nullable: true },
