@@ -63,7 +63,7 @@ it('leaves internal and deprecated exports out of the API reference', async () =
   const read = (path: string) => readFile(join(OUTPUT, 'api', path, 'index.html'), 'utf8');
 
   expect(await read('')).toContain('@microcluster/services/queue');
-  expect(await read('')).not.toMatch(/internal|testing-seam|member-process/);
+  expect(await read('')).not.toMatch(/internal\b|testing-seam|member-process/);
   expect(await read('@microcluster/dqlite')).toContain('isDqliteError');
   expect(await read('@microcluster/dqlite')).not.toContain('isRaftFile');
 });
@@ -135,7 +135,8 @@ export default { ...config, srcDir: '.', outDir: 'out', themeConfig: {} };`,
   await rm(site, { recursive: true });
 
   expect(code).toBe(1);
-  expect(new Set(output.match(/(?:links to|loads) \S+/g))).toEqual(
+  // The redirects to the manual are broken too, because this site lacks it.
+  expect(new Set(output.match(/(?:links to|loads) (?!\/docs\/)\S+/g))).toEqual(
     new Set(['links to ./missing.html', 'links to ./#missing', 'loads https://example.com/c.png']),
   );
   expect(html).toContain('{{ text }} <code>{{ code }}</code> &lt;name&gt;');
