@@ -382,7 +382,9 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
     });
 
     it('in later callbacks with that read, while its result keeps changing', async () => {
-      const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+      // Use a whole number, because `(now + 1000) - now` can be rounded to less than 1000.
+      const now = Math.ceil(performance.now());
+      const clock = vi.spyOn(performance, 'now').mockReturnValue(now);
       onTestFinished(() => clock.mockRestore());
       const contend = () => increment(interference(other, undefined, 2));
       const locks = async (work: () => Promise<unknown>): Promise<number> => {
