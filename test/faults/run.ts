@@ -213,19 +213,19 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   );
   const steps = { ok: happened.length, failed: 0, unknown: 0 };
   reports.push(reportOf({ name: 'elections', counts: steps }, checkElections(happened)));
+  const isFinished = failure === undefined && options.signal?.aborted !== true;
   if (options.survives !== undefined) {
     const failed = probes.probes.filter((probe) => probe.failure !== undefined).length;
     const counts = { ok: probes.probes.length - failed, failed, unknown: 0 };
     const verdict = checkLayout({
       probes: probes.probes,
-      required: failure === undefined ? requiredFaults(options) : [],
+      required: isFinished ? requiredFaults(options) : [],
       witnessExecutions: cluster.witnesses.flatMap((witness) => witness.executions()),
     });
     reports.push(reportOf({ name: 'layout', counts }, verdict));
   }
   if (doctor !== undefined) {
     const { examinations, recoveries } = doctor;
-    const isFinished = failure === undefined && options.signal?.aborted !== true;
     const requiresEveryCheck = isFinished && options.doctor?.requiresEveryCheck === true;
     const counts = { ok: examinations.length, failed: 0, unknown: 0 };
     const verdict = checkDoctor({ examinations, recoveries, requiresEveryCheck });
@@ -303,7 +303,6 @@ async function inject(
     await nemesis.carryOut(step, signal);
   }
   for (const name of options.doctor?.lasting ?? []) {
-    if (signal.aborted) return;
     const { seed } = random.fork(name);
     await nemesis.carryOut({ ...LASTING_STEP, faults: [name], seed }, signal);
   }

@@ -69,6 +69,23 @@ it(
   TIMEOUT_MS,
 );
 
+it(
+  'injects no fault after an interruption, and does not report that as a violation',
+  async () => {
+    const report = await runOn(cluster, {
+      ...options,
+      workloads: ['set'],
+      survives: ['crash-leader'],
+      signal: AbortSignal.abort(),
+    });
+
+    expect(report.failure).toBeUndefined();
+    expect(report.injected).toEqual([]);
+    expect(report.workloads.find(({ name }) => name === 'layout')?.violations).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
 // Elsewhere, a machine that cannot set clocks only skips the clock faults.
 it.runIf(TOOLS_ARE_REQUIRED)('can set the clocks of both processes of a member', () => {
   expect(cluster.clocks.whyUnavailable).toBeUndefined();

@@ -43,6 +43,7 @@ export class Nemesis {
 
   /** @throws Error if the cluster does not recover or a member does not restart */
   async carryOut(step: FaultStep, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return;
     const { clock, log, recovered, cluster, probes, doctor } = this.options;
     const before = step.checksDoctor ? await doctor?.baseline() : undefined;
     const at = clock();
