@@ -159,6 +159,18 @@ describe.each(['the application', 'a feature'])('the migrations of %s', (owner) 
     expect(await rejection(hotfix, [Prices, FORMS[other](step)])).toMatch(message);
   });
 
+  it.each(['update#', 'v#Migration', 'migration00#Up'])(
+    'reject a hotfix that a merge has renumbered (%s)',
+    async (pattern) => {
+      const numbered = (step, position) =>
+        compile(`async function ${pattern.replace('#', position)}(db) ${body(step)}`);
+      const hotfix = [Prices, numbered('toCents', 2)];
+      await form(hotfix);
+      const main = [Prices, numbered('discount', 2), numbered('toCents', 3)];
+      expect(await rejection(hotfix, main)).toMatch('is now migration 3');
+    },
+  );
+
   it('record the functions that release 0.5 has applied at the next start', async () => {
     const [fix, discount] = ['toCents', 'discount'].map(FORMS.function);
     await form([Prices, fix]);
@@ -177,12 +189,15 @@ describe.each(['the application', 'a feature'])('the migrations of %s', (owner) 
     expect([await price(), runs]).toEqual([500, 1]);
   });
 
-  it('accept an emptied function whose code is appended under another name', async () => {
-    await form([Prices, FORMS.function('discount')]);
-    const again = compile(`async function discountAgain(db) ${body('discount')}`);
-    await start([Prices, compile('async function discount() {}'), again]);
-    expect(await price()).toBe(3);
-  });
+  it.each(['discount', 'q3Discount'])(
+    'accept an emptied function (%s) whose code is appended under another name',
+    async (name) => {
+      await form([Prices, compile(`async function ${name}(db) ${body('discount')}`)]);
+      const again = compile(`async function ${name}Again(db) ${body('discount')}`);
+      await start([Prices, compile(`async function ${name}() {}`), again]);
+      expect(await price()).toBe(3);
+    },
+  );
 
   const all = { ...FORMS, closure };
   const changes = Object.keys(all).flatMap((one) => Object.keys(all).map((other) => [one, other]));

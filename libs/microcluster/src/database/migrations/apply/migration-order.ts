@@ -59,6 +59,15 @@ function haveDifferentIds(one?: MigrationIdentity, other?: MigrationIdentity): b
   return one?.id !== undefined && other?.id !== undefined && one.id !== other.id;
 }
 
+/** Whether a name ends with a number, like `update2`, or differs from another only in its digits, like `v2Update`. */
+function isNumbered(name: string, list: MigrationHistory): boolean {
+  const pattern = (text: string): string => text.replace(/\d+/g, '0');
+  return (
+    /\d$/.test(name) ||
+    list.some((it) => it && it.name !== name && pattern(it.name) === pattern(name))
+  );
+}
+
 /** The index in `list` of the applied migration at `index`, or `undefined` if nothing identifies it. */
 export function locate(
   applied: MigrationHistory,
@@ -67,9 +76,9 @@ export function locate(
 ): number | undefined {
   const record = applied[index];
   const own = list[index];
-  // The source text outranks a function's name if that has changed, or may only state a position, as `update2` does.
+  // The source text outranks a function's name if that has changed, or may only state a position.
   const trustsName =
-    own?.id !== undefined || (own?.name === record?.name && !/\d$/.test(own?.name ?? ''));
+    own?.id !== undefined || (own?.name === record?.name && !isNumbered(own?.name ?? '', list));
   const keys = trustsName ? (['name', 'checksum'] as const) : (['checksum', 'name'] as const);
   for (const key of ['id', ...keys] as const) {
     const value = record?.[key];
