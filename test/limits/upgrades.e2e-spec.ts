@@ -15,6 +15,7 @@ import {
   logOf,
   machines,
   sizeOf,
+  untilRejected,
   valueOf,
   type Size,
 } from './machines.js';
@@ -107,3 +108,25 @@ it.runIf(canMount)('a migration that needs too much disk space fails the dry run
   });
   expect(await dryRun(first, REBUILD)).toMatchObject({ code: 0 });
 });
+
+it.runIf(canLimitMemory && hasHistory)(
+  'a cluster that the previous release has filled can be upgraded, and records its migrations',
+  { timeout: 900_000 },
+  async () => {
+    const release = await previousRelease();
+    const { first, second, limits } = await clusterWith(76, { memory: 512 }, release);
+    // With this memory, the database exceeds the limit of every kind of write.
+    for (const limit of limits) limit.resize(400);
+    await untilRejected(first, insertRows(1));
+    const rows = await valueOf(first, 'SELECT count(*) FROM t');
+
+    for (const member of [second, first]) await install(member, {});
+    for (const member of [first, second]) await untilReady(member);
+
+    expect(await valueOf(first, 'SELECT count(identity) FROM core_schema_updates')).toBe(1);
+    expect(await valueOf(second, 'SELECT count(*) FROM t')).toBe(rows);
+    expect(
+      await untilRejected(first, 'UPDATE t SET body = randomblob(100000) WHERE id = 1'),
+    ).toContain('MiB of memory');
+  },
+);

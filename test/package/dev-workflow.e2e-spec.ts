@@ -94,7 +94,7 @@ it('repeats a failed build only once if the build itself installs packages', asy
   );
 });
 
-it('moves the data of a branch aside, and brings it back', async () => {
+it('moves the data of a branch aside, and brings it back under a name in any case', async () => {
   const project = projectWith(daemon(['notes', 'tags']));
   const switchTo = (...tables: string[]): void =>
     writeFileSync(join(project, 'src/main.js'), daemon(tables));
@@ -113,7 +113,7 @@ it('moves the data of a branch aside, and brings it back', async () => {
 
   await dev.signal('SIGINT');
   switchTo('notes', 'tags');
-  await start(project, '--data', 'default').until(READY);
+  await start(project, '--data', 'Default').until(READY);
   expect(identity()).toBe(original);
 });
 
