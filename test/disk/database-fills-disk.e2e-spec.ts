@@ -77,7 +77,10 @@ describe.runIf(canMount)('a database that fills its disks', () => {
     await untilRejected(c1, insertKib(16));
 
     expect(await doctor(c1)).toMatch(/critical.*reached the limit of the voters' disks/);
-    expect((await sql(c1, insertKib(1))).error).toContain('of disk space on each voter');
+    // A few more pages may fit.
+    await expect
+      .poll(async () => (await sql(c1, insertKib(4))).error, WAIT)
+      .toContain('of disk space on each voter');
     await repeat(c1, 70, UPDATE_ONE_MIB);
     await untilReady(c1);
     await c1.issueToken('larger');

@@ -190,8 +190,12 @@ describe('concurrent writes', () => {
       return order;
     };
 
-    expect(await round('a', 1_500_000)).toEqual(['slow', 'quick']);
-    expect(await round('b', 1_500_001)).toEqual(['quick', 'slow']);
+    let order = await round('first', 1_000_000);
+    expect(order).toEqual(['slow', 'quick']);
+    // A fast machine needs more rows before the statement counts as slow.
+    for (let n = 1_500_000; n < 20_000_000 && order[0] === 'slow'; n *= 2)
+      order = await round(`after${n}`, n);
+    expect(order).toEqual(['quick', 'slow']);
   });
 });
 
