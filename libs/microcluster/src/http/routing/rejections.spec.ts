@@ -48,13 +48,15 @@ class Members {}
 @ServeUnix()
 @WebSocketGateway({ path: '/chat/nested' })
 class Nested {}
+/** Newer releases of Nest reject such a gateway at startup. */
+const allowsNested = !('ensurePathDoesNotNest' in IoAdapter.prototype);
 const GATEWAYS = {
   '/chat': Chat,
   '/admin/io': Admin,
   '/open': Open,
   '/proxied': Proxied,
   '/members': Members,
-  '/chat/nested': Nested,
+  ...(allowsNested && { '/chat/nested': Nested }),
 };
 
 const CLOSED = { database: { open: false, text: '' } };
@@ -166,7 +168,7 @@ describe('a daemon', () => {
   it.each([
     ['core', '/members/../open/', 403],
     ['core', '/admin/io/../../open/', 404],
-    ['web', '/chat/nested/', 404],
+    ...(allowsNested ? [['web', '/chat/nested/', 404]] : []),
     ['web', '/members2', 404],
   ])(
     'applies the rule of every gateway that could respond on %s at %s',
@@ -175,9 +177,12 @@ describe('a daemon', () => {
     },
   );
 
-  it('serves a gateway below the path of a public one on its own listener', async () => {
-    expect(await statusOf('unix', '/chat/nested/?EIO=4&transport=polling')).toBe(200);
-  });
+  it.runIf(allowsNested)(
+    'serves a gateway below the path of a public one on its own listener',
+    async () => {
+      expect(await statusOf('unix', '/chat/nested/?EIO=4&transport=polling')).toBe(200);
+    },
+  );
 
   it.each([
     ['with a closed database', () => Object.assign(daemon, CLOSED)],
