@@ -32,7 +32,7 @@ export { leadership, type Leadership } from './app/leadership/leadership.js';
 export type { LeaderPreference } from './app/leadership/policy.js';
 export { nodeReplacement } from './app/node-replacement.js';
 export { nodeStorage, type NodeStorage } from './process/node-storage.js';
-export { deletePartialSnapshot, listRaftFiles } from './native/raft-files.js';
+export { deletePartialSnapshot, listRaftFiles, snapshotsOf } from './native/raft-files.js';
 export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
 export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';

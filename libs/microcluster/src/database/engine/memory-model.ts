@@ -29,7 +29,7 @@ export const MEMORY_FACTORS = {
 /** The largest Raft entry, and therefore the largest backup that can be restored. */
 export const MAX_TRANSACTION_BYTES = 4086 * MIB;
 /** The leader never rejects a transaction of this size for its memory. */
-const SMALL_TRANSACTION_BYTES = 8 * MIB;
+export const SMALL_TRANSACTION_BYTES = 8 * MIB;
 /** The log has up to two snapshot intervals, each of which can be exceeded by a segment. */
 const LOG = { intervals: 2, databaseRatio: 4, minIntervalBytes: 16 * MIB, segmentBytes: 8 * MIB };
 

@@ -25,6 +25,8 @@ export interface StandaloneNode {
   readonly sql: SqlEngine;
   /** Absent for the embedded engine. */
   readonly storage?: NodeStorage;
+  /** Limits the node to the memory that it could get now. Absent for the embedded engine. */
+  limitMemory?(signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
   /**
    * Kills the node immediately, which is safe only if its files are no longer needed. You must still call
@@ -64,21 +66,20 @@ export async function openStandaloneNode(
   const abandon = () => {
     host.suspend();
   };
-  try {
-    const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), signal);
-    const storage = nodeStorage.of(host);
+  const storage = nodeStorage.of(host);
+  const limitMemory = async (deadline: AbortSignal): Promise<void> => {
     // Without a measurement, the node has no limit, like that of a daemon.
     const memory = await processMemory(host.pid ?? process.pid).catch(() => undefined);
-    if (memory !== undefined) {
-      await storage.setMemory(
-        isTemporary ? 0 : usableMemory(memory),
-        deadline,
-        allocatableMemory(memory),
-      );
-    }
+    if (memory === undefined) return;
+    const usable = isTemporary ? 0 : usableMemory(memory);
+    await storage.setMemory(usable, deadline, allocatableMemory(memory));
+  };
+  try {
+    const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), signal);
+    await limitMemory(deadline);
     await app.ready(deadline);
     await sql.open(signal && { signal });
-    return { sql, storage, close, abandon };
+    return { sql, storage, limitMemory, close, abandon };
   } catch (error) {
     await close();
     throw error;

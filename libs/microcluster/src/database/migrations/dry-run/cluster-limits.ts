@@ -12,6 +12,7 @@ import type {
 import {
   ForwardingConnection,
   ForwardingEngine,
+  isMemoryShortage,
   rejectedGrowth,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../../errors/microcluster-error.js';
@@ -23,7 +24,12 @@ import {
   type MemoryUsage,
 } from '../../engine/database-size.js';
 import { explainShortage } from '../../engine/guarded-engine.js';
-import { largestTransaction, MEMORY_FACTORS, usableMemory } from '../../engine/memory-model.js';
+import {
+  largestTransaction,
+  MEMORY_FACTORS,
+  SMALL_TRANSACTION_BYTES,
+  usableMemory,
+} from '../../engine/memory-model.js';
 import type { StandaloneNode } from '../../engine/standalone-node.js';
 
 const MIB = 2 ** 20;
@@ -36,6 +42,18 @@ export interface ClusterLimits extends Pick<MemoryUsage, 'memory' | 'largestTran
   /** By how much the voters' capacity exceeds what the data needs. */
   readonly spareCapacity: number;
 }
+
+type Judged = MemoryUsage['judged'];
+
+/** The database as one connection sees it. */
+interface DatabaseState {
+  readonly bytes: number;
+  /** Changes with the schema. */
+  readonly cookie: unknown;
+}
+
+/** @param rejected the transaction's result, if the copy's own memory has run out during the commit */
+type CommitCheck = (rejected: DatabaseState | undefined) => Promise<void>;
 
 /** @param totalMemory of one member. It stands for all of them if the leader's engine reports no limit. */
 export async function readClusterLimits(
@@ -63,14 +81,43 @@ export async function withinLimits(
   const judge = async () => (await readMemoryUsage(sql, { signal }))?.judged;
   // Discard the figures of the transaction that has filled the copy.
   await judge();
-  return new LimitedEngine(sql, async () => {
-    const judged = await judge();
+  return new LimitedEngine(sql, async (rejected) => {
+    let judged = await judge();
+    if (judged?.database === 0 && rejected !== undefined)
+      judged = estimate(judged, await readState(sql, { signal }), rejected, limits);
     if (judged !== undefined) requireMemory(judged, copied, limits);
   });
 }
 
+async function readState(
+  sql: Pick<SqlExecutor, 'run'>,
+  options?: SqlCallOptions,
+): Promise<DatabaseState> {
+  const { total } = await readDatabaseSize(sql, options);
+  const { rows } = await sql.run('PRAGMA schema_version', [], options);
+  return { bytes: total, cookie: rows[0]?.[0] };
+}
+
+/** Completes the figures of a commit that the node could not judge. They exceed a limit only if the commit would. */
+function estimate(
+  judged: Judged,
+  before: DatabaseState,
+  after: DatabaseState,
+  limits: ClusterLimits,
+): Judged {
+  const added = after.bytes - before.bytes;
+  if (added <= SMALL_TRANSACTION_BYTES) return judged;
+  // A schema change avoids its stricter limit only if it writes twice as many pages as it adds.
+  const copiesRows = after.cookie !== before.cookie && 2 * added > limits.largestTransaction;
+  return {
+    transaction: Math.max(judged.transaction, added),
+    database: after.bytes,
+    needed: after.bytes * MEMORY_FACTORS[copiesRows ? 'schemaChange' : 'restart'],
+  };
+}
+
 /** @param copied the copy's size before the migrations. Its pages are fuller than the cluster's. */
-function requireMemory(judged: MemoryUsage['judged'], copied: number, limits: ClusterLimits): void {
+function requireMemory(judged: Judged, copied: number, limits: ClusterLimits): void {
   const { total, free } = limits.size;
   const size = judged.database + Math.max(0, total - free - copied);
   const grows = judged.database > 0 && size > total;
@@ -92,7 +139,7 @@ function requireMemory(judged: MemoryUsage['judged'], copied: number, limits: Cl
 class LimitedEngine extends ForwardingEngine {
   constructor(
     inner: SqlEngine,
-    private readonly check: () => Promise<void>,
+    private readonly check: CommitCheck,
   ) {
     super(inner);
   }
@@ -105,19 +152,24 @@ class LimitedEngine extends ForwardingEngine {
 class LimitedConnection extends ForwardingConnection {
   constructor(
     inner: SqlConnection,
-    private readonly check: () => Promise<void>,
+    private readonly check: CommitCheck,
   ) {
     super(inner);
   }
 
   /** If this machine's own memory has run out, the figures up to then may already exceed the cluster's limit. */
-  override commit(options?: SqlCallOptions): Promise<void> {
-    return super
-      .commit(options)
-      .catch((error: unknown) => {
-        if (rejectedGrowth(error) === undefined) throw error;
-        explainShortage(error);
-      })
-      .finally(this.check);
+  override async commit(options?: SqlCallOptions): Promise<void> {
+    // If the transaction has already failed, the commit reports why.
+    const pending = await readState(this.inner, options).catch(() => undefined);
+    let rejected: DatabaseState | undefined;
+    try {
+      await super.commit(options);
+    } catch (error) {
+      if (rejectedGrowth(error) !== undefined) explainShortage(error);
+      if (isMemoryShortage(error)) rejected = pending;
+      throw error;
+    } finally {
+      await this.check(rejected);
+    }
   }
 }

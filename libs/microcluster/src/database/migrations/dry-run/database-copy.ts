@@ -1,7 +1,11 @@
 /** A private copy of a database, in a directory that the caller deletes. */
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import { listRaftFiles, snapshotsOf } from '@microcluster/dqlite/internal';
 import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { readDatabaseSize, readMemoryUsage } from '../../engine/database-size.js';
 import { openStandaloneNode, type StandaloneNode } from '../../engine/standalone-node.js';
 import type { ContentsRecord } from '../../copy/contents.js';
 import { removeSchemaGuard } from '../apply/schema-guard.js';
@@ -11,6 +15,10 @@ import { withinLimits, type ClusterLimits } from './cluster-limits.js';
 
 /** The address of the copy's node. Nothing listens on it. */
 const ADDRESS = '127.0.0.1:1';
+/** After a transaction of this size, the pinned engine always takes a snapshot (`snapshot-policy.c`). */
+const SNAPSHOT_BYTES = 48 * 2 ** 20;
+const SNAPSHOT_TIMEOUT_MS = 60_000;
+const POLL_MS = 20;
 
 /**
  * Runs `work` on a new database with the contents of `records`.
@@ -32,6 +40,9 @@ export async function withCopy<T>(
   addAbortHandler(signal, copy.abandon);
   try {
     await fill(copy.sql, records, signal);
+    if (name === 'dqlite') await awaitSnapshot(copy.sql, directory, signal);
+    // This process has grown while it has copied the rows, which leaves less memory for the node.
+    await copy.limitMemory?.(signal);
     return await work(limits === undefined ? copy.sql : await withinLimits(copy, limits, signal));
   } finally {
     removeAbortHandler(signal, copy.abandon);
@@ -60,4 +71,17 @@ async function fill(
     await writeContents(connection, records, () => true, callOptions);
     await removeSchemaGuard(connection, callOptions);
   });
+}
+
+/** The log holds the rows a second time until the node has taken a snapshot. If that fails, the work may still fit. */
+async function awaitSnapshot(
+  sql: SqlEngine,
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { total } = await readDatabaseSize(sql, { signal });
+  if (total < SNAPSHOT_BYTES || (await readMemoryUsage(sql, { signal })) === undefined) return;
+  const timeout = timeLimit(SNAPSHOT_TIMEOUT_MS);
+  while (!timeout.aborted && snapshotsOf(await listRaftFiles(directory)).length === 0)
+    await sleep(POLL_MS, { signal });
 }

@@ -1,14 +1,28 @@
 /** Tests migration dry runs on both engines. */
-import { mkdtemp, rmdir } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { findLibrary } from '@microcluster/dqlite';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+} from 'vitest';
 import type { SchemaUpdate } from '../../../settings/schema-update.js';
 import { ENGINES, type OpenDatabase } from '../../engine/engines.fixture.js';
 import { guardSchema } from '../apply/schema-guard.js';
 import { applyMigrations } from '../apply/migrations.js';
 import { executorOf, sessionsOf } from '../../sql/typeorm-session.js';
 import { describeShortage } from './copy-resources.js';
+import { openStandaloneNode } from '../../engine/standalone-node.js';
+import { withinLimits } from './cluster-limits.js';
+import { withCopy } from './database-copy.js';
 import { measureDeletions } from './deleted-data.js';
 import { dryRunMigrations, type DryRunDeps } from './dry-run.js';
 
@@ -180,6 +194,61 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     ]);
   });
 });
+
+it.runIf(findLibrary().profile.isPinned)(
+  'migrates a large copy only after its snapshot, until which the log holds the data a second time',
+  async () => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    async function* records() {
+      yield { kind: 'object', type: 'table', name: 't', table: 't', sql: 'CREATE TABLE t (body)' };
+      for (let row = 0; row < 60; row += 1)
+        yield { kind: 'values', table: 't', columns: ['body'], rows: [[randomBytes(MIB)]] };
+    }
+
+    const files = await withCopy(directory, 'dqlite', records(), AbortSignal.timeout(60_000), () =>
+      readdir(directory),
+    );
+
+    expect(files).toContainEqual(expect.stringMatching(/^snapshot-[\d-]+$/));
+  },
+);
+
+describe.runIf(findLibrary().profile.isPinned)(
+  'a commit of 60 MiB for which the copy lacks memory',
+  () => {
+    const INCONCLUSIVE = /^DqliteError.*ran out of memory/;
+
+    it.each([
+      ['exceeds the limit of a schema change', 128, 100, /needs 13\d MiB.*they have 128/],
+      ['exceeds the limit of every write', 112, 200, /needs 12\d MiB.*they have 112/],
+      ['is too large a transaction', 1000, 50, /change 6\d MiB in one transaction/],
+      ['may fit, if it mostly changes existing pages', 128, 200, INCONCLUSIVE],
+      ['fits the cluster', 140, 100, INCONCLUSIVE],
+    ])('%s', async (_, memory, largestTransaction, expected) => {
+      const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
+      onTestFinished(() => rm(directory, { recursive: true }));
+      const signal = AbortSignal.timeout(60_000);
+      const node = await openStandaloneNode(directory, '127.0.0.1:1', signal, true);
+      onTestFinished(() => node.close());
+      // Enough for the pages in SQLite's cache, but not for their copies in the WAL.
+      await node.storage.setMemory(0, signal, 80 * MIB);
+      const limits = {
+        memory: memory * MIB,
+        largestTransaction: largestTransaction * MIB,
+        size: { total: 0, free: 0 },
+        spareCapacity: Infinity,
+      };
+      const connection = await (await withinLimits(node, limits, signal)).acquire();
+      onTestFinished(() => connection.release());
+      await connection.begin('immediate');
+      await connection.run(`CREATE TABLE t AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 15360)
+      SELECT randomblob(4000) FROM n`);
+
+      expect(await connection.commit().catch(String)).toMatch(expected);
+    });
+  },
+);
 
 describe('the resources for a copy', () => {
   it.each([
