@@ -193,7 +193,7 @@ describe('concurrent writes', () => {
     let order = await round('first', 1_000_000);
     expect(order).toEqual(['slow', 'quick']);
     // A fast machine needs more rows before the statement counts as slow.
-    for (let n = 1_500_000; n < 20_000_000 && order[0] === 'slow'; n *= 2)
+    for (let n = 1_500_000; n < 100_000_000 && order[0] === 'slow'; n *= 2)
       order = await round(`after${n}`, n);
     expect(order).toEqual(['quick', 'slow']);
   });

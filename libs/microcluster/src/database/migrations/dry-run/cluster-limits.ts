@@ -107,13 +107,11 @@ function estimate(
 ): Judged {
   const added = after.bytes - before.bytes;
   if (added <= SMALL_TRANSACTION_BYTES) return judged;
-  // A schema change avoids its stricter limit only if it writes twice as many pages as it adds.
-  const copiesRows = after.cookie !== before.cookie && 2 * added > limits.largestTransaction;
-  return {
-    transaction: Math.max(judged.transaction, added),
-    database: after.bytes,
-    needed: after.bytes * MEMORY_FACTORS[copiesRows ? 'schemaChange' : 'restart'],
-  };
+  const transaction = Math.max(judged.transaction, added);
+  // The leader is more lenient if at most half of the written pages are new, unless that makes the transaction too large.
+  if (2 * added <= limits.largestTransaction) return { ...judged, transaction };
+  const factor = MEMORY_FACTORS[after.cookie === before.cookie ? 'restart' : 'schemaChange'];
+  return { transaction, database: after.bytes, needed: after.bytes * factor };
 }
 
 /** @param copied the copy's size before the migrations. Its pages are fuller than the cluster's. */

@@ -73,7 +73,10 @@ async function fill(
   });
 }
 
-/** The log holds the rows a second time until the node has taken a snapshot. If that fails, the work may still fit. */
+/**
+ * The log holds the rows a second time until the node has taken a snapshot. Resolves after the timeout too, because
+ * the migrations may still fit.
+ */
 async function awaitSnapshot(
   sql: SqlEngine,
   directory: string,

@@ -221,9 +221,8 @@ describe.runIf(findLibrary().profile.isPinned)(
 
     it.each([
       ['exceeds the limit of a schema change', 128, 100, /needs 13\d MiB.*they have 128/],
-      ['exceeds the limit of every write', 112, 200, /needs 12\d MiB.*they have 112/],
       ['is too large a transaction', 1000, 50, /change 6\d MiB in one transaction/],
-      ['may fit, if it mostly changes existing pages', 128, 200, INCONCLUSIVE],
+      ['may fit, if it mostly changes existing pages', 112, 200, INCONCLUSIVE],
       ['fits the cluster', 140, 100, INCONCLUSIVE],
     ])('%s', async (_, memory, largestTransaction, expected) => {
       const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));

@@ -7,6 +7,7 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../../../errors/causes.js';
 import type { EventLogger } from '../../../errors/log-events.js';
 import { withScratchDirectory } from '../../../state/wipe.js';
+import type { ContentsRecord } from '../../copy/contents.js';
 import { readContents } from '../../copy/read-contents.js';
 import { processMemory } from '../../engine/process-memory.js';
 import { withConnection } from '../../sql/any-connection.js';
@@ -98,19 +99,21 @@ async function copyAndApply(
   return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
-    const records = progress.copying(readContents(connection, options));
+    const records = progress.copying(contents());
     return await withScratchDirectory(stateDir, randomUUID(), (directory) =>
       withCopy(
         directory,
         sql.name,
         records,
         signal,
-        async (copy) => {
-          await connection.rollback();
-          return apply(copy, progress, signal);
-        },
+        (copy) => apply(copy, progress, signal),
         limits,
       ),
     );
+
+    async function* contents(): AsyncGenerator<ContentsRecord> {
+      yield* readContents(connection, options);
+      await connection.rollback();
+    }
   });
 }
