@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { run } from '../../libs/engine/support/run.mjs';
+import { WAIT } from '../disk/ballast.js';
 import { untilReady } from '../disk/small-disks.js';
 import type { Daemon } from '../support/daemon.js';
 import { canLimitMemory } from '../support/memory-limit.js';
@@ -15,6 +16,7 @@ import {
   logOf,
   machines,
   sizeOf,
+  untilLogged,
   untilRejected,
   valueOf,
   type Size,
@@ -25,8 +27,12 @@ const COPY = 'CREATE TABLE copy AS SELECT * FROM t';
 const REBUILD = `${COPY}; DROP TABLE t; ALTER TABLE copy RENAME TO t`;
 const ROLL_BACK = 'nothing was changed, so start the previous release';
 
-async function clusterWith(mebibytes: number, size: Size, release?: string) {
-  const { cluster, limits } = await machines([size, size], APPLICATION);
+/** @param size of both members, or a list with the size of each */
+async function clusterWith(mebibytes: number, size: Size | Size[], release?: string) {
+  const { cluster, limits } = await machines(
+    Array.isArray(size) ? size : [size, size],
+    APPLICATION,
+  );
   if (release !== undefined) {
     const program = join(cluster.directory, 'application.mjs');
     await copyFile(APPLICATION, program);
@@ -36,7 +42,10 @@ async function clusterWith(mebibytes: number, size: Size, release?: string) {
   await form(cluster, cluster.members);
   const [first, second] = cluster.members;
   while ((await sizeOf(first)) < mebibytes) await valueOf(first, insertRows(256));
-  return { first, second, limits };
+  // A heartbeat records the roles.
+  const voters = "SELECT count(*) FROM core_cluster_members WHERE role = 'voter'";
+  await expect.poll(() => valueOf(first, voters), WAIT).toBe(cluster.members.length < 3 ? 1 : 3);
+  return { first, second, members: cluster.members, limits };
 }
 
 async function install(member: Daemon, environment: Record<string, string>): Promise<void> {
@@ -98,6 +107,38 @@ describe.runIf(canLimitMemory)('a migration that needs too much memory', () => {
     expect(await valueOf(second, 'SELECT count(*) FROM t')).toBe(rows);
   });
 });
+
+describe.runIf(canLimitMemory && hasHistory)(
+  'a dry run under a leader that reports no limits',
+  () => {
+    const options = { timeout: 900_000 };
+
+    it('passes on a small stand-by if the voters have enough memory', options, async () => {
+      const sizes = [1024, 1024, 1024, 512].map((memory) => ({ memory }));
+      const { members } = await clusterWith(60, sizes, await previousRelease());
+      const small = members[3];
+
+      expect(await dryRun(small, REBUILD)).toMatchObject({ code: 0 });
+      await install(small, { MIGRATION: REBUILD });
+
+      await untilLogged(small, /upgrade-waiting/);
+    });
+
+    it('fails on a large spare if the voter has too little memory', options, async () => {
+      const sizes = [{ memory: 512 }, { memory: 1024 }];
+      const { second } = await clusterWith(60, sizes, await previousRelease());
+
+      expect(await dryRun(second, REBUILD)).toEqual({
+        code: 1,
+        output: expect.stringContaining('they have 256 MiB'),
+      });
+      await install(second, { MIGRATION: REBUILD });
+
+      await untilLogged(second, /they have 256 MiB/);
+      expect(await second.exit()).toMatchObject({ code: 1 });
+    });
+  },
+);
 
 it.runIf(canMount)('a migration that needs too much disk space fails the dry run', async () => {
   const { first } = await clusterWith(40, { disk: 200 });

@@ -26,7 +26,8 @@ import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
 import { verifyBackup } from '../operations/backup/verify-backup.js';
-import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
+import { memberReportSchema } from '../operations/doctor/report.js';
+import { REPORT_PATH } from '../protocol/report-path.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
@@ -120,8 +121,8 @@ async function backUp(stateDir: string, file: string, signal: AbortSignal): Prom
 /** Asks the member in `stateDir`, because this process has another cgroup. `undefined` unless that member is serving. */
 async function limitsOf(stateDir: string, signal: AbortSignal): Promise<ClusterLimits | undefined> {
   if (stateDir === '') return undefined;
-  const socketPath = path.join(stateDirectoryPath(stateDir), 'control.socket');
-  const client = new MicroclusterClient({ socketPath });
+  const directory = stateDirectoryPath(stateDir);
+  const client = new MicroclusterClient({ socketPath: path.join(directory, 'control.socket') });
   const run = async (query: string): Promise<SqlResult> => {
     const request = { signal, body: { query }, query: { read_only: '1' } };
     const reply = await client.request('POST', '/core/internal/sql', request);
@@ -130,7 +131,8 @@ async function limitsOf(stateDir: string, signal: AbortSignal): Promise<ClusterL
   };
   try {
     const report = memberReportSchema.parse(await client.request('GET', REPORT_PATH, { signal }));
-    return await readClusterLimits({ run }, report.memory?.total ?? Infinity);
+    const local = { stateDir: directory, totalMemory: report.memory?.total ?? Infinity };
+    return await readClusterLimits({ run }, local, { signal });
   } catch (error) {
     signal.throwIfAborted();
     if (isClientError(error)) return undefined;

@@ -15,7 +15,8 @@ import {
   type MemberSummary,
 } from '../../operations/doctor/member-summary.js';
 import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../../operations/doctor/report-builder.js';
-import { memberReportSchema, REPORT_PATH } from '../../operations/doctor/report.js';
+import { memberReportSchema } from '../../operations/doctor/report.js';
+import { REPORT_PATH } from '../../protocol/report-path.js';
 import { REQUEST_TIMEOUT_MS, SURVEY_PATH, surveySchema } from '../../operations/doctor/survey.js';
 import { CollectorElection } from '../../operations/status/collector-election.js';
 import { LinkProbe } from '../../operations/status/link-probe.js';

@@ -42,6 +42,8 @@ const PROCESS_BYTES = 64 * MIB;
 const BUSY_MEMBER_BYTES = 256 * MIB;
 /** What the manual adds to the database's share. It leaves a margin for the application. */
 const MEMBER_BYTES = 300_000_000;
+/** The usable memory leaves this much to a daemon that restores a backup. A node that restarts can use it for its log. */
+const RESTORE_MARGIN_BYTES = 64 * MIB;
 /** A small database is accepted even on a machine that is small or full. */
 const MIN_USABLE_BYTES = 64 * MIB;
 /** The engine takes the value in these steps, so smaller changes need no message. */
@@ -84,6 +86,12 @@ function inSteps(bytes: number): number {
 /** Whether a member with `usable` memory can restart with all the rows that members with `majority` accept. */
 export function survivesLimitOf(majority: number, usable: number): boolean {
   return (majority / MEMORY_FACTORS.database) * MEMORY_FACTORS.restart <= usable;
+}
+
+/** A node that restarts holds its database, its log and a snapshot from the leader. */
+export function neededToRestart(database: number): number {
+  const log = database / LOG.databaseRatio;
+  return database * MEMORY_FACTORS.restart + Math.max(log - RESTORE_MARGIN_BYTES, 0);
 }
 
 /** What one transaction may change, if the smallest member has this much of its usable memory left. */

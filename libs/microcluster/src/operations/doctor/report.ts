@@ -15,9 +15,6 @@ import { writeLoadSchema } from '../../protocol/write-load.js';
 import { storedCauseSchema } from '../../state/repair-cause.js';
 import { upgradeReportSchema } from './upgrade-report.js';
 
-/** The report's endpoint. Go members respond with 404. */
-export const REPORT_PATH = '/core/internal/report';
-
 const nodeSchema = goObject({
   id: z.codec(z.union([z.int(), z.bigint()]), z.bigint(), {
     decode: (value) => BigInt(value),

@@ -13,7 +13,8 @@ import { isLost } from '../../state/trust/lost-member.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { isDistrusted, reportersOf } from './fact-queries.js';
 import type { Facts, MemberFacts, MemberResponse } from './facts.js';
-import { memberReportSchema, REPORT_PATH, type MemberReport } from './report.js';
+import { REPORT_PATH } from '../../protocol/report-path.js';
+import { memberReportSchema, type MemberReport } from './report.js';
 
 export interface Endpoint {
   readonly name: string;

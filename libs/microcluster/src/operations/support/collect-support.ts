@@ -12,7 +12,8 @@ import {
 } from '../doctor/collect.js';
 import { diagnose } from '../doctor/diagnose.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
-import { memberReportSchema, REPORT_PATH } from '../doctor/report.js';
+import { REPORT_PATH } from '../../protocol/report-path.js';
+import { memberReportSchema } from '../doctor/report.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import { allowedFacts, allowedMember, allowedReport } from './allowlist.js';
 import { ArchiveContents } from './archive-contents.js';

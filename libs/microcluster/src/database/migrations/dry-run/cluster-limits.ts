@@ -27,10 +27,11 @@ import { explainShortage } from '../../engine/guarded-engine.js';
 import {
   largestTransaction,
   MEMORY_FACTORS,
+  neededToRestart,
   SMALL_TRANSACTION_BYTES,
-  usableMemory,
 } from '../../engine/memory-model.js';
 import type { StandaloneNode } from '../../engine/standalone-node.js';
+import { surveyMemory, type LocalMember } from './member-memory.js';
 
 const MIB = 2 ** 20;
 /** The capacity that a node needs for data of which it has no compressed snapshot yet. */
@@ -55,18 +56,23 @@ interface DatabaseState {
 /** @param rejected the transaction's result, if the copy's own memory has run out during the commit */
 type CommitCheck = (rejected: DatabaseState | undefined) => Promise<void>;
 
-/** @param totalMemory of one member. It stands for all of them if the leader's engine reports no limit. */
+/** Asks the leader, or the members if the leader's engine reports no limits. */
 export async function readClusterLimits(
   sql: Pick<SqlExecutor, 'run'>,
-  totalMemory: number,
-  options?: SqlCallOptions,
+  local: LocalMember,
+  options: SqlCallOptions,
 ): Promise<ClusterLimits> {
   const size = await readDatabaseSize(sql, options);
   const { needed = 0, available = Infinity } = (await readDiskUsage(sql, options)) ?? {};
-  const memory = usableMemory({ own: 0, available: Infinity, total: totalMemory });
-  const assumed = { memory, largestTransaction: largestTransaction(memory - size.total) };
-  const usage = (await readMemoryUsage(sql, options)) ?? assumed;
-  return { ...usage, size, spareCapacity: available - needed };
+  const limits = { size, spareCapacity: available - needed };
+  const usage = await readMemoryUsage(sql, options);
+  if (usage !== undefined) return { ...usage, ...limits };
+  const { majority, smallest } = await surveyMemory(sql, local, options);
+  return {
+    ...limits,
+    memory: majority,
+    largestTransaction: largestTransaction(smallest - size.total),
+  };
 }
 
 /** Returns an engine on which a commit fails with `MEMORY_FULL` or `DISK_FULL` if it would on the cluster. */
@@ -109,8 +115,10 @@ function estimate(
   if (added <= SMALL_TRANSACTION_BYTES) return judged;
   const transaction = Math.max(judged.transaction, added);
   // The leader is more lenient if at most half of the written pages are new, unless that makes the transaction too large.
-  if (2 * added <= limits.largestTransaction) return { ...judged, transaction };
-  const factor = MEMORY_FACTORS[after.cookie === before.cookie ? 'restart' : 'schemaChange'];
+  const isMostlyNew = 2 * (added - limits.size.free) > limits.largestTransaction;
+  const changesSchema = after.cookie !== before.cookie;
+  if (!isMostlyNew && !changesSchema) return { ...judged, transaction };
+  const factor = MEMORY_FACTORS[isMostlyNew && changesSchema ? 'schemaChange' : 'restart'];
   return { transaction, database: after.bytes, needed: after.bytes * factor };
 }
 
@@ -120,7 +128,7 @@ function requireMemory(judged: Judged, copied: number, limits: ClusterLimits): v
   const size = judged.database + Math.max(0, total - free - copied);
   const grows = judged.database > 0 && size > total;
   const missing = Math.max(
-    grows ? (judged.needed * size) / judged.database - limits.memory : 0,
+    grows ? neededOnCluster(judged, size, size - total) - limits.memory : 0,
     (judged.transaction - limits.largestTransaction) * MEMORY_FACTORS.transaction,
   );
   if (missing <= 0) return;
@@ -132,6 +140,13 @@ function requireMemory(judged: Judged, copied: number, limits: ClusterLimits): v
     `That needs ${needed} MiB of memory on each member, and they have ${reachable} MiB for the database. ` +
     `Give them at least ${needed - reachable} MiB more, or delete rows and run "microctl database compact"`;
   throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
+}
+
+/** The cluster fills its free pages first, so fewer of a transaction's pages may be new there than in the copy. */
+function neededOnCluster(judged: Judged, size: number, added: number): number {
+  const isInsert = judged.needed > judged.database * MEMORY_FACTORS.schemaChange;
+  const isMostlyNew = 2 * added > judged.transaction;
+  return isInsert || isMostlyNew ? (judged.needed * size) / judged.database : neededToRestart(size);
 }
 
 class LimitedEngine extends ForwardingEngine {

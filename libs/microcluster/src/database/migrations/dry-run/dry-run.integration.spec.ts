@@ -1,6 +1,6 @@
 /** Tests migration dry runs on both engines. */
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { findLibrary } from '@microcluster/dqlite';
@@ -25,6 +25,7 @@ import { withinLimits } from './cluster-limits.js';
 import { withCopy } from './database-copy.js';
 import { measureDeletions } from './deleted-data.js';
 import { dryRunMigrations, type DryRunDeps } from './dry-run.js';
+import { surveyMemory } from './member-memory.js';
 
 const MIB = 1024 * 1024;
 const createNotes: SchemaUpdate = async (db) => {
@@ -214,40 +215,84 @@ it.runIf(findLibrary().profile.isPinned)(
   },
 );
 
-describe.runIf(findLibrary().profile.isPinned)(
-  'a commit of 60 MiB for which the copy lacks memory',
-  () => {
-    const INCONCLUSIVE = /^DqliteError.*ran out of memory/;
+describe.runIf(findLibrary().profile.isPinned)('a commit of 60 MiB', () => {
+  const ROWS = `WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 15360) SELECT randomblob(4000) FROM n`;
+  const CREATE = `CREATE TABLE copy AS ${ROWS}`;
+  const INSERT = `INSERT INTO t ${ROWS}`;
+  const INCONCLUSIVE = /^DqliteError.*ran out of memory/;
 
+  /** All sizes are in MiB. `free` is the size of the cluster's free pages. */
+  async function commit(statement, { memory, largestTransaction, free = 0 }, allocatable?) {
+    const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const signal = AbortSignal.timeout(60_000);
+    const node = await openStandaloneNode(directory, '127.0.0.1:1', signal, true);
+    onTestFinished(() => node.close());
+    await node.sql.run('CREATE TABLE t (body)');
+    if (allocatable) await node.storage.setMemory(0, signal, allocatable * MIB);
+    const limits = {
+      memory: memory * MIB,
+      largestTransaction: largestTransaction * MIB,
+      size: { total: free * MIB, free: free * MIB },
+      spareCapacity: Infinity,
+    };
+    const connection = await (await withinLimits(node, limits, signal)).acquire();
+    onTestFinished(() => connection.release());
+    await connection.begin('immediate');
+    await connection.run(statement);
+    return connection.commit().then(() => 'committed', String);
+  }
+
+  it.each([
+    ['needs the limit of a schema change', 128, 0, /needs 13\d MiB/],
+    ['needs only the limit of a restart if it mostly fills free pages', 128, 40, /^committed$/],
+    ['cannot exceed the limit of a restart', 112, 40, /needs 12\d MiB/],
+  ])('%s', async (_, memory, free, expected) => {
+    expect(await commit(CREATE, { memory, largestTransaction: 100, free })).toMatch(expected);
+  });
+
+  describe('for which the copy lacks memory', () => {
     it.each([
-      ['exceeds the limit of a schema change', 128, 100, /needs 13\d MiB.*they have 128/],
-      ['is too large a transaction', 1000, 50, /change 6\d MiB in one transaction/],
-      ['may fit, if it mostly changes existing pages', 112, 200, INCONCLUSIVE],
-      ['fits the cluster', 140, 100, INCONCLUSIVE],
-    ])('%s', async (_, memory, largestTransaction, expected) => {
-      const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
-      onTestFinished(() => rm(directory, { recursive: true }));
-      const signal = AbortSignal.timeout(60_000);
-      const node = await openStandaloneNode(directory, '127.0.0.1:1', signal, true);
-      onTestFinished(() => node.close());
-      // Enough for the pages in SQLite's cache, but not for their copies in the WAL.
-      await node.storage.setMemory(0, signal, 80 * MIB);
-      const limits = {
-        memory: memory * MIB,
-        largestTransaction: largestTransaction * MIB,
-        size: { total: 0, free: 0 },
-        spareCapacity: Infinity,
-      };
-      const connection = await (await withinLimits(node, limits, signal)).acquire();
-      onTestFinished(() => connection.release());
-      await connection.begin('immediate');
-      await connection.run(`CREATE TABLE t AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 15360)
-      SELECT randomblob(4000) FROM n`);
-
-      expect(await connection.commit().catch(String)).toMatch(expected);
+      [
+        'exceeds the limit of a schema change',
+        CREATE,
+        128,
+        100,
+        0,
+        /needs 13\d MiB.*they have 128/,
+      ],
+      ['exceeds the limit of a restart', CREATE, 112, 200, 0, /needs 12\d MiB.*they have 112/],
+      ['is too large a transaction', CREATE, 1000, 50, 0, /change 6\d MiB in one transaction/],
+      ['may fit, if it keeps the schema', INSERT, 112, 200, 0, INCONCLUSIVE],
+      ['may fit, if it partly fills free pages', CREATE, 128, 100, 20, INCONCLUSIVE],
+      ['fits the cluster', CREATE, 140, 100, 0, INCONCLUSIVE],
+    ])('%s', async (_, statement, memory, largestTransaction, free, expected) => {
+      // 80 MiB are enough for the pages in SQLite's cache, but not for their copies in the WAL.
+      expect(await commit(statement, { memory, largestTransaction, free }, 80)).toMatch(expected);
     });
-  },
-);
+  });
+});
+
+describe("a survey of the members' memory", () => {
+  it.each(['core_cluster_members', 'internal_cluster_members'])(
+    'assumes the local memory for a member of %s that it cannot ask',
+    async (table) => {
+      const stateDir = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
+      onTestFinished(() => rm(stateDir, { recursive: true }));
+      for (const file of ['server.crt', 'server.key', 'cluster.crt'])
+        await writeFile(path.join(stateDir, file), 'damaged');
+      const database = await ENGINES[0].open();
+      onTestFinished(() => database.close());
+      await database.engine.run(
+        `CREATE TABLE ${table} AS SELECT '127.0.0.1:1' AS address, 'voter' AS role`,
+      );
+
+      const memory = await surveyMemory(database.engine, { stateDir, totalMemory: 512 * MIB }, {});
+
+      expect(memory).toEqual({ majority: 256 * MIB, smallest: 256 * MIB });
+    },
+  );
+});
 
 describe('the resources for a copy', () => {
   it.each([

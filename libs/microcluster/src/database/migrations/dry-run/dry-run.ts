@@ -94,7 +94,11 @@ async function copyAndApply(
   const options = { signal, deadlineMs: timeoutMs };
   const limits =
     sql.name === 'dqlite'
-      ? await readClusterLimits(sql, (await processMemory(process.pid)).total, options)
+      ? await readClusterLimits(
+          sql,
+          { stateDir, totalMemory: (await processMemory(process.pid)).total },
+          options,
+        )
       : undefined;
   return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.

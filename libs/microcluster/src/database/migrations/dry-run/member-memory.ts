@@ -1,0 +1,75 @@
+/** Derives the cluster's memory limits from the members' reports, for a leader whose engine does not report them. */
+import type { SqlCallOptions, SqlExecutor } from '@microcluster/dqlite';
+import { z } from 'zod';
+import { mapWithLimit } from '../../../async/concurrency-limiter.js';
+import { readMemberCredentials } from '../../../client/member-files.js';
+import { MicroclusterClient } from '../../../client/microcluster-client.js';
+import { REPORT_PATH } from '../../../protocol/report-path.js';
+import { usableMemory } from '../../engine/memory-model.js';
+
+const REQUEST_TIMEOUT_MS = 5_000;
+/** Internal migration 5 renames the table. */
+const TABLE = `SELECT name FROM sqlite_master WHERE name IN ('core_cluster_members', 'internal_cluster_members')
+  ORDER BY name`;
+const reportSchema = z.object({ memory: z.object({ total: z.number().positive() }) });
+
+/** The member on whose machine a dry run takes place. */
+export interface LocalMember {
+  readonly stateDir: string;
+  /** In bytes. */
+  readonly totalMemory: number;
+}
+
+/** Usable memory, in bytes. */
+export interface MemberMemory {
+  /** Of a majority of the voters. */
+  readonly majority: number;
+  /** Of the smallest member that must hold a transaction. */
+  readonly smallest: number;
+}
+
+/** A member that reports no memory counts as large as the largest one that does, including the local member. */
+export async function surveyMemory(
+  sql: Pick<SqlExecutor, 'run'>,
+  { stateDir, totalMemory }: LocalMember,
+  options: SqlCallOptions,
+): Promise<MemberMemory> {
+  const table = (await sql.run(TABLE, [], options)).rows[0]?.[0];
+  const query = `SELECT address, role FROM ${String(table)} WHERE role IN ('voter', 'stand-by')`;
+  const rows = table === undefined ? [] : (await sql.run(query, [], options)).rows;
+  const members = await mapWithLimit(rows, async ([address, role]) => ({
+    role,
+    total: await requestTotal(stateDir, String(address), options.signal),
+  }));
+  const largest = Math.max(totalMemory, ...members.map(({ total }) => total ?? 0));
+  const totalsOf = (role: string): number[] =>
+    members.filter((it) => it.role === role).map(({ total }) => total ?? largest);
+  const voters = totalsOf('voter').toSorted((a, b) => b - a);
+  // The stand-by of an only voter does not limit a transaction.
+  const standBys = voters.length > 1 ? totalsOf('stand-by') : [];
+  const usable = (total: number): number => usableMemory({ own: 0, available: Infinity, total });
+  return {
+    majority: usable(voters[Math.floor(voters.length / 2)] ?? largest),
+    smallest: usable(Math.min(largest, ...voters, ...standBys)),
+  };
+}
+
+async function requestTotal(
+  stateDir: string,
+  address: string,
+  signal: AbortSignal | undefined,
+): Promise<number | undefined> {
+  let client: MicroclusterClient | undefined;
+  try {
+    const credentials = await readMemberCredentials(stateDir);
+    client = new MicroclusterClient({ address, checkRecipient: true, ...credentials });
+    const options = { timeoutMs: REQUEST_TIMEOUT_MS, ...(signal && { signal }) };
+    const report = await client.request('GET', REPORT_PATH, options);
+    return reportSchema.safeParse(report).data?.memory.total;
+  } catch {
+    signal?.throwIfAborted();
+    return undefined;
+  } finally {
+    await client?.close();
+  }
+}
