@@ -28,10 +28,16 @@ let second: Daemon;
 beforeAll(async () => {
   cluster = await DaemonCluster.form(2);
   [first, second] = [cluster.member(1), cluster.member(2)];
-  await cluster.until('both members to have a role', (rows) =>
-    rows.every(({ role }) => role !== 'PENDING'),
+  await cluster.until('the second member to be a stand-by', (rows) =>
+    rows.some(({ role }) => role === 'stand-by'),
   );
   for (const { name } of ITEMS) await first.request('POST', '/1.0/items', { name });
+  // A commit does not wait for a stand-by.
+  const hasLastItem = async () =>
+    Object.values(await contentOf(second)).some((file) =>
+      Buffer.from(file, 'base64').includes(ITEMS[1].name),
+    );
+  await expect.poll(hasLastItem, { timeout: TIMEOUT_MS, interval: 250 }).toBe(true);
 });
 afterAll(() => cluster.close());
 
