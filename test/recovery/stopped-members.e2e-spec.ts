@@ -2,6 +2,7 @@
  * Stopped members: offline backups, and startup errors for damaged or outdated files, which must change nothing.
  * `test/tour` covers the backup of a running cluster.
  */
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import {
 } from '../../libs/microcluster/src/state/certificates/generate.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
+import { eventually } from '../support/eventually.js';
 
 const TIMEOUT_MS = 240_000;
 const ITEMS = [
@@ -33,11 +35,10 @@ beforeAll(async () => {
   );
   for (const { name } of ITEMS) await first.request('POST', '/1.0/items', { name });
   // A commit does not wait for a stand-by.
-  const hasLastItem = async () =>
-    Object.values(await contentOf(second)).some((file) =>
-      Buffer.from(file, 'base64').includes(ITEMS[1].name),
-    );
-  await expect.poll(hasLastItem, { timeout: TIMEOUT_MS, interval: 250 }).toBe(true);
+  await eventually('the stand-by to store the last item', TIMEOUT_MS, async () => {
+    const files = Object.values(await contentOf(second));
+    assert(files.some((file) => Buffer.from(file, 'base64').includes(ITEMS[1].name)));
+  });
 });
 afterAll(() => cluster.close());
 
