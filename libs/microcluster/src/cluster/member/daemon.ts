@@ -42,6 +42,9 @@ export interface Rollback {
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
+/** How long a shutdown waits for a reset, in milliseconds. After that, the next start completes the reset. */
+const RESET_WAIT_MS = 10_000;
+
 export interface DaemonDeps extends StartupRetryDeps {
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close' | 'removalMark'>;
@@ -75,6 +78,8 @@ export class Daemon implements DaemonView {
   private stopped: Promise<void> | undefined;
   /** Resolves when the latest rollback has ended. */
   private rolledBack: Promise<unknown> = Promise.resolve();
+  /** Resolves when the latest reset has ended. */
+  private resetEnded: Promise<unknown> = Promise.resolve();
   /** Resolves when the client that has requested the shutdown has its response. */
   private shutdownResponse: Promise<void> | undefined;
   /** Aborts when that client leaves or is about to time out. */
@@ -186,6 +191,7 @@ export class Daemon implements DaemonView {
       if (rollback !== undefined) {
         await this.openControlSocket();
         await this.rollBack(rollback);
+        this.signal.throwIfAborted();
       } else if (await this.deps.isInitialized()) {
         await this.openControlSocket();
         await this.bringUp();
@@ -325,6 +331,8 @@ export class Daemon implements DaemonView {
 
   /** Closes the control socket and unlocks the state directory. Call this after {@link stop}. */
   async release(): Promise<void> {
+    // A reset deletes and writes files, so it needs the lock until it ends.
+    await untilAbort(this.resetEnded, timeLimit(RESET_WAIT_MS));
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
     }
@@ -344,6 +352,12 @@ export class Daemon implements DaemonView {
    */
   async reset(forget: () => Promise<void>, { isRemoval = false } = {}): Promise<void> {
     this.transition({ type: 'reset' });
+    const reset = this.runReset(forget, isRemoval);
+    this.resetEnded = Promise.allSettled([reset]);
+    await reset;
+  }
+
+  private async runReset(forget: () => Promise<void>, isRemoval: boolean): Promise<void> {
     this.retry.cancel();
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
@@ -351,6 +365,7 @@ export class Daemon implements DaemonView {
       await this.deps.databaseHooks.close();
       this.deps.hookGate.closeDatabase();
       await forget();
+      if (this.isShuttingDown()) return;
       this.transition({ type: 'wiped' });
       await this.openPreInitListener();
     } catch (cause) {

@@ -1,0 +1,36 @@
+/** A removed member resets itself after the removal has returned, so a stop can overlap the reset. */
+import { FAILPOINT_ACTION } from '@microcluster/nest/testing-seam';
+import { expect, it } from 'vitest';
+import { ItemsAppModule } from '../items.fixture.js';
+import { TestCluster } from './index.js';
+
+it('finishes the reset of a removed member before its stop returns', async () => {
+  const steps = [];
+  let resume;
+  const shuttingDown = new Promise((resolve) => (resume = resolve));
+  const pauseBeforeWipe = async (point) => {
+    steps.push(point);
+    if (point === 'reset:closed') await shuttingDown;
+  };
+  const application = ({ number }) => ({
+    module: class Application {},
+    global: true,
+    imports: [ItemsAppModule],
+    providers: [
+      { provide: FAILPOINT_ACTION, useValue: pauseBeforeWipe },
+      { provide: 'shutdown', useValue: { onApplicationShutdown: () => number === 2 && resume() } },
+    ],
+    exports: [FAILPOINT_ACTION],
+  });
+  await using cluster = await TestCluster.create(application, { members: 2 });
+  const removed = cluster.member(2);
+  await cluster.member(1).client.removeMember(removed.name);
+  await expect.poll(() => steps).toContain('reset:closed');
+
+  await cluster.stop(2);
+
+  expect(steps).toContain('reset:completed');
+  expect(removed.logs()).toContain("event: 'member-reset'");
+  await cluster.start(2);
+  await cluster.join(2);
+});
