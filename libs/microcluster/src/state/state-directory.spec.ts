@@ -264,6 +264,16 @@ describe('wipe', () => {
     await expect(open()).rejects.toThrow('Another daemon is already running');
   });
 
+  it("leaves the next daemon's files if it begins after the close", async () => {
+    const state = await open();
+    await state.close();
+    await open();
+    await populate();
+    const files = await filesOf();
+    await expect(state.wipe()).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
+    expect(await filesOf()).toEqual(files);
+  });
+
   it.each([undefined, 'removed.20270101T000000'])(
     'empties a linked database directory and keeps the link (kept as %s)',
     async (keepAs) => {

@@ -22,6 +22,7 @@ export class StateDirectory {
   /** Leftover scratch directories that could not be deleted when the directory was opened. */
   undeleted: readonly string[] = [];
   readonly removalMark: RemovalMark;
+  private isClosed = false;
 
   private constructor(
     /** Absolute path. */
@@ -110,8 +111,10 @@ export class StateDirectory {
    * any other open files first.
    *
    * @param keepAs moves the state to a new subdirectory with this name instead of deleting it
+   * @throws MicroclusterError `SHUTTING_DOWN` after {@link close}, because the files may belong to the next daemon
    */
   async wipe(keepAs?: string): Promise<void> {
+    if (this.isClosed) throw new MicroclusterError('SHUTTING_DOWN', {});
     try {
       await wipeState(this.path, keepAs);
     } finally {
@@ -121,6 +124,7 @@ export class StateDirectory {
 
   /** Releases the lock. If root ran this daemon, first gives its files back to the directory's owner. Idempotent. */
   async close(): Promise<void> {
+    this.isClosed = true;
     // Ignore a failure, because root may not change ownership in some containers. The files then stay with root.
     await restoreOwnership(this.path).catch(() => undefined);
     this.lock.release();

@@ -22,6 +22,7 @@ export async function crashMember(app: INestApplicationContext): Promise<void> {
   app.get(BusTransport, { strict: false }).destroy();
   const listeners = app.get(ListenerSet, { strict: false });
   const daemon = app.get(Daemon, { strict: false });
+  daemon.abandonReset();
   await Promise.all([listeners.closeAll({ drainMs: 0 }), daemon.stop({ handover: false })]);
 }
 

@@ -42,7 +42,7 @@ export interface Rollback {
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
-/** How long a shutdown waits for a reset, in milliseconds. After that, the next start completes the reset. */
+/** How long a shutdown waits for a reset, in milliseconds. After that, it interrupts the reset as a crash would. */
 const RESET_WAIT_MS = 10_000;
 
 export interface DaemonDeps extends StartupRetryDeps {
@@ -331,7 +331,7 @@ export class Daemon implements DaemonView {
 
   /** Closes the control socket and unlocks the state directory. Call this after {@link stop}. */
   async release(): Promise<void> {
-    // A reset deletes and writes files, so it needs the lock until it ends.
+    // A reset deletes and writes files, so keep the lock while it runs.
     await untilAbort(this.resetEnded, timeLimit(RESET_WAIT_MS));
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
@@ -342,9 +342,14 @@ export class Daemon implements DaemonView {
     await this.deps.state.close();
   }
 
+  /** Lets {@link release} proceed without waiting for a running reset. */
+  abandonReset(): void {
+    this.resetEnded = Promise.resolve();
+  }
+
   /**
    * Resets this member without a restart: closes its database and network listeners, and calls `forget`. The daemon is
-   * then uninitialized, and the application keeps running (protocol.md, "Reset").
+   * then uninitialized unless it is stopping, and the application keeps running (protocol.md, "Reset").
    *
    * @param forget removes the member's state, and must close all its resources
    * @param isRemoval whether the cluster has removed the member. The `databaseClose` hooks can then see that.
@@ -377,7 +382,7 @@ export class Daemon implements DaemonView {
         { cause },
       );
       // Exit, because a partly reset member is unusable. The next start completes the wipe.
-      this.requestExit(failure);
+      if (!this.isShuttingDown()) this.requestExit(failure);
       throw failure;
     }
   }
