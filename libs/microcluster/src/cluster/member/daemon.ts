@@ -42,7 +42,7 @@ export interface Rollback {
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
-/** How long a shutdown waits for a reset, in milliseconds. After that, it interrupts the reset as a crash would. */
+/** How long a shutdown waits for a reset, in milliseconds. */
 const RESET_WAIT_MS = 10_000;
 
 export interface DaemonDeps extends StartupRetryDeps {
@@ -367,7 +367,8 @@ export class Daemon implements DaemonView {
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
       if (isRemoval) await this.deps.state.removalMark.set();
-      await this.deps.databaseHooks.close();
+      // A shutdown waits for the reset, and the hook itself may be waiting for that shutdown.
+      await untilAbort(this.deps.databaseHooks.close(), this.signal);
       this.deps.hookGate.closeDatabase();
       await forget();
       if (this.isShuttingDown()) return;
