@@ -67,11 +67,12 @@ export async function openStandaloneNode(
     host.suspend();
   };
   const storage = nodeStorage.of(host);
-  const limitMemory = async (deadline: AbortSignal): Promise<void> => {
+  const limitMemory = async (caller: AbortSignal): Promise<void> => {
     // Without a measurement, the node has no limit, like that of a daemon.
     const memory = await processMemory(host.pid ?? process.pid).catch(() => undefined);
     if (memory === undefined) return;
     const usable = isTemporary ? 0 : usableMemory(memory);
+    const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), caller);
     await storage.setMemory(usable, deadline, allocatableMemory(memory));
   };
   try {
