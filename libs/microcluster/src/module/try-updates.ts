@@ -26,8 +26,6 @@ import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
 import { verifyBackup } from '../operations/backup/verify-backup.js';
-import { memberReportSchema } from '../operations/doctor/report.js';
-import { REPORT_PATH } from '../protocol/report-path.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
@@ -130,9 +128,7 @@ async function limitsOf(stateDir: string, signal: AbortSignal): Promise<ClusterL
     return { columns: [], rows, rowsAffected: 0, lastInsertId: 0 };
   };
   try {
-    const report = memberReportSchema.parse(await client.request('GET', REPORT_PATH, { signal }));
-    const local = { stateDir: directory, totalMemory: report.memory?.total ?? Infinity };
-    return await readClusterLimits({ run }, local, { signal });
+    return await readClusterLimits({ run }, directory, { signal });
   } catch (error) {
     signal.throwIfAborted();
     if (isClientError(error)) return undefined;

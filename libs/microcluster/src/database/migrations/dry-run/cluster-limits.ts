@@ -31,7 +31,7 @@ import {
   SMALL_TRANSACTION_BYTES,
 } from '../../engine/memory-model.js';
 import type { StandaloneNode } from '../../engine/standalone-node.js';
-import { surveyMemory, type LocalMember } from './member-memory.js';
+import { surveyMemory } from './member-memory.js';
 
 const MIB = 2 ** 20;
 /** The capacity that a node needs for data of which it has no compressed snapshot yet. */
@@ -59,7 +59,7 @@ type CommitCheck = (rejected: DatabaseState | undefined) => Promise<void>;
 /** Asks the leader, or the members if the leader's engine reports no limits. */
 export async function readClusterLimits(
   sql: Pick<SqlExecutor, 'run'>,
-  local: LocalMember,
+  stateDir: string,
   options: SqlCallOptions,
 ): Promise<ClusterLimits> {
   const size = await readDatabaseSize(sql, options);
@@ -67,7 +67,7 @@ export async function readClusterLimits(
   const limits = { size, spareCapacity: available - needed };
   const usage = await readMemoryUsage(sql, options);
   if (usage !== undefined) return { ...usage, ...limits };
-  const { majority, smallest } = await surveyMemory(sql, local, options);
+  const { majority, smallest } = await surveyMemory(sql, stateDir, options);
   return {
     ...limits,
     memory: majority,

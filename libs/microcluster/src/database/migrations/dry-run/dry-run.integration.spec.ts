@@ -275,7 +275,7 @@ describe.runIf(findLibrary().profile.isPinned)('a commit of 60 MiB', () => {
 
 describe("a survey of the members' memory", () => {
   it.each(['core_cluster_members', 'internal_cluster_members'])(
-    'assumes the local memory for a member of %s that it cannot ask',
+    'assumes no limit for a member of %s that it cannot ask',
     async (table) => {
       const stateDir = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
       onTestFinished(() => rm(stateDir, { recursive: true }));
@@ -287,9 +287,9 @@ describe("a survey of the members' memory", () => {
         `CREATE TABLE ${table} AS SELECT '127.0.0.1:1' AS address, 'voter' AS role`,
       );
 
-      const memory = await surveyMemory(database.engine, { stateDir, totalMemory: 512 * MIB }, {});
+      const memory = await surveyMemory(database.engine, stateDir, {});
 
-      expect(memory).toEqual({ majority: 256 * MIB, smallest: 256 * MIB });
+      expect(memory).toEqual({ majority: Infinity, smallest: Infinity });
     },
   );
 });

@@ -9,7 +9,6 @@ import type { EventLogger } from '../../../errors/log-events.js';
 import { withScratchDirectory } from '../../../state/wipe.js';
 import type { ContentsRecord } from '../../copy/contents.js';
 import { readContents } from '../../copy/read-contents.js';
-import { processMemory } from '../../engine/process-memory.js';
 import { withConnection } from '../../sql/any-connection.js';
 import { isMigrationFault } from './migration-fault.js';
 import { readClusterLimits } from './cluster-limits.js';
@@ -93,13 +92,7 @@ async function copyAndApply(
 ): Promise<DryRunResult> {
   const options = { signal, deadlineMs: timeoutMs };
   const limits =
-    sql.name === 'dqlite'
-      ? await readClusterLimits(
-          sql,
-          { stateDir, totalMemory: (await processMemory(process.pid)).total },
-          options,
-        )
-      : undefined;
+    sql.name === 'dqlite' ? await readClusterLimits(sql, stateDir, options) : undefined;
   return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);

@@ -13,13 +13,6 @@ const TABLE = `SELECT name FROM sqlite_master WHERE name IN ('core_cluster_membe
   ORDER BY name`;
 const reportSchema = z.object({ memory: z.object({ total: z.number().positive() }) });
 
-/** The member on whose machine a dry run takes place. */
-export interface LocalMember {
-  readonly stateDir: string;
-  /** In bytes. */
-  readonly totalMemory: number;
-}
-
 /** Usable memory, in bytes. */
 export interface MemberMemory {
   /** Of a majority of the voters. */
@@ -28,10 +21,10 @@ export interface MemberMemory {
   readonly smallest: number;
 }
 
-/** A member that reports no memory counts as large as the largest one that does, including the local member. */
+/** A member that reports no memory counts as unlimited, so that only reported figures can fail a dry run. */
 export async function surveyMemory(
   sql: Pick<SqlExecutor, 'run'>,
-  { stateDir, totalMemory }: LocalMember,
+  stateDir: string,
   options: SqlCallOptions,
 ): Promise<MemberMemory> {
   const table = (await sql.run(TABLE, [], options)).rows[0]?.[0];
@@ -41,16 +34,15 @@ export async function surveyMemory(
     role,
     total: await requestTotal(stateDir, String(address), options.signal),
   }));
-  const largest = Math.max(totalMemory, ...members.map(({ total }) => total ?? 0));
   const totalsOf = (role: string): number[] =>
-    members.filter((it) => it.role === role).map(({ total }) => total ?? largest);
+    members.filter((it) => it.role === role).map(({ total }) => total ?? Infinity);
   const voters = totalsOf('voter').toSorted((a, b) => b - a);
   // The stand-by of an only voter does not limit a transaction.
   const standBys = voters.length > 1 ? totalsOf('stand-by') : [];
   const usable = (total: number): number => usableMemory({ own: 0, available: Infinity, total });
   return {
-    majority: usable(voters[Math.floor(voters.length / 2)] ?? largest),
-    smallest: usable(Math.min(largest, ...voters, ...standBys)),
+    majority: usable(voters[Math.floor(voters.length / 2)] ?? Infinity),
+    smallest: usable(Math.min(...voters, ...standBys)),
   };
 }
 
