@@ -25,7 +25,7 @@ import { withinLimits } from './cluster-limits.js';
 import { withCopy } from './database-copy.js';
 import { measureDeletions } from './deleted-data.js';
 import { dryRunMigrations, type DryRunDeps } from './dry-run.js';
-import { surveyMemory } from './member-memory.js';
+import { memoryOf, surveyMemory } from './member-memory.js';
 
 const MIB = 1024 * 1024;
 const createNotes: SchemaUpdate = async (db) => {
@@ -274,6 +274,17 @@ describe.runIf(findLibrary().profile.isPinned)('a commit of 60 MiB', () => {
 });
 
 describe("a survey of the members' memory", () => {
+  it.each([
+    { totals: [512, 1024, undefined], isLimited: true },
+    { totals: [512, undefined, undefined], isLimited: false },
+  ])('has both limits or neither for voters with $totals MiB', ({ totals, isLimited }) => {
+    const memory = memoryOf(
+      totals.map((total) => ({ role: 'voter', total: total && total * MIB })),
+    );
+
+    expect(Object.values(memory).map(Number.isFinite)).toEqual([isLimited, isLimited]);
+  });
+
   it.each(['core_cluster_members', 'internal_cluster_members'])(
     'assumes no limit for a member of %s that it cannot ask',
     async (table) => {

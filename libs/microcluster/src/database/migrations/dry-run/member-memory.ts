@@ -21,7 +21,7 @@ export interface MemberMemory {
   readonly smallest: number;
 }
 
-/** A member that reports no memory counts as unlimited, so that only reported figures can fail a dry run. */
+/** Asks the voters and stand-bys for their total memory. */
 export async function surveyMemory(
   sql: Pick<SqlExecutor, 'run'>,
   stateDir: string,
@@ -34,16 +34,23 @@ export async function surveyMemory(
     role,
     total: await requestTotal(stateDir, String(address), options.signal),
   }));
+  return memoryOf(members);
+}
+
+/** A member that reports no memory counts as unlimited, so that only reported figures can fail a dry run. */
+export function memoryOf(
+  members: readonly { readonly role: unknown; readonly total: number | undefined }[],
+): MemberMemory {
   const totalsOf = (role: string): number[] =>
     members.filter((it) => it.role === role).map(({ total }) => total ?? Infinity);
   const voters = totalsOf('voter').toSorted((a, b) => b - a);
   // The stand-by of an only voter does not limit a transaction.
   const standBys = voters.length > 1 ? totalsOf('stand-by') : [];
   const usable = (total: number): number => usableMemory({ own: 0, available: Infinity, total });
-  return {
-    majority: usable(voters[Math.floor(voters.length / 2)] ?? Infinity),
-    smallest: usable(Math.min(...voters, ...standBys)),
-  };
+  const majority = usable(voters[Math.floor(voters.length / 2)] ?? Infinity);
+  // An error states its figures relative to the majority's memory, so apply no limit without it.
+  if (majority === Infinity) return { majority, smallest: Infinity };
+  return { majority, smallest: usable(Math.min(...voters, ...standBys)) };
 }
 
 async function requestTotal(
