@@ -41,7 +41,7 @@ const LIMITS = [
   ['`daemonConfigUpdate`', UNTIL_BOTH, 'The change stays in effect.'],
   [
     '`databaseClose`',
-    "`timeouts.request`, or until shortly before a longer timeout of `microctl shutdown`. [systemd's stop timeout](systemd.md#graceful-shutdown) still applies.",
+    "`timeouts.request`, or until shortly before a longer timeout of `microctl shutdown`. [systemd's stop timeout](systemd.md#graceful-shutdown) still applies. After a removal, a shutdown does not wait for the hook.",
     'The database closes.',
   ],
   ['`heartbeat`', 'Two heartbeat intervals', 'The next round starts.'],
