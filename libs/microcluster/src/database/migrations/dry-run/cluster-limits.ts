@@ -127,18 +127,23 @@ function requireMemory(judged: Judged, copied: number, limits: ClusterLimits): v
   const { total, free } = limits.size;
   const size = judged.database + Math.max(0, total - free - copied);
   const grows = judged.database > 0 && size > total;
-  const missing = Math.max(
-    grows ? neededOnCluster(judged, size, size - total) - limits.memory : 0,
-    (judged.transaction - limits.largestTransaction) * MEMORY_FACTORS.transaction,
-  );
+  const forGrowth = grows ? neededOnCluster(judged, size, size - total) - limits.memory : 0;
+  const forPages = (judged.transaction - limits.largestTransaction) * MEMORY_FACTORS.transaction;
+  const missing = Math.max(forGrowth, forPages);
   if (missing <= 0) return;
+  // A majority of the voters limits the database's size, and the smallest member limits a transaction.
+  const smallest = total + limits.largestTransaction * MEMORY_FACTORS.transaction;
+  const [memory, subject, object] =
+    forGrowth >= forPages
+      ? [limits.memory, 'they have', 'them']
+      : [smallest, 'the smallest has', 'it'];
   const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
   const database = inMib(Math.max(size, total));
-  const [needed, reachable] = [inMib(limits.memory + missing), inMib(limits.memory)];
+  const [needed, reachable] = [inMib(memory + missing), inMib(memory)];
   const message =
     `the migrations change ${inMib(judged.transaction)} MiB in one transaction, and leave a database of ${database} MiB. ` +
-    `That needs ${needed} MiB of memory on each member, and they have ${reachable} MiB for the database. ` +
-    `Give them at least ${needed - reachable} MiB more, or delete rows and run "microctl database compact"`;
+    `That needs ${needed} MiB of memory on each member, and ${subject} ${reachable} MiB for the database. ` +
+    `Give ${object} at least ${needed - reachable} MiB more, or delete rows and run "microctl database compact"`;
   throw new MicroclusterError('MEMORY_FULL', { database, needed, reachable }, { message });
 }
 

@@ -251,6 +251,15 @@ describe.runIf(findLibrary().profile.isPinned)('a commit of 60 MiB', () => {
     expect(await commit(CREATE, { memory, largestTransaction: 100, free })).toMatch(expected);
   });
 
+  it.each([4096, Infinity])(
+    "states the smallest member's memory if only that member lacks it, and a majority has %d MiB",
+    async (memory) => {
+      expect(await commit(CREATE, { memory, largestTransaction: 50 })).toMatch(
+        /needs 12\d MiB of memory on each member, and the smallest has 100 MiB.*at least 2\d MiB more/,
+      );
+    },
+  );
+
   describe('for which the copy lacks memory', () => {
     it.each([
       [

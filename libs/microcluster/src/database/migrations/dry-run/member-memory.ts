@@ -48,7 +48,7 @@ export function memoryOf(
   const standBys = voters.length > 1 ? totalsOf('stand-by') : [];
   const usable = (total: number): number => usableMemory({ own: 0, available: Infinity, total });
   const majority = usable(voters[Math.floor(voters.length / 2)] ?? Infinity);
-  // An error states its figures relative to the majority's memory, so apply no limit without it.
+  // A voter that reports no memory enforces no limit either, and it may lead during the migrations.
   if (majority === Infinity) return { majority, smallest: Infinity };
   return { majority, smallest: usable(Math.min(...voters, ...standBys)) };
 }
