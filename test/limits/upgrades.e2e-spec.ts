@@ -1,5 +1,5 @@
 /** An upgrade that does not fit stops while the previous release still serves. */
-import { copyFile, symlink } from 'node:fs/promises';
+import { copyFile, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
@@ -122,6 +122,22 @@ describe.runIf(canLimitMemory && hasHistory)(
       await install(small, { MIGRATION: REBUILD });
 
       await untilLogged(small, /upgrade-waiting/);
+    });
+
+    it('warns if it cannot ask the voters for their memory', options, async () => {
+      const { second } = await clusterWith(0, { memory: 512 }, await previousRelease());
+      const warning = "Warning: the cluster's memory was not checked";
+      expect(await dryRun(second, COPY)).toEqual({
+        code: 0,
+        output: expect.not.stringContaining(warning),
+      });
+
+      await rm(join(second.stateDir, 'server.key'));
+
+      expect(await dryRun(second, COPY)).toEqual({
+        code: 0,
+        output: expect.stringContaining(warning),
+      });
     });
 
     it('fails on a large spare if the voter has too little memory', options, async () => {

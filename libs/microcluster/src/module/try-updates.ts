@@ -34,6 +34,8 @@ import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
 const UNCHECKED =
   "Warning: the cluster's memory and disk space were not checked, because no member in the state directory has responded";
+const MEMORY_UNCHECKED =
+  "Warning: the cluster's memory was not checked, because a majority of the voters has not reported it";
 const rowsSchema = z.object({
   Results: z.array(
     z.object({ rows: z.array(z.array(z.union([z.string(), z.number()]))).nullish() }),
@@ -96,8 +98,10 @@ async function dryRunIn(
     const limits = name === 'dqlite' ? await limitsOf(stateDir, signal) : undefined;
     const tryOn = (sql: SqlEngine) => app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
     const dryRun = await withCopy(copy, name, records, signal, tryOn, limits);
-    if (name === 'dqlite' && limits === undefined && hasApplied(dryRun.applied))
-      progress.begin(UNCHECKED);
+    if (name === 'dqlite' && hasApplied(dryRun.applied)) {
+      if (limits === undefined) progress.begin(UNCHECKED);
+      else if (limits.memory === Infinity) progress.begin(MEMORY_UNCHECKED);
+    }
     return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
   } finally {
     await app.close();
