@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
  * An application with the table `t`. `SEED` is a statement that the hook `SEED_HOOK` runs at each start. `MIGRATION` is
- * the script of a second migration, and `SKIP_DRY_RUN` disables its dry run. With `QUEUE=add`, it adds jobs, and with
- * `QUEUE=run` it runs them.
+ * the script of a second migration, and `SKIP_DRY_RUN` disables its dry run. The script `EXHAUST_MEMORY` allocates
+ * memory in the daemon until a statement fails. With `QUEUE=add`, it adds jobs, and with `QUEUE=run` it runs them.
  */
 import { Inject, Module } from '@nestjs/common';
 import { MicroclusterModule, runDaemon } from '@microcluster/nest';
@@ -48,7 +48,21 @@ Inject(JobQueue)(Jobs, undefined, 0);
 const handler = Object.getOwnPropertyDescriptor(Jobs.prototype, 'run');
 if (QUEUE === 'run') JobHandler('job', { concurrency: 50 })(Jobs.prototype, 'run', handler);
 
+async function exhaustMemory(sql) {
+  const ballast = new ArrayBuffer(0, { maxByteLength: 2 ** 30 });
+  try {
+    for (let end = 2 ** 20; ; end += 2 ** 20) {
+      ballast.resize(end);
+      new Uint8Array(ballast).fill(1, end - 2 ** 20);
+      await sql.execute('DELETE FROM t WHERE id = 0');
+    }
+  } finally {
+    ballast.resize(0);
+  }
+}
+
 const migration = (script) => async (sql) => {
+  if (script === 'EXHAUST_MEMORY') return exhaustMemory(sql);
   for (const statement of script.split(';')) await sql.execute(statement);
 };
 

@@ -93,6 +93,16 @@ describe.runIf(canLimitMemory)('a migration that needs too much memory', () => {
     });
   });
 
+  it("skips the dry run, and keeps the daemon, if the daemon's own memory grows beside the copy", async () => {
+    const { second, limits } = await clusterWith(20, { memory: 512 });
+
+    await install(second, { MIGRATION: 'EXHAUST_MEMORY' });
+
+    await expect.poll(() => limits[1].kills, WAIT).toBe(1);
+    await untilLogged(second, /schema-trial-skipped.*upgrade-waiting/s);
+    expect(limits[1].kills).toBe(1);
+  });
+
   it('lets the previous release start again if it fails without a dry run', async () => {
     const { first, second } = await clusterWith(60, { memory: 512 });
     const rows = await valueOf(first, 'SELECT count(*) FROM t');

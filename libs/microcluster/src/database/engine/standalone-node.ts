@@ -1,4 +1,5 @@
 /** A single-node cluster without networking, for working on a directory that no daemon is using. */
+import { writeFile } from 'node:fs/promises';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import {
@@ -19,6 +20,8 @@ import { processMemory } from './process-memory.js';
 const READY_TIMEOUT_MS = 60_000;
 /** The node has no peers, so its election need not allow for network latency. */
 const LATENCY_MS = 10;
+/** The kernel kills a process with this `oom_score_adj` before any other. */
+const MAX_OOM_SCORE = 1000;
 
 /** An open node and its database. */
 export interface StandaloneNode {
@@ -39,7 +42,8 @@ export interface StandaloneNode {
  * Opens the node in `directory`, or bootstraps a new one. Its Raft configuration must have no other voter.
  *
  * @param address the node's address in its Raft configuration. Nothing listens on it.
- * @param isTemporary whether the node never restarts, so that its database may take all free memory
+ * @param isTemporary whether the node never restarts, so that its database may take all free memory. If the memory
+ *   runs out anyway, the kernel kills this node instead of the daemon.
  * @throws DqliteError if the node fails to start
  */
 export async function openStandaloneNode(
@@ -77,6 +81,7 @@ export async function openStandaloneNode(
   };
   try {
     const deadline = anySignal(timeLimit(READY_TIMEOUT_MS), signal);
+    if (isTemporary && host.pid !== undefined) await raiseOomScore(host.pid);
     await limitMemory(deadline);
     await app.ready(deadline);
     await sql.open(signal && { signal });
@@ -85,6 +90,11 @@ export async function openStandaloneNode(
     await close();
     throw error;
   }
+}
+
+/** Ignores a failure, because a sandbox may hide the file, and the node also works without the score. */
+async function raiseOomScore(pid: number): Promise<void> {
+  await writeFile(`/proc/${pid}/oom_score_adj`, String(MAX_OOM_SCORE)).catch(() => undefined);
 }
 
 /**

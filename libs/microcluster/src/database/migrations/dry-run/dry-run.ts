@@ -68,10 +68,12 @@ export async function dryRunMigrations(
       logger.warn({ event: 'schema-trial-skipped', reason: shortage });
       return;
     }
-    const { applied, deleted } = await source.retrying(
+    const outcome = await source.retrying(
       () => copyAndApply(deps, engine, progress, options.signal),
       options,
     );
+    if ('error' in outcome) throw outcome.error;
+    const { applied, deleted } = outcome;
     logger.log({ event: 'schema-tried', ...applied, ms: Math.round(performance.now() - began) });
     if (deleted.length > 0) logger.warn({ event: 'schema-deletes-data', deleted });
   } catch (error) {
@@ -84,18 +86,23 @@ export async function dryRunMigrations(
   }
 }
 
+/**
+ * Throws only the errors of `sql`, which the caller retries. It returns those of the copy, because a node that the
+ * kernel has killed looks like a lost leader, and would be killed again.
+ */
 async function copyAndApply(
   { stateDir, timeoutMs, apply }: DryRunDeps,
   sql: SqlEngine,
   progress: DryRunProgress,
   signal: AbortSignal,
-): Promise<DryRunResult> {
+): Promise<DryRunResult | { readonly error: unknown }> {
   const options = { signal, deadlineMs: timeoutMs };
   const limits =
     sql.name === 'dqlite' ? await readClusterLimits(sql, stateDir, options) : undefined;
   return withConnection(sql, signal, async (connection) => {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
+    let hasSourceFailed = false;
     const records = progress.copying(contents());
     return await withScratchDirectory(stateDir, randomUUID(), (directory) =>
       withCopy(
@@ -106,11 +113,19 @@ async function copyAndApply(
         (copy) => apply(copy, progress, signal),
         limits,
       ),
-    );
+    ).catch((error: unknown) => {
+      if (hasSourceFailed) throw error;
+      return { error };
+    });
 
     async function* contents(): AsyncGenerator<ContentsRecord> {
-      yield* readContents(connection, options);
-      await connection.rollback();
+      try {
+        yield* readContents(connection, options);
+        await connection.rollback();
+      } catch (error) {
+        hasSourceFailed = true;
+        throw error;
+      }
     }
   });
 }
