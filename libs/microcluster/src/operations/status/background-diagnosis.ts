@@ -51,7 +51,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
 
   async beforeApplicationShutdown(): Promise<void> {
     await this.loop.stop();
-    await this.history.saved();
+    await this.history.close();
   }
 
   private runSoon(): void {
@@ -66,7 +66,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     this.isDueSoon = false;
     if (this.daemon.isShuttingDown() || !this.election.isCollector) return;
     this.diagnose().catch((error: unknown) => {
-      if (isMicroclusterError(error, 'UNAVAILABLE')) return;
+      if (this.daemon.isShuttingDown() || isMicroclusterError(error, 'UNAVAILABLE')) return;
       this.args.logger.warn({ event: 'diagnosis-failed', error });
     });
   }

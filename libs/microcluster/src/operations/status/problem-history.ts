@@ -47,6 +47,7 @@ const statusFile = new StateFile<Remembered>({
 export class ProblemHistory {
   private current: Remembered | undefined;
   private saving = Promise.resolve();
+  private isClosed = false;
 
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
@@ -69,7 +70,7 @@ export class ProblemHistory {
       problems: updateStarts(starts, findings, facts),
     };
     this.current = updated;
-    if (this.management.isEnabled && !isDeepStrictEqual(previous, updated)) {
+    if (this.management.isEnabled && !this.isClosed && !isDeepStrictEqual(previous, updated)) {
       this.saving = this.saving.then(() => this.save(updated));
     }
     return updated;
@@ -85,8 +86,9 @@ export class ProblemHistory {
     );
   }
 
-  /** Resolves when no write is in progress. */
-  saved(): Promise<void> {
+  /** Finishes the pending writes and begins no more, because a diagnosis can end after the state directory is unlocked. */
+  close(): Promise<void> {
+    this.isClosed = true;
     return this.saving;
   }
 
