@@ -7,7 +7,6 @@ import {
   leaderAmong,
   relayedVoters,
 } from '../../libs/dqlite/test/faults/relayed-voters.fixture.js';
-import { isPinned } from '../../libs/dqlite/test/engine/nodes.fixture.js';
 
 /** A database has at most one uncommitted write. */
 const DATABASES = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -27,7 +26,7 @@ async function depose() {
   return { former, leader };
 }
 
-describe.runIf(isPinned)('a former leader with several uncommitted entries', () => {
+describe('a former leader with several uncommitted entries', () => {
   it.for(['the pinned engine', 'libdqlite 1.11'])(
     'discards them on %s',
     async (build, { skip }) => {

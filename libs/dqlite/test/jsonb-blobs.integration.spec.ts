@@ -94,19 +94,16 @@ describe.each(ENGINES)('JSONB blobs on $name', (engine) => {
       expect(blob).toBe(text);
     });
 
-    it.skipIf(!engine.supportsReturning).each(Object.entries(WRITES))(
-      'returns a blob like text from %s',
-      async (name, write) => {
-        const removed = name === 'restore' ? "'2026-01-31 12:00:00'" : undefined;
-        const calls = LISTS.flatMap((list): Call[] => [
-          (accounts, entity) => write(accounts, entity).returning(list).execute(),
-          (accounts, entity) => source.batch([write(accounts, entity).returning(list)]),
-        ]);
-        for (const call of calls) {
-          const [blob, text] = await outcomes(call, removed);
-          expect(blob).toBe(text);
-        }
-      },
-    );
+    it.each(Object.entries(WRITES))('returns a blob like text from %s', async (name, write) => {
+      const removed = name === 'restore' ? "'2026-01-31 12:00:00'" : undefined;
+      const calls = LISTS.flatMap((list): Call[] => [
+        (accounts, entity) => write(accounts, entity).returning(list).execute(),
+        (accounts, entity) => source.batch([write(accounts, entity).returning(list)]),
+      ]);
+      for (const call of calls) {
+        const [blob, text] = await outcomes(call, removed);
+        expect(blob).toBe(text);
+      }
+    });
   });
 });

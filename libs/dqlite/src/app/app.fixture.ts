@@ -4,7 +4,6 @@ import { freeAddress, temporaryDirectory } from '../native/node.fixture.js';
 import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/dial.js';
-import { findLibrary } from '../native/library.js';
 import { DqliteApp } from './app.js';
 import type { AppEvent, DqliteAppOptions } from './options.js';
 
@@ -148,6 +147,3 @@ export async function eventually(
   }
   throw new Error(`${what}: not within ${deadlineMs} ms`, { cause: last });
 }
-
-/** The role of the second of two members, which depends on the leader's engine. */
-export const SECOND_ROLE = findLibrary().profile.isPinned ? 'stand-by' : 'spare';

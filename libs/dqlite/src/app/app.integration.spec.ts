@@ -8,7 +8,7 @@ import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/dial.js';
 import { REQUEST_TYPE } from '../wire/constants.js';
-import { eventually, rolesOf, TestCluster, SECOND_ROLE } from './app.fixture.js';
+import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 import type { AppRound } from './options.js';
 
 /** Whether a request promotes a node to voter. The request type is at byte 4, and the role follows the node id. */
@@ -34,7 +34,7 @@ describe('a new cluster', () => {
     await using cluster = await TestCluster.of(2);
     const [first, second] = cluster.members;
     if (first === undefined || second === undefined) throw new Error('no members');
-    expect(await rolesOf(cluster, first.app)).toEqual(['voter', SECOND_ROLE]);
+    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'stand-by']);
 
     await cluster.join();
     await eventually('three vote', async () =>

@@ -9,7 +9,7 @@ import { freeAddress } from '../native/node.fixture.js';
 import { DqliteProcess } from '../process/dqlite-process.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/dial.js';
-import { eventually, rolesOf, TestCluster, SECOND_ROLE } from './app.fixture.js';
+import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 
 const codeOf = (error: unknown): string => (isDqliteError(error) ? error.code : String(error));
 
@@ -289,7 +289,7 @@ describe('removal', () => {
     if (first === undefined) throw new Error('no member');
 
     await expect(first.app.assign(first.app.id, 'spare').catch(codeOf)).resolves.toBe('LAST_VOTER');
-    expect(await rolesOf(cluster, first.app)).toEqual(['voter', SECOND_ROLE]);
+    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'stand-by']);
   });
 });
 

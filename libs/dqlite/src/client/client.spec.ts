@@ -1,7 +1,7 @@
 /** The client against a real node: statements, values, transactions, the write lock and rejected statements. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DqliteClient } from './index.js';
-import { startCluster, supportsReturning, type TestCluster } from './node.fixture.js';
+import { startCluster, type TestCluster } from './node.fixture.js';
 
 let cluster: TestCluster;
 let client: DqliteClient;
@@ -104,32 +104,14 @@ describe('writers', () => {
 });
 
 describe('RETURNING', () => {
-  it.skipIf(supportsReturning())(
-    'is rejected without any effect if the server lacks it',
-    async () => {
-      const insert = "INSERT INTO t (v) VALUES ('r') RETURNING v";
-      const rejected = {
-        code: 'STATEMENT_REFUSED',
-        message: expect.stringContaining('Install the pinned engine'),
-      };
+  it('works outside of a transaction and is replicated (rule 4)', async () => {
+    const { rows } = await client.query("INSERT INTO t (v) VALUES ('r') RETURNING v, id > 0");
+    expect(rows).toEqual([['r', 1]]);
+    await client.exec("INSERT INTO t (v) VALUES ('after')");
 
-      await expect(client.query(insert)).rejects.toMatchObject(rejected);
-      await client.transaction((tx) => expect(tx.exec(insert)).rejects.toMatchObject(rejected));
-      expect((await client.query("SELECT count(*) FROM t WHERE v = 'r'")).rows).toEqual([[0]]);
-    },
-  );
-
-  it.runIf(supportsReturning())(
-    'works outside of a transaction and is replicated (rule 4)',
-    async () => {
-      const { rows } = await client.query("INSERT INTO t (v) VALUES ('r') RETURNING v, id > 0");
-      expect(rows).toEqual([['r', 1]]);
-      await client.exec("INSERT INTO t (v) VALUES ('after')");
-
-      const result = await client.exec("UPDATE t SET v = 'rr' WHERE v = 'r' RETURNING id");
-      expect(result.rowsAffected).toBe(1);
-    },
-  );
+    const result = await client.exec("UPDATE t SET v = 'rr' WHERE v = 'r' RETURNING id");
+    expect(result.rowsAffected).toBe(1);
+  });
 });
 
 describe('transactions', () => {

@@ -2,7 +2,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { dialTcp } from '../transport/dial.js';
 import { LeaderConnector } from './index.js';
-import { STEADY, startCluster, transferTo, type TestCluster } from './node.fixture.js';
+import { STEADY, startCluster, type TestCluster } from './node.fixture.js';
 
 let cluster: TestCluster | undefined;
 afterEach(async () => {
@@ -70,7 +70,7 @@ it('keeps transactions from failing during a leadership transfer', async () => {
   for (let transfers = 0; transfers < 5; transfers += 1) {
     const leader = await connector.connect();
     const resume = await held.hold({ deadlineMs: 60_000 });
-    await transferTo(leader, 0n).finally(() => leader.close());
+    await leader.transfer(0n).finally(() => leader.close());
     await resume();
   }
   over.abort();

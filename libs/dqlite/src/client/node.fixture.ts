@@ -1,9 +1,7 @@
 /** Real nodes over plain TCP, for client tests. */
-import { isDqliteError } from '../errors/index.js';
 import {
   DqliteNode,
   BOOTSTRAP_ID,
-  findLibrary,
   generateNodeId,
   type DqliteNodeOptions,
 } from '../native/index.js';
@@ -26,30 +24,6 @@ export interface TestCluster extends AsyncDisposable {
   stopLeader(): Promise<void>;
   /** Stops every node except the leader. */
   stopFollowers(): Promise<void>;
-}
-
-/** Whether the loaded libdqlite supports RETURNING. */
-export function supportsReturning(): boolean {
-  const { name, version } = findLibrary().profile;
-  const isBefore = (other: string): boolean =>
-    version.localeCompare(other, 'en', { numeric: true }) < 0;
-  return name === 'libdqlite' && (isBefore('1.15') || !isBefore('1.18.2'));
-}
-
-/** The expected outcome of a write with RETURNING on the loaded libdqlite: `ok`, or an error code. */
-export function returningOutcome(): string {
-  return supportsReturning() ? 'ok' : 'STATEMENT_REFUSED';
-}
-
-/** Transfers leadership. Only libcowsql gets a second attempt, because it sometimes fails just after a write. */
-export async function transferTo(leader: DqliteConnection, id: bigint): Promise<void> {
-  try {
-    await leader.transfer(id);
-  } catch (error) {
-    if (findLibrary().profile.name !== 'libcowsql' || !isDqliteError(error, 'MEMBERSHIP'))
-      throw error;
-    await leader.transfer(id);
-  }
 }
 
 /** Node options with an election timeout that is long enough to avoid spurious elections on a busy machine. */

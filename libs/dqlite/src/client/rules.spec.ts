@@ -1,13 +1,8 @@
 /** The client's rules (dqlite-protocol.md, "Rules"), on a real node, which must survive each test. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type DqliteError, isDqliteError } from '../errors/index.js';
+import { isDqliteError } from '../errors/index.js';
 import type { DqliteClient } from './index.js';
-import {
-  returningOutcome,
-  startCluster,
-  supportsReturning,
-  type TestCluster,
-} from './node.fixture.js';
+import { startCluster, type TestCluster } from './node.fixture.js';
 
 let cluster: TestCluster;
 let client: DqliteClient;
@@ -79,12 +74,8 @@ describe('rule 4: writes that return rows', () => {
         }
       },
     ],
-  ])('are replicated, or rejected if the server lacks RETURNING: %s', async (_, write) => {
-    const outcome = await write().then(
-      () => 'ok',
-      ({ code }: DqliteError) => code,
-    );
-    expect(outcome).toBe(returningOutcome());
+  ])('are replicated: %s', async (_, write) => {
+    await expect(write()).resolves.not.toThrow();
     await expectHealthy();
   });
 
@@ -98,11 +89,7 @@ describe('rule 4: writes that return rows', () => {
 
     await expect(
       client.query("INSERT INTO t (v) VALUES ('new'), ('dup') RETURNING v"),
-    ).rejects.toMatchObject(
-      supportsReturning()
-        ? { code: 'CONSTRAINT', sqliteCode: 2067 }
-        : { code: 'STATEMENT_REFUSED' },
-    );
+    ).rejects.toMatchObject({ code: 'CONSTRAINT', sqliteCode: 2067 });
     expect((await client.query("SELECT count(*) FROM t WHERE v = 'new'")).rows).toEqual([[0]]);
     await expectHealthy();
   });

@@ -4,7 +4,6 @@
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isDqliteError } from '../errors/index.js';
-import { findLibrary } from '../native/library.js';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixture.js';
 import { leaderOf, u64, type RawClient } from '../native/raw-client.fixture.js';
@@ -12,8 +11,6 @@ import { DqliteProcess } from './dqlite-process.js';
 
 /** Sends a request that our client never sends. Newer versions of libdqlite may return an error instead of aborting. */
 type Trigger = (client: RawClient) => Promise<unknown>;
-
-const IS_DEBIAN_12 = findLibrary().versionNumber === 11_000;
 
 const rows = (count: number, columns: string) =>
   `WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM r WHERE i<${count}) SELECT ${columns} FROM r`;
@@ -78,8 +75,6 @@ const TRIGGERS: readonly (readonly [string, Trigger])[] = [
     },
   ],
   ['DESCRIBE with an unknown format', (client) => client.send(18, u64(7))],
-  // Later versions never respond to it.
-  ['an empty message', async (client) => IS_DEBIAN_12 && client.send(0)],
   [
     'two spellings of a file: name',
     async (client) => {
@@ -147,8 +142,6 @@ describe('a node that aborts', () => {
     await reader.exec('INSERT INTO kept VALUES (43)');
     reader.close();
     expect(crashes.every((reason) => isDqliteError(reason, 'NODE_CRASHED'))).toBe(true);
-    // Every trigger is known to abort this version. Without a crash, the test would prove nothing.
-    expect(crashes.length > 0 || !IS_DEBIAN_12).toBe(true);
   });
 
   it('reports the signal that killed the process', async () => {

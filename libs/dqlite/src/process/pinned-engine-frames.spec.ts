@@ -4,14 +4,13 @@ import { Channel } from '../client/connection/channel.js';
 import { requestOne } from '../client/connection/exchanges.js';
 import { Deadline } from '../client/deadline.js';
 import { DqliteConnection } from '../client/index.js';
-import { findLibrary } from '../native/library.js';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { freeAddress, temporaryDirectory } from '../native/node.fixture.js';
 import { dialTcp } from '../transport/dial.js';
 import { encodeRequest } from '../wire/index.js';
 import { DqliteProcess } from './dqlite-process.js';
 
-describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
+describe('the pinned engine', () => {
   let host: DqliteProcess;
   let directory: ReturnType<typeof temporaryDirectory>;
   let address: string;

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DqliteConnection } from '../client/index.js';
-import { findLibrary } from '../native/library.js';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixture.js';
 import { RawClient } from '../native/raw-client.fixture.js';
@@ -14,7 +13,7 @@ import { preamble } from './raft-workarounds/raft-messages.js';
 
 const NUMBERS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 
-describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
+describe('the pinned engine', () => {
   const host = new DqliteProcess();
   const directory = temporaryDirectory();
   const connections: DqliteConnection[] = [];
@@ -73,15 +72,6 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
   afterAll(async () => {
     await host.stop();
     directory.remove();
-  });
-
-  it('reports itself', () => {
-    expect(host.library).toMatchObject({
-      name: 'libdqlite',
-      isPinned: true,
-      managesMemory: true,
-      dataLossRisks: [],
-    });
   });
 
   it('interrupts a read at its deadline', async () => {

@@ -3,7 +3,6 @@ import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { findLibrary } from '../native/library.js';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { shutdownAccepted } from '../native/node-sockets.js';
 import { eventually, freeAddress, tcpNode, temporaryDirectory } from '../native/node.fixture.js';
@@ -146,7 +145,7 @@ describe('the connection of the probe', () => {
 });
 
 // No known statement stops the node from applying, so these tests replace the function that reports it.
-describe.runIf(findLibrary().profile.isPinned)('the waiting index', () => {
+describe('the waiting index', () => {
   /** Starts a node. `index` is a C expression, in which `call` counts the probes from 1. */
   async function start(index: string) {
     const scratch = temporaryDirectory();

@@ -1,11 +1,11 @@
 /** Tests a node without the daemon, which would stop it before the inodes run out. */
 import { expect, it, onTestFinished } from 'vitest';
 import { nodeStorage } from '../../src/process/node-storage.js';
-import { clientOf, isPinned, startNode } from '../engine/nodes.fixture.js';
+import { clientOf, startNode } from '../engine/nodes.fixture.js';
 import { CREATE, fill } from '../engine/stored-files.fixture.js';
 import { canInjectDiskFaults, FaultyDisk } from './faulty-disk.fixture.js';
 
-it.runIf(isPinned && canInjectDiskFaults)(
+it.runIf(canInjectDiskFaults)(
   'a node whose log cannot grow names the lack of inodes, and returns when there are some',
   async () => {
     const disk = await FaultyDisk.create(128);

@@ -22,7 +22,6 @@ import { raftCrc } from '../../src/native/raft-crc.js';
 import { closedSegmentName, LOG_RECORD } from '../../src/native/raft-files.js';
 import { InProcessNode } from '../../src/process/in-process-node.js';
 import { TestCluster } from '../../src/app/app.fixture.js';
-import { isPinned } from '../engine/nodes.fixture.js';
 import {
   batchesIn,
   CLOSED,
@@ -45,7 +44,6 @@ let original: string;
 let staleRecord: Buffer;
 
 beforeAll(async () => {
-  if (!isPinned) return;
   cluster = await TestCluster.of(1, { snapshot: { threshold: 10, trailing: 100 } });
   const [{ app: first, directory }] = cluster.members;
   address = first.address;
@@ -112,7 +110,7 @@ async function rowsIn(directory: string): Promise<unknown> {
 
 type Change = (directory: string) => unknown;
 
-describe.runIf(isPinned)('damage', () => {
+describe('damage', () => {
   it.each<[string, Parameters<typeof copy>[0], Change, RegExp, number?]>([
     [
       'a flipped bit before a later write',
@@ -259,7 +257,7 @@ describe.runIf(isPinned)('damage', () => {
   });
 });
 
-describe.runIf(isPinned)('a crash', () => {
+describe('a crash', () => {
   it('can tear any sectors of a write of several batches', () => {
     const sectors = fc.array(fc.tuple(fc.nat(40), fc.constantFrom(0, 1, 0xa5)), { minLength: 1 });
     fc.assert(

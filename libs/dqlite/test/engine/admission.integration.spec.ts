@@ -8,7 +8,6 @@ import { timeLimit } from '../../src/time-limit.js';
 import {
   addVoter,
   clientOf,
-  isPinned,
   numbers,
   open,
   openUnrestricted,
@@ -49,7 +48,7 @@ async function fullNode(schema: readonly string[] = []) {
   return { node, client };
 }
 
-describe.runIf(isPinned)('a full database', () => {
+describe('a full database', () => {
   it('rejects every insert that adds a page, and accepts those that add none', async () => {
     const { client } = await fullNode([
       'CREATE TABLE pairs (key PRIMARY KEY, body) WITHOUT ROWID',
@@ -159,7 +158,7 @@ describe.runIf(isPinned)('a full database', () => {
   });
 });
 
-describe.runIf(isPinned)('a growing transaction', () => {
+describe('a growing transaction', () => {
   it.each([
     ['one statement', 1, `${numbers(400)} INSERT INTO t (body) SELECT zeroblob(1000000) FROM n`],
     ['large rows', 1, `${numbers(30)} INSERT INTO t (body) SELECT zeroblob(15000000) FROM n`],

@@ -1,10 +1,10 @@
 /** Tests the checkpoint that the leader runs after a commit, once the WAL has 1,000 pages. */
 import { describe, expect, it } from 'vitest';
-import { clientOf, isPinned, numbers, startNode } from './nodes.fixture.js';
+import { clientOf, numbers, startNode } from './nodes.fixture.js';
 
 const CHECKPOINT_PAGES = 1_000;
 
-describe.runIf(isPinned)('a checkpoint', () => {
+describe('a checkpoint', () => {
   it('succeeds after a write that was interrupted in its last row', async () => {
     const node = await startNode();
     const client = clientOf([node]);

@@ -10,14 +10,7 @@ import { canMount, SmallDisk } from '../../src/native/small-disk.fixture.js';
 import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
-import {
-  addVoter,
-  clientOf,
-  isPinned,
-  openUnrestricted,
-  startNode,
-  type TestNode,
-} from './nodes.fixture.js';
+import { addVoter, clientOf, openUnrestricted, startNode, type TestNode } from './nodes.fixture.js';
 import {
   CREATE,
   fill,
@@ -54,7 +47,7 @@ async function restart(node: TestNode): Promise<void> {
   await node.start();
 }
 
-describe.runIf(isPinned && canMount)('on a tight disk', () => {
+describe.runIf(canMount)('on a tight disk', () => {
   it.each([
     ['DELETE FROM t', 10_000],
     ['DELETE FROM t WHERE id > 10', 10_000],
@@ -172,7 +165,7 @@ describe.runIf(isPinned && canMount)('on a tight disk', () => {
   });
 });
 
-describe.runIf(isPinned && canMount)('without room for a third snapshot', () => {
+describe.runIf(canMount)('without room for a third snapshot', () => {
   const INTERVAL = 50;
 
   async function withTwoSnapshots() {
@@ -230,7 +223,7 @@ describe.runIf(isPinned && canMount)('without room for a third snapshot', () => 
   });
 });
 
-describe.runIf(isPinned)('the capacity', () => {
+describe('the capacity', () => {
   const insert = (client: DqliteClient, mebibytes: number, blob = 'randomblob') =>
     client.exec(`INSERT INTO t (body) VALUES (${blob}(${Math.floor(mebibytes * MIB)}))`);
 
@@ -309,7 +302,7 @@ describe.runIf(isPinned)('the capacity', () => {
   });
 });
 
-it.runIf(isPinned && canInjectDiskFaults)(
+it.runIf(canInjectDiskFaults)(
   'a follower accepts an entry while it writes one that takes most of its free space',
   async () => {
     const disk = await FaultyDisk.create(160);

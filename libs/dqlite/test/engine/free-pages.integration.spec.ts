@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { SqliteEngine } from '../../src/engine/sqlite/sqlite-engine.js';
-import { clientOf, isPinned, numbers, open, startNode } from './nodes.fixture.js';
+import { clientOf, numbers, open, startNode } from './nodes.fixture.js';
 
 const SCHEMA = 'CREATE TABLE t (id INTEGER PRIMARY KEY, body TEXT)';
 const CONTENTS = 'SELECT id, body FROM t';
@@ -35,7 +35,7 @@ const transaction = fc.record({
   end: fc.constantFrom('COMMIT', 'COMMIT', 'COMMIT', 'ROLLBACK'),
 });
 
-it.runIf(isPinned)('keeps the same rows as SQLite while pages are freed and reused', async () => {
+it('keeps the same rows as SQLite while pages are freed and reused', async () => {
   const sqlite = new SqliteEngine({ file: ':memory:' });
   await sqlite.open();
   onTestFinished(() => sqlite.close());

@@ -7,7 +7,6 @@ import {
   addVoter,
   clientOf,
   connect,
-  isPinned,
   numbers,
   open,
   openUnrestricted,
@@ -54,7 +53,7 @@ async function beginSnapshot(reader: DqliteConnection): Promise<void> {
   await reader.query('SELECT count(name) FROM sqlite_schema');
 }
 
-describe.runIf(isPinned)('a local copy', () => {
+describe('a local copy', () => {
   it('keeps what the leader had when the read began, through entries and checkpoints', async () => {
     const { leader, follower, writer } = await startPair();
     await writer.identifyEngine({});

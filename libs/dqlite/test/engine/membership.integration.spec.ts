@@ -1,11 +1,11 @@
 /** Tests promotions of a member that fails at the same time. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Relay } from '../faults/relay.fixture.js';
-import { addVoter, clientOf, connect, isPinned, open, startNode } from './nodes.fixture.js';
+import { addVoter, clientOf, connect, open, startNode } from './nodes.fixture.js';
 
 const OPTIONS = { networkLatencyMs: 100 };
 
-describe.runIf(isPinned)('a voter that has missed its promotion', () => {
+describe('a voter that has missed its promotion', () => {
   it.each([
     { state: 'after a restart', restarts: true },
     { state: 'while it still remembers the lost leader', restarts: false },
@@ -44,7 +44,7 @@ describe.runIf(isPinned)('a voter that has missed its promotion', () => {
   });
 });
 
-describe.runIf(isPinned)('the promotion of a dead member', () => {
+describe('the promotion of a dead member', () => {
   it('fails after an election timeout, and allows the next membership change', async () => {
     const leader = await startNode(OPTIONS);
     const spare = await startNode({ ...OPTIONS, id: 2n });

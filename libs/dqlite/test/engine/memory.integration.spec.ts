@@ -11,7 +11,6 @@ import {
   addVoter,
   clientOf,
   connect,
-  isPinned,
   numbers,
   open,
   startNode,
@@ -56,7 +55,7 @@ async function rejectionOf(client: DqliteClient, mebibytes: number): Promise<str
   return isMemoryShortage(error) ? error.serverMessage : undefined;
 }
 
-describe.runIf(isPinned)('the memory of a node', () => {
+describe('the memory of a node', () => {
   it.each(['a statement', 'a transaction'])(
     'holds %s twice while it commits, and once afterwards',
     async (kind) => {
@@ -120,7 +119,7 @@ describe.runIf(isPinned)('the memory of a node', () => {
   });
 });
 
-it.runIf(isPinned)('a follower never installs a snapshot whose end is damaged', async () => {
+it('a follower never installs a snapshot whose end is damaged', async () => {
   const leader = await startNode({ snapshot: { threshold: 16, trailing: 16 } });
   const client = clientOf([leader]);
   await client.exec(CREATE);
@@ -138,7 +137,7 @@ it.runIf(isPinned)('a follower never installs a snapshot whose end is damaged', 
   expect(follower.crashes).toEqual([]);
 });
 
-describe.runIf(isPinned)('a leader that knows the memory of its nodes', () => {
+describe('a leader that knows the memory of its nodes', () => {
   it('rolls back a transaction that one follower could not hold, and accepts a smaller one', async () => {
     const leader = await startNode();
     const nodes = [leader, await addVoter(leader, { id: 2n }), await addVoter(leader, { id: 3n })];

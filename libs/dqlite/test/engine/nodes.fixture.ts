@@ -5,7 +5,6 @@ import {
   DqliteConnection,
   type DqliteClientOptions,
 } from '../../src/client/index.js';
-import { findLibrary } from '../../src/native/library.js';
 import { BOOTSTRAP_ID } from '../../src/native/node-id.js';
 import { freeAddress, temporaryDirectory } from '../../src/native/node.fixture.js';
 import { RawClient } from '../../src/native/raw-client.fixture.js';
@@ -13,8 +12,6 @@ import type { NodeStartOptions } from '../../src/node-host.js';
 import { DqliteProcess } from '../../src/process/dqlite-process.js';
 import { nodeStorage } from '../../src/process/node-storage.js';
 import { dialTcp } from '../../src/transport/dial.js';
-
-export const { isPinned } = findLibrary().profile;
 
 export const DATABASE = 'test';
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../src/native/node.fixture.js';
-import { clientOf, isPinned, numbers, open, startNode } from './nodes.fixture.js';
+import { clientOf, numbers, open, startNode } from './nodes.fixture.js';
 
 const PAGES_PER_MIB = 256;
 const WRITE_MIB = 4;
@@ -52,7 +52,7 @@ function readFor(client, ms, meanwhile = () => undefined) {
     );
 }
 
-describe.runIf(isPinned)('the leader checkpoints, and no read fails,', () => {
+describe('the leader checkpoints, and no read fails,', () => {
   it('while read transactions overlap', async () => {
     const { node, write } = await setUp();
 
@@ -97,7 +97,7 @@ describe.runIf(isPinned)('the leader checkpoints, and no read fails,', () => {
   }, 120_000);
 });
 
-describe.runIf(isPinned)('a long read', () => {
+describe('a long read', () => {
   it('blocks neither reads nor writes, and continues below the limit', async () => {
     const { node, write } = await setUp();
     const long = await open(node);

@@ -19,7 +19,6 @@ import {
   clientOf,
   connect,
   DATABASE,
-  isPinned,
   open,
   startNode,
   type TestNode,
@@ -183,133 +182,128 @@ async function cutWhileCatchingUp(
   });
 }
 
-describe.runIf(isPinned && canInjectDiskFaults)(
-  'a power cut at every flush',
-  { timeout: TIMEOUT_MS },
-  () => {
-    it.for([
-      { log: 'ends before it', uncommitted: 0 },
-      { log: 'conflicts with it', uncommitted: 12 },
-    ])(
-      "of a snapshot's installation loses nothing if the log $log",
-      async ({ uncommitted }, { annotate }) => {
-        const cluster = await formerLeader(uncommitted);
-        const index = await compact(cluster.leader);
-        await expect.poll(() => oldestStoredIndex(cluster.leader.directory)).toBeGreaterThan(index);
-        expect(Number((await lastEntry(cluster.node))?.index) > index).toBe(uncommitted > 0);
-
-        const flushes = await cutWhileCatchingUp(cluster);
-
-        await annotate(`${flushes} flushes`);
-        expect(flushes).toBeGreaterThan(8);
-      },
-    );
-
-    it('of an entry that is written in parts keeps all of it or nothing', async () => {
-      const { disk, node } = await nodeOnDisk();
-      const bytes = 3_000_000;
-      let acknowledged = 0;
-
-      const flushes = await cutAtEveryFlush(
-        { disk, node },
-        {
-          async operation() {
-            await (await open(node)).exec(`INSERT INTO t VALUES (randomblob(${bytes}))`);
-            acknowledged += 1;
-          },
-          async after() {
-            const { rows } = await (
-              await open(node)
-            ).query(`SELECT count(*) >= ${acknowledged}, total(length(body) <> ${bytes}) FROM t`);
-            expect(rows).toEqual([[1, 0]]);
-          },
-        },
-      );
-
-      expect(flushes).toBeGreaterThan(1);
-    });
-
-    it('of a truncation loses nothing', async ({ annotate }) => {
-      const cluster = await formerLeader(12);
-      const [own, leaders] = [await lastEntry(cluster.node), await lastEntry(cluster.leader)];
-      expect(own?.index).toBeGreaterThan(Number(leaders?.index));
+describe.runIf(canInjectDiskFaults)('a power cut at every flush', { timeout: TIMEOUT_MS }, () => {
+  it.for([
+    { log: 'ends before it', uncommitted: 0 },
+    { log: 'conflicts with it', uncommitted: 12 },
+  ])(
+    "of a snapshot's installation loses nothing if the log $log",
+    async ({ uncommitted }, { annotate }) => {
+      const cluster = await formerLeader(uncommitted);
+      const index = await compact(cluster.leader);
+      await expect.poll(() => oldestStoredIndex(cluster.leader.directory)).toBeGreaterThan(index);
+      expect(Number((await lastEntry(cluster.node))?.index) > index).toBe(uncommitted > 0);
 
       const flushes = await cutWhileCatchingUp(cluster);
 
       await annotate(`${flushes} flushes`);
       expect(flushes).toBeGreaterThan(8);
-    });
+    },
+  );
 
-    it('of an entry that is written in pieces keeps all of it or nothing', async ({ annotate }) => {
-      const { disk, node } = await nodeOnDisk({ snapshot: { threshold: 1024, trailing: 1024 } });
-      let acknowledged = 0;
+  it('of an entry that is written in parts keeps all of it or nothing', async () => {
+    const { disk, node } = await nodeOnDisk();
+    const bytes = 3_000_000;
+    let acknowledged = 0;
+
+    const flushes = await cutAtEveryFlush(
+      { disk, node },
+      {
+        async operation() {
+          await (await open(node)).exec(`INSERT INTO t VALUES (randomblob(${bytes}))`);
+          acknowledged += 1;
+        },
+        async after() {
+          const { rows } = await (
+            await open(node)
+          ).query(`SELECT count(*) >= ${acknowledged}, total(length(body) <> ${bytes}) FROM t`);
+          expect(rows).toEqual([[1, 0]]);
+        },
+      },
+    );
+
+    expect(flushes).toBeGreaterThan(1);
+  });
+
+  it('of a truncation loses nothing', async ({ annotate }) => {
+    const cluster = await formerLeader(12);
+    const [own, leaders] = [await lastEntry(cluster.node), await lastEntry(cluster.leader)];
+    expect(own?.index).toBeGreaterThan(Number(leaders?.index));
+
+    const flushes = await cutWhileCatchingUp(cluster);
+
+    await annotate(`${flushes} flushes`);
+    expect(flushes).toBeGreaterThan(8);
+  });
+
+  it('of an entry that is written in pieces keeps all of it or nothing', async ({ annotate }) => {
+    const { disk, node } = await nodeOnDisk({ snapshot: { threshold: 1024, trailing: 1024 } });
+    let acknowledged = 0;
+
+    const flushes = await cutAtEveryFlush(
+      { disk, node },
+      {
+        async operation() {
+          await (await open(node)).exec('INSERT INTO t VALUES (randomblob(9000000))');
+          acknowledged += 1;
+        },
+        async after() {
+          const { rows } = await (
+            await open(node)
+          ).query(
+            'SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t WHERE length(body) = 9000000',
+          );
+          expect(rows[0]?.[0]).toBeGreaterThanOrEqual(acknowledged);
+          expect(rows[0]?.[1]).toBe('ok');
+        },
+      },
+    );
+
+    await annotate(`${flushes} flushes`);
+    expect(flushes).toBeGreaterThanOrEqual(2);
+    expect(acknowledged).toBeGreaterThan(0);
+  });
+
+  it.for([
+    { disk: 'has room', options: {} },
+    {
+      disk: 'needs the room of the older snapshot',
+      options: { reservedBytes: 2 ** 40, snapshot: { threshold: 4, trailing: 8 } },
+    },
+  ])(
+    'of a compaction loses nothing on the only node, whose disk $disk',
+    async ({ options }, { annotate }) => {
+      const { disk, node } = await nodeOnDisk(options);
+      let rows = 0;
+      const addRows = () => insert(node, 5).then(() => void (rows += 5));
 
       const flushes = await cutAtEveryFlush(
         { disk, node },
         {
-          async operation() {
-            await (await open(node)).exec('INSERT INTO t VALUES (randomblob(9000000))');
-            acknowledged += 1;
+          before: addRows,
+          async operation(cut) {
+            const index = await compact(node, cut);
+            await expect
+              .poll(
+                async () => cut.aborted || Number(await oldestStoredIndex(node.directory)) > index,
+              )
+              .toBe(true);
+            await disk.sync();
           },
-          async after() {
-            const { rows } = await (
+          async after(cutAgain) {
+            await addRows();
+            await cutAgain();
+            await node.start();
+            const { rows: found } = await (
               await open(node)
-            ).query(
-              'SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t WHERE length(body) = 9000000',
-            );
-            expect(rows[0]?.[0]).toBeGreaterThanOrEqual(acknowledged);
-            expect(rows[0]?.[1]).toBe('ok');
+            ).query('SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t');
+            expect(found).toEqual([[rows, 'ok']]);
           },
         },
       );
 
       await annotate(`${flushes} flushes`);
-      expect(flushes).toBeGreaterThanOrEqual(2);
-      expect(acknowledged).toBeGreaterThan(0);
-    });
-
-    it.for([
-      { disk: 'has room', options: {} },
-      {
-        disk: 'needs the room of the older snapshot',
-        options: { reservedBytes: 2 ** 40, snapshot: { threshold: 4, trailing: 8 } },
-      },
-    ])(
-      'of a compaction loses nothing on the only node, whose disk $disk',
-      async ({ options }, { annotate }) => {
-        const { disk, node } = await nodeOnDisk(options);
-        let rows = 0;
-        const addRows = () => insert(node, 5).then(() => void (rows += 5));
-
-        const flushes = await cutAtEveryFlush(
-          { disk, node },
-          {
-            before: addRows,
-            async operation(cut) {
-              const index = await compact(node, cut);
-              await expect
-                .poll(
-                  async () =>
-                    cut.aborted || Number(await oldestStoredIndex(node.directory)) > index,
-                )
-                .toBe(true);
-              await disk.sync();
-            },
-            async after(cutAgain) {
-              await addRows();
-              await cutAgain();
-              await node.start();
-              const { rows: found } = await (
-                await open(node)
-              ).query('SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t');
-              expect(found).toEqual([[rows, 'ok']]);
-            },
-          },
-        );
-
-        await annotate(`${flushes} flushes`);
-        expect(flushes).toBeGreaterThan(8);
-      },
-    );
-  },
-);
+      expect(flushes).toBeGreaterThan(8);
+    },
+  );
+});

@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../src/native/node.fixture.js';
-import { addVoter, clientOf, isPinned, numbers, startNode } from './nodes.fixture.js';
+import { addVoter, clientOf, numbers, startNode } from './nodes.fixture.js';
 
-describe.runIf(isPinned)('the write queue', () => {
+describe('the write queue', () => {
   /** Queues one transaction for each name, in this order. A name that begins with P has priority. */
   async function orderOf(names: string[]) {
     const node = await startNode();
@@ -49,7 +49,7 @@ function runningThreads(pid: number): number {
   return stats.filter((stat) => stat.includes(') R ')).length;
 }
 
-describe.runIf(isPinned)('more slow reads than the leader has threads', () => {
+describe('more slow reads than the leader has threads', () => {
   it('block neither commits nor reads with priority, and all get their turn', async () => {
     const [steady, readers] = [{ networkLatencyMs: 1_000 }, 48];
     const leader = await startNode(steady);

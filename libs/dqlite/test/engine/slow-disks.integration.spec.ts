@@ -3,14 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
-import {
-  addVoter,
-  clientOf,
-  connect,
-  isPinned,
-  startNode,
-  type TestNode,
-} from './nodes.fixture.js';
+import { addVoter, clientOf, connect, startNode, type TestNode } from './nodes.fixture.js';
 import { CREATE, fill, MIB, snapshotIndexes, valueOf, WAIT } from './stored-files.fixture.js';
 
 /** The data takes 24 s to write. */
@@ -38,7 +31,7 @@ async function slowDown(disks: FaultyDisk[], nodes: TestNode[]): Promise<string[
   return failures;
 }
 
-describe.runIf(isPinned && canInjectDiskFaults)('a slow disk', () => {
+describe.runIf(canInjectDiskFaults)('a slow disk', () => {
   it('has not failed while a leader and a follower write a large entry', async () => {
     const disks = [await createDisk(), await createDisk()];
     const leader = await startNode({ directory: disks[0].path });

@@ -1,7 +1,6 @@
 /** Tests the roles while a new member loads the log over a slow link. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Relay } from '../faults/relay.fixture.js';
-import { findLibrary } from '../../src/native/library.js';
 import { freeAddress } from '../../src/native/node.fixture.js';
 import { DqliteProcess } from '../../src/process/dqlite-process.js';
 import { timeLimit } from '../../src/time-limit.js';
@@ -32,7 +31,7 @@ async function joinSlowly(cluster) {
   return { member, client };
 }
 
-describe.runIf(findLibrary().profile.isPinned)('a third member on a slow link', () => {
+describe('a third member on a slow link', () => {
   it('leaves the cluster at one voter until it has the log, and is then ready as a voter', async () => {
     await using cluster = await TestCluster.of(2, OPTIONS);
     const [{ app }] = cluster.members;

@@ -5,7 +5,7 @@ import { readReplication, storesInTime } from '../../src/client/leader/replicati
 import { readVote } from '../../src/native/raft-vote.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import { Relay } from '../faults/relay.fixture.js';
-import { addVoter, clientOf, connect, isPinned, startNode } from './nodes.fixture.js';
+import { addVoter, clientOf, connect, startNode } from './nodes.fixture.js';
 
 const MB = 1_000_000;
 /** 4 Mbit/s, and a round trip of 50 ms. */
@@ -43,7 +43,7 @@ async function withSnapshot(megabytes) {
   return nodes;
 }
 
-describe.runIf(isPinned)('a follower on a slow link', () => {
+describe('a follower on a slow link', () => {
   it.each([
     { from: 'the same leader', transfers: false },
     { from: 'a leader that has never heard from it', transfers: true },
@@ -150,7 +150,7 @@ describe.runIf(isPinned)('a follower on a slow link', () => {
   });
 });
 
-describe.runIf(isPinned)('the report of replication', () => {
+describe('the report of replication', () => {
   it('comes only from the leader, and lists no spare', async () => {
     const { leader } = await leaderAndRemote();
     const second = await addVoter(leader, { ...OPTIONS, id: 2n });

@@ -10,7 +10,6 @@ import {
   addVoter,
   clientOf,
   connect,
-  isPinned,
   open,
   openUnrestricted,
   startNode,
@@ -63,7 +62,7 @@ async function recordingRelay(node: TestNode) {
   };
 }
 
-describe.runIf(isPinned)('a new stand-by', () => {
+describe('a new stand-by', () => {
   it('ignores a second copy of the first entries after its snapshot has dropped them', async () => {
     const leader = await startNode();
     const standBy = await startNode({ id: 2n, snapshot: SHORT_INTERVAL });
@@ -85,7 +84,7 @@ describe.runIf(isPinned)('a new stand-by', () => {
   });
 });
 
-describe.runIf(isPinned)('a deposed leader that needs a snapshot', () => {
+describe('a deposed leader that needs a snapshot', () => {
   async function startVoters(): Promise<[TestNode, TestNode, TestNode]> {
     const options = { networkLatencyMs: 100, snapshot: SHORT_INTERVAL };
     const leader = await startNode(options);
@@ -135,7 +134,7 @@ describe.runIf(isPinned)('a deposed leader that needs a snapshot', () => {
   });
 });
 
-describe.runIf(isPinned && freemem() >= 8 * GIB)('a database that has just passed 1 GiB', () => {
+describe.runIf(freemem() >= 8 * GIB)('a database that has just passed 1 GiB', () => {
   it('is restored from a snapshot that was taken before the next checkpoint', async () => {
     // SQLite never writes the page at 1 GiB, so it is in neither the database file nor the WAL.
     const lockPage = GIB / 4096 + 1;

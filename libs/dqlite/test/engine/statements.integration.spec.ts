@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { DqliteConnection } from '../../src/client/index.js';
 import { text, u64, type RawClient } from '../../src/native/raw-client.fixture.js';
 import { parseFailure } from '../../src/wire/index.js';
-import { isPinned, open, openUnrestricted, startNode, type TestNode } from './nodes.fixture.js';
+import { open, openUnrestricted, startNode, type TestNode } from './nodes.fixture.js';
 
 const DEADLINE_MS = 10_000;
 const REQUEST_TYPES = { exec: 8, query: 9 } as const;
@@ -32,13 +32,11 @@ async function startWithTables(): Promise<{ node: TestNode; writer: DqliteConnec
   return { node, writer };
 }
 
-describe
-  .runIf(isPinned)
-  .each([
-    'SELECT optimize(docs) FROM docs',
-    'SELECT optimize(docs3) FROM docs3',
-    'SELECT * FROM pragma_optimize',
-  ])('%s, which writes although SQLite reports it as read-only,', (sql) => {
+describe.each([
+  'SELECT optimize(docs) FROM docs',
+  'SELECT optimize(docs3) FROM docs3',
+  'SELECT * FROM pragma_optimize',
+])('%s, which writes although SQLite reports it as read-only,', (sql) => {
   async function prepare() {
     const { node, writer } = await startWithTables();
     const client = await openUnrestricted(node);
@@ -292,7 +290,7 @@ async function listNames(pragma: string): Promise<string[]> {
   return rows.flat().map(String);
 }
 
-describe.runIf(isPinned)('the engine keeps accepting writes', () => {
+describe('the engine keeps accepting writes', () => {
   it.each(MODES)('after every pragma and its table-valued function: %o', async (mode) => {
     const pragmas = await listNames('pragma_list');
 
@@ -309,7 +307,7 @@ describe.runIf(isPinned)('the engine keeps accepting writes', () => {
   });
 });
 
-describe.runIf(isPinned)('the module scripts', () => {
+describe('the module scripts', () => {
   it('cover every module of the bundled SQLite', async () => {
     const modules = await listNames('module_list');
 

@@ -13,7 +13,6 @@ import {
   addVoter,
   clientOf,
   DATABASE,
-  isPinned,
   numbers,
   startNode,
   type TestNode,
@@ -38,7 +37,7 @@ function compact(nodes: readonly TestNode[]): Promise<number> {
 const untilReleased = ({ directory }: TestNode, index: number) =>
   expect.poll(() => oldestStoredIndex(directory), WAIT).toBeGreaterThan(index);
 
-describe.runIf(isPinned)('the snapshot interval', () => {
+describe('the snapshot interval', () => {
   /** Overwrites 128 KiB per entry, and returns how many entries lie between two snapshots. */
   async function measureInterval(node: TestNode, client: DqliteClient): Promise<number> {
     const before = new Set(snapshotIndexes(node));
@@ -69,7 +68,7 @@ describe.runIf(isPinned)('the snapshot interval', () => {
   });
 });
 
-describe.runIf(isPinned)('a compaction', () => {
+describe('a compaction', () => {
   it('keeps every rowid, counter and header field', async () => {
     const node = await startNode();
     const client = clientOf([node]);

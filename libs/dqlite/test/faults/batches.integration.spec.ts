@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { TestCluster } from '../../src/app/app.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
-import { findLibrary } from '../../src/native/library.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { clientOf, relayedVoters } from './relayed-voters.fixture.js';
 import {
@@ -43,7 +42,7 @@ it('applies each batch exactly once across a failover', async () => {
   expect((await values(sources[0])).toSorted()).toEqual(acknowledged.toSorted());
 });
 
-it.runIf(findLibrary().profile.isPinned)('reads locally without a quorum', async () => {
+it('reads locally without a quorum', async () => {
   await using cluster = await TestCluster.of(3, { networkLatencyMs: 100 });
   const [first, own, last] = cluster.members;
   const engine = new DqliteEngine({ client: own.app.client('test', { groupCommit: true }) });
@@ -65,25 +64,22 @@ it.runIf(findLibrary().profile.isPinned)('reads locally without a quorum', async
   expect(await source.batch(reads, local)).toMatchObject(expected);
 });
 
-it.runIf(findLibrary().profile.isPinned)(
-  'reports no row count that depends on a lost write',
-  async () => {
-    const voters = await relayedVoters(300);
-    const [leader] = voters;
-    const shared = await dataSourceOn(voters, { sharedCommit: true });
-    const grouped = await dataSourceOn(voters);
-    const alone = await new DqliteDataSource({
-      engine: new DqliteEngine({ client: clientOf(voters) }),
-    }).initialize();
-    const none = [{ sql: 'DELETE FROM t', expectAffected: 0 }];
-    await grouped.batch(none);
-    holdReplication(leader);
-    await afterCallback(shared, insert(1));
-    const calls = [grouped, alone].map((source) => observed(source.batch(none)));
-    const nested = await afterCallback(shared, () => shared.batch(none));
-    await leader.kill();
+it('reports no row count that depends on a lost write', async () => {
+  const voters = await relayedVoters(300);
+  const [leader] = voters;
+  const shared = await dataSourceOn(voters, { sharedCommit: true });
+  const grouped = await dataSourceOn(voters);
+  const alone = await new DqliteDataSource({
+    engine: new DqliteEngine({ client: clientOf(voters) }),
+  }).initialize();
+  const none = [{ sql: 'DELETE FROM t', expectAffected: 0 }];
+  await grouped.batch(none);
+  holdReplication(leader);
+  await afterCallback(shared, insert(1));
+  const calls = [grouped, alone].map((source) => observed(source.batch(none)));
+  const nested = await afterCallback(shared, () => shared.batch(none));
+  await leader.kill();
 
-    expect(await nested.outcome).toMatchObject({ code: 'READS_UNCONFIRMED' });
-    for (const { outcome } of calls) expect(await outcome).toMatchObject([{ affected: 0 }]);
-  },
-);
+  expect(await nested.outcome).toMatchObject({ code: 'READS_UNCONFIRMED' });
+  for (const { outcome } of calls) expect(await outcome).toMatchObject([{ affected: 0 }]);
+});

@@ -2,7 +2,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import {
   clientOf,
@@ -12,7 +11,6 @@ import {
   relayedVoters,
 } from './relayed-voters.fixture.js';
 
-const { isPinned } = findLibrary().profile;
 const NO_DEADLINE = { deadlineMs: Infinity };
 const WRITE = 'INSERT INTO t (a) VALUES (1)';
 
@@ -34,9 +32,9 @@ it('loses at most one leader to an endless read', async () => {
   const voters = await relayedVoters(100);
   const client = clientOf(voters);
 
-  const read = client.query(ENDLESS_QUERY, [], { deadlineMs: isPinned ? 3_000 : 60_000 });
+  const read = client.query(ENDLESS_QUERY, [], { deadlineMs: 3_000 });
 
-  await expect(read).rejects.toMatchObject({ code: isPinned ? 'TIMEOUT' : 'READ_NOT_RETRIED' });
+  await expect(read).rejects.toMatchObject({ code: 'TIMEOUT' });
   await expect(client.exec(WRITE)).resolves.toMatchObject({ rowsAffected: 1 });
 });
 
@@ -88,7 +86,7 @@ it('elects a leader between a voter with the newest log and one that has seen a 
   await expect(clientOf([former, third]).exec(WRITE)).resolves.toMatchObject({ rowsAffected: 1 });
 });
 
-it.runIf(isPinned)('elects the voter with the newest log when its term is far behind', async () => {
+it('elects the voter with the newest log when its term is far behind', async () => {
   const [newest, behind, lost] = await relayedVoters(100);
   await behind.kill();
   await (await newest.connect('test')).exec(WRITE);
@@ -108,7 +106,7 @@ it.runIf(isPinned)('elects the voter with the newest log when its term is far be
   expect(await leaderAmong([newest, behind])).toBe(newest);
 });
 
-it.runIf(isPinned)('keeps an elected leader through a statement of several timeouts', async () => {
+it('keeps an elected leader through a statement of several timeouts', async () => {
   const [first, ...others] = await relayedVoters(100);
   await first.kill();
   const leader = await leaderAmong(others);

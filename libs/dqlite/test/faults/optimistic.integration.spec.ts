@@ -1,6 +1,5 @@
 /** `optimisticTransaction()` while the leader is killed. */
 import { expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/library.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { relayedVoters } from './relayed-voters.fixture.js';
 import {
@@ -52,26 +51,23 @@ it('sells exactly 100 of 100 items to 48 buyers across a failover', async () => 
   expect(await first.query('SELECT sum(money) AS money FROM buyer')).toEqual([{ money: 4700 }]);
 });
 
-it.runIf(findLibrary().profile.isPinned)(
-  'delivers no refusal that depends on a lost write',
-  async () => {
-    const voters = await relayedVoters(300);
-    const source = await dataSourceOn(voters, { sharedCommit: true });
-    await source.optimisticTransaction(() => undefined);
-    holdReplication(voters[0]);
-    await afterCallback(source, insert(1));
-    const refused = signal();
-    const call = observed(
-      source.optimisticTransaction(async (manager) => {
-        await insert(2)(manager);
-        if ((await values(manager)).length === 1) return 'committed';
-        refused.resolve();
-        throw new Error('The table is not empty');
-      }),
-    );
-    await refused.promise;
-    await voters[0].kill();
+it('delivers no refusal that depends on a lost write', async () => {
+  const voters = await relayedVoters(300);
+  const source = await dataSourceOn(voters, { sharedCommit: true });
+  await source.optimisticTransaction(() => undefined);
+  holdReplication(voters[0]);
+  await afterCallback(source, insert(1));
+  const refused = signal();
+  const call = observed(
+    source.optimisticTransaction(async (manager) => {
+      await insert(2)(manager);
+      if ((await values(manager)).length === 1) return 'committed';
+      refused.resolve();
+      throw new Error('The table is not empty');
+    }),
+  );
+  await refused.promise;
+  await voters[0].kill();
 
-    expect([await call.outcome, await values(source)]).toEqual(['committed', [2]]);
-  },
-);
+  expect([await call.outcome, await values(source)]).toEqual(['committed', [2]]);
+});

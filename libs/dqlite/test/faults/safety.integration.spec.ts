@@ -1,7 +1,6 @@
 /** Fault schedules that can lose an acknowledged write. */
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
@@ -13,8 +12,6 @@ import {
   relayedVoters,
   type RelayedVoter,
 } from './relayed-voters.fixture.js';
-
-const { isPinned } = findLibrary().profile;
 
 it('starts no election when only one voter has lost the leader', async () => {
   const [leader, alone, other] = await relayedVoters(1_000);
@@ -35,7 +32,7 @@ it('starts no election when only one voter has lost the leader', async () => {
   ]);
 });
 
-it.runIf(isPinned)('casts only one vote in a term while it transfers leadership', async () => {
+it('casts only one vote in a term while it transfers leadership', async () => {
   const [leader, rival, transferee] = await relayedVoters(1_000);
   const term = (await leader.term()) + 1n;
   for (const relay of leader.links) relay.hold();
@@ -63,7 +60,7 @@ async function requestVote(voter: RelayedVoter, { member }: RelayedVoter, term: 
   await closed;
 }
 
-describe.runIf(isPinned)('a former leader with an entry that was never committed', () => {
+describe('a former leader with an entry that was never committed', () => {
   /** Isolates the leader with a write, lets another voter take over, and heals the network. */
   async function depose() {
     const [former, ...others] = await relayedVoters(150);
@@ -93,34 +90,31 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
   });
 });
 
-it.runIf(isPinned)(
-  'keeps a large transaction out of the database until it is committed',
-  async () => {
-    const voters = await relayedVoters(200);
-    const [leader] = voters;
-    const [writer, reader] = [await leader.connect('test'), await leader.connect('test')];
-    // After this checkpoint, readers find the table in the database file rather than in the log.
-    await writer.exec(insertMegabytes(5));
-    await writer.exec('CREATE TABLE other (a)');
-    for (const relay of leader.links) relay.hold();
+it('keeps a large transaction out of the database until it is committed', async () => {
+  const voters = await relayedVoters(200);
+  const [leader] = voters;
+  const [writer, reader] = [await leader.connect('test'), await leader.connect('test')];
+  // After this checkpoint, readers find the table in the database file rather than in the log.
+  await writer.exec(insertMegabytes(5));
+  await writer.exec('CREATE TABLE other (a)');
+  for (const relay of leader.links) relay.hold();
 
-    const write = writer.exec(insertMegabytes(5));
-    await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
-    reader.close();
-    await leaderAmong(voters.slice(1));
-    for (const relay of leader.links) relay.reset();
-    await eventually('the former leader to lead again', async () => {
-      const current = await leaderAmong(voters);
-      if (current === leader) return true;
-      await (await current.connect()).transfer(leader.member.id).catch(() => undefined);
-      return false;
-    });
+  const write = writer.exec(insertMegabytes(5));
+  await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  reader.close();
+  await leaderAmong(voters.slice(1));
+  for (const relay of leader.links) relay.reset();
+  await eventually('the former leader to lead again', async () => {
+    const current = await leaderAmong(voters);
+    if (current === leader) return true;
+    await (await current.connect()).transfer(leader.member.id).catch(() => undefined);
+    return false;
+  });
 
-    const client = clientOf([leader]);
-    expect((await client.query('SELECT count(*) FROM t')).rows).toEqual([[5]]);
-    expect((await client.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
-  },
-);
+  const client = clientOf([leader]);
+  expect((await client.query('SELECT count(*) FROM t')).rows).toEqual([[5]]);
+  expect((await client.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
+});
 
 it('serves stale reads for no longer than the manual says', async () => {
   const manual = await readFile('docs/explanation/consistency.md', 'utf8');

@@ -2,7 +2,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EntitySchema, type EntitySubscriberInterface } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import {
@@ -23,7 +22,6 @@ import {
   values,
 } from './shared-commits.fixture.js';
 
-const { isPinned } = findLibrary().profile;
 const Row = new EntitySchema<{ a: string }>({
   name: 't',
   columns: { a: { type: 'text', primary: true } },
@@ -31,7 +29,7 @@ const Row = new EntitySchema<{ a: string }>({
 const SHARED = { sharedCommit: true };
 const failedWith = (code: string) => ({ driverError: expect.objectContaining({ code }) });
 
-describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
+describe('while a commit is waiting for the quorum', () => {
   let leader: RelayedVoter;
   let stop: () => Promise<void>;
   let one: DqliteDataSource;
@@ -336,7 +334,7 @@ describe.runIf(isPinned)('while a commit is waiting for the quorum', () => {
   });
 });
 
-describe.runIf(isPinned)('when the leader loses its quorum', () => {
+describe('when the leader loses its quorum', () => {
   it('by default, shows no callback a write that is never committed', async () => {
     const voters = await relayedVoters(200);
     const [writer, source] = [await dataSourceOn(voters, SHARED), await dataSourceOn(voters)];
@@ -417,7 +415,7 @@ describe.runIf(isPinned)('when the leader loses its quorum', () => {
   });
 });
 
-it.runIf(isPinned)('leaves every member with the same pages after shared commits', async () => {
+it('leaves every member with the same pages after shared commits', async () => {
   const voters = await relayedVoters(300);
   const [leader] = voters;
   const source = await dataSourceOn(voters, SHARED);

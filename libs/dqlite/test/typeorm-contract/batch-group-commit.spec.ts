@@ -2,14 +2,9 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { lossyLink, type LossyLink } from '../../src/client/lossy-link.fixture.js';
-import {
-  startCluster,
-  supportsReturning,
-  type TestCluster,
-} from '../../src/client/node.fixture.js';
+import { startCluster, type TestCluster } from '../../src/client/node.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
 import { SqliteEngine } from '../../src/engine/sqlite/sqlite-engine.js';
-import { findLibrary } from '../../src/native/library.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
 import { Account, debit, Order, order } from './batch.fixture.js';
@@ -72,7 +67,7 @@ describe('the round trips of a batch', () => {
   const mixed = (run: number) =>
     times(8, (at) => [
       {
-        sql: `UPDATE account SET balance = ${at}${supportsReturning() ? ' RETURNING id' : ''}`,
+        sql: `UPDATE account SET balance = ${at} RETURNING id`,
         expectAffected: 1,
       },
       { sql: `SELECT *, ${at} FROM account` },
@@ -144,17 +139,14 @@ describe('concurrent batches', () => {
     expect(await source.query('PRAGMA temp_store')).toEqual([{ temp_store: 0 }]);
   });
 
-  it.runIf(findLibrary().profile.isPinned).each([0, 1])(
-    'outlast an endless batch that times out at position %i',
-    async (position) => {
-      const sql =
-        'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) UPDATE account SET balance = (SELECT count(*) FROM n)';
-      const endless = () => outcomeOf(source.batch([order('x'), { sql }], { deadlineMs: 500 }));
-      const outcomes = await Promise.all(times(3, (at) => (at === position ? endless() : buy(at))));
-      expect(outcomes.toSpliced(position, 1)).toEqual(['ok', 'ok']);
-      expect(await orders()).toBe(2);
-    },
-  );
+  it.each([0, 1])('outlast an endless batch that times out at position %i', async (position) => {
+    const sql =
+      'WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) UPDATE account SET balance = (SELECT count(*) FROM n)';
+    const endless = () => outcomeOf(source.batch([order('x'), { sql }], { deadlineMs: 500 }));
+    const outcomes = await Promise.all(times(3, (at) => (at === position ? endless() : buy(at))));
+    expect(outcomes.toSpliced(position, 1)).toEqual(['ok', 'ok']);
+    expect(await orders()).toBe(2);
+  });
 
   it('are not affected by a deferred constraint of another', async () => {
     await source.query('CREATE TABLE late (id REFERENCES account DEFERRABLE INITIALLY DEFERRED)');

@@ -103,10 +103,9 @@ async function outcomeOf(db: DqliteDataSource, run: Run, steps: Step[], isNested
 describe.each(ENGINES)('generated batches on $name', (engine) => {
   const databases = databasesOn(engine);
 
-  const kinds = KINDS.filter((kind) => engine.supportsReturning || !kind.includes('RETURNING'));
   // Every kind of statement is accepted if the entities that it uses have their keys.
   const step = (kind: string): Step => ({ kind, pick: 2, n: 2, expectAffected: undefined });
-  const examples = kinds.map((kind) =>
+  const examples = KINDS.map((kind) =>
     [...(/^(?:refer|move) to a/.test(kind) ? ['insert a shop', 'insert a cart'] : []), kind].map(
       step,
     ),
@@ -117,10 +116,10 @@ describe.each(ENGINES)('generated batches on $name', (engine) => {
     async (portedFrom) => {
       const db = await databases.open({ entities: ENTITIES, portedFrom });
       const { rows: unchanged } = await outcomeOf(db, asBatch, [], false);
-      const neverCommitted = new Set(kinds);
+      const neverCommitted = new Set(KINDS);
       const subscribers = fc.constantFrom('none', 'none', 'none', ...Object.keys(SUBSCRIBERS));
       const property = fc.asyncProperty(
-        stepsOf(kinds),
+        stepsOf(KINDS),
         subscribers,
         fc.boolean(),
         async (steps, name, isNested) => {

@@ -1,6 +1,5 @@
 /** Contract: a result has the current column names, although its connection has cached an older schema. */
 import { describe, expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/library.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -18,9 +17,7 @@ const READS: Record<string, (source: DqliteDataSource) => Promise<unknown>> = {
   },
 };
 
-const engines = ENGINES.filter(({ name }) => name === 'sqlite' || findLibrary().profile.isPinned);
-
-describe.each(engines)('the column names on $name', (engine) => {
+describe.each(ENGINES)('the column names on $name', (engine) => {
   const databases = databasesOn(engine);
 
   it.each(Object.keys(READS))('follow the changes of another client in %s', async (name) => {

@@ -173,7 +173,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     ]);
   });
 
-  it.runIf(engine.supportsReturning)('yields the rows of RETURNING in plain SQL', async () => {
+  it('yields the rows of RETURNING in plain SQL', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert([{ name: 'a', amount: 9 }, { name: 'b' }, { name: 'c' }]);
     const upsert =
@@ -197,37 +197,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect((await insert('b').orIgnore().execute()).identifiers).toEqual([undefined]);
   });
 
-  it.skipIf(engine.supportsReturning)(
-    'rejects RETURNING without any effect if the server lacks it',
-    async () => {
-      const items = dataSource.getRepository(Item);
-      await items.insert({ name: 'a' });
-      const builder = () => items.createQueryBuilder();
-      const expectRejections = async (): Promise<void> => {
-        for (const write of [
-          () => dataSource.query('DELETE FROM item RETURNING id'),
-          () => builder().insert().values({ name: 'b' }).returning(['name']).execute(),
-          () => builder().update().set({ amount: 8 }).returning('id').execute(),
-        ]) {
-          const { driverError } = await failure(write());
-          expect(driverError).toMatchObject({ code: 'STATEMENT_REFUSED', outcome: 'not-executed' });
-          expect(driverError.message).toContain('Install the pinned engine');
-        }
-      };
-
-      await expectRejections();
-      await dataSource.transaction(async () => {
-        await expectRejections();
-        await items.insert({ name: 'c' });
-      });
-      expect(await items.find()).toMatchObject([
-        { name: 'a', amount: 0 },
-        { name: 'c', amount: 0 },
-      ]);
-    },
-  );
-
-  it.runIf(engine.supportsReturning)('yields the columns of returning()', async () => {
+  it('yields the columns of returning()', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert({ name: 'a' });
     const insert = (name: string) => items.createQueryBuilder().insert().values({ name });

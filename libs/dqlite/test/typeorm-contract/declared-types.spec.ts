@@ -115,7 +115,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     expect(await dataSource.query('SELECT * FROM later')).toEqual([{ flag: null }]);
   });
 
-  it.runIf(engine.supportsReturning)('do not change the rows that a write returns', async () => {
+  it('do not change the rows that a write returns', async () => {
     const written = { done: null, day: null, moment: 7 };
     const insert = 'INSERT INTO item VALUES (NULL, NULL, 7) RETURNING';
     expect(await dataSource.query(`${insert} *`)).toEqual([written]);
@@ -181,7 +181,7 @@ describe.each(ENGINES)('a schema that another client changes on $name', (engine)
     ]);
   });
 
-  it.runIf(engine.supportsReturning)('returns the current columns in RETURNING *', async () => {
+  it('returns the current columns in RETURNING *', async () => {
     await other.query('ALTER TABLE known ADD COLUMN more text');
     await one.query('SELECT * FROM known');
     await other.query('ALTER TABLE known DROP COLUMN day');

@@ -3,9 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { startCluster, supportsReturning } from '../../src/client/node.fixture.js';
-import { isDqliteError } from '../../src/errors/index.js';
-import { findLibrary } from '../../src/native/index.js';
+import { startCluster } from '../../src/client/node.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
 import { DqliteDataSource, type DqliteDataSourceOptions } from '../../src/typeorm/data-source.js';
 import type { SqlEngine } from '../../src/engine/engine.js';
@@ -25,7 +23,7 @@ export interface TestServer {
 
 export interface EngineCase {
   readonly name: 'dqlite' | 'sqlite';
-  readonly supportsReturning: boolean;
+  readonly supportsReturning: true;
   start(): Promise<TestServer>;
 }
 
@@ -44,9 +42,7 @@ const sqlite: EngineCase = {
 
 const dqlite: EngineCase = {
   name: 'dqlite',
-  get supportsReturning() {
-    return supportsReturning();
-  },
+  supportsReturning: true,
   async start() {
     const cluster = await startCluster(1);
     return {
@@ -58,18 +54,7 @@ const dqlite: EngineCase = {
 };
 
 /** The engines that every file of the suite runs on. */
-export const ENGINES: readonly EngineCase[] = hasLibrary() ? [sqlite, dqlite] : [sqlite];
-
-function hasLibrary(): boolean {
-  try {
-    findLibrary();
-    return true;
-  } catch (error) {
-    if (!isDqliteError(error, 'LIBRARY_MISSING')) throw error;
-    process.stderr.write('libdqlite is not installed: the contract suite runs on sqlite3 only\n');
-    return false;
-  }
-}
+export const ENGINES: readonly EngineCase[] = [sqlite, dqlite];
 
 /** Provides fresh databases on one server, which runs for the duration of the enclosing `describe`. */
 export function databasesOn(engine: EngineCase): TestDatabases {

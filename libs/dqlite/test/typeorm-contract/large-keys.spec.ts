@@ -127,21 +127,18 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(await entries.findOneBy({ id: CHANNEL })).toEqual(entry);
   });
 
-  it.runIf(engine.supportsReturning)(
-    'are returned exactly by RETURNING, once for each row',
-    async () => {
-      const insert = 'INSERT INTO entry (id, text, version) VALUES (?, ?, 1), (?, ?, 1)';
-      const values = [CHANNEL, 'a', 5, 'b'];
-      expect(await dataSource.query(`${insert} RETURNING "id", text;`, values)).toEqual([
-        { id: CHANNEL, text: 'a' },
-        { id: 5, text: 'b' },
-      ]);
-      expect(await dataSource.query('DELETE FROM entry WHERE id > 5 RETURNING *')).toEqual([
-        { id: CHANNEL, text: 'a', origin: 'MADE', version: 1 },
-      ]);
-      expect(await dataSource.getRepository(Entry).count()).toBe(1);
-    },
-  );
+  it('are returned exactly by RETURNING, once for each row', async () => {
+    const insert = 'INSERT INTO entry (id, text, version) VALUES (?, ?, 1), (?, ?, 1)';
+    const values = [CHANNEL, 'a', 5, 'b'];
+    expect(await dataSource.query(`${insert} RETURNING "id", text;`, values)).toEqual([
+      { id: CHANNEL, text: 'a' },
+      { id: 5, text: 'b' },
+    ]);
+    expect(await dataSource.query('DELETE FROM entry WHERE id > 5 RETURNING *')).toEqual([
+      { id: CHANNEL, text: 'a', origin: 'MADE', version: 1 },
+    ]);
+    expect(await dataSource.getRepository(Entry).count()).toBe(1);
+  });
 
   it('come back unchanged from the query cache', async () => {
     const find = () => dataSource.getRepository(Member).find({ cache: true, order: { id: 'ASC' } });

@@ -152,9 +152,8 @@ describe.each(ENGINES)('a missing column on $name', (engine) => {
     ]);
   });
 
-  it.runIf(engine.supportsReturning).each(Object.entries(RETURNING_CALLS))(
-    'fails RETURNING of %s',
-    (_, call) => expect(call(notes)).rejects.toThrow(NO_SUCH_COLUMN),
+  it.each(Object.entries(RETURNING_CALLS))('fails RETURNING of %s', (_, call) =>
+    expect(call(notes)).rejects.toThrow(NO_SUCH_COLUMN),
   );
 
   it.each(Object.entries(SCHEMA_CALLS))('fails the schema statement for: %s', async (_, call) => {

@@ -5,7 +5,6 @@
 import { EntitySchema, type ObjectLiteral } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import type { PortedFrom } from '../../src/index.js';
-import { findLibrary } from '../../src/native/index.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
 /**
@@ -55,7 +54,7 @@ const Totals = new EntitySchema<ObjectLiteral>({
 
 describe.each(ENGINES)('functions of a ported application on $name', (engine) => {
   const databases = databasesOn(engine);
-  const isPinned = engine.name === 'dqlite' && findLibrary().profile.isPinned;
+  const isDqlite = engine.name === 'dqlite';
 
   async function open(portedFrom: PortedFrom) {
     const source = await databases.open({ entities: [Line, Totals], portedFrom });
@@ -63,7 +62,7 @@ describe.each(ENGINES)('functions of a ported application on $name', (engine) =>
     return source;
   }
 
-  it.runIf(isPinned)('has only the functions that were reviewed', async () => {
+  it.runIf(isDqlite)('has only the functions that were reviewed', async () => {
     const source = await databases.open({});
     const rows: { name: string }[] = await source.query(
       'SELECT DISTINCT name FROM pragma_function_list ORDER BY name',
@@ -72,7 +71,7 @@ describe.each(ENGINES)('functions of a ported application on $name', (engine) =>
     expect(rows.map(({ name }) => name)).toEqual(reviewed.toSorted());
   });
 
-  it.runIf(isPinned)("keeps SQLite's ROUND() without portedFrom", async () => {
+  it.runIf(isDqlite)("keeps SQLite's ROUND() without portedFrom", async () => {
     const source = await databases.open({});
     expect(await source.query('SELECT ROUND(10.50 * 1.19, 2) x')).toEqual([{ x: 12.49 }]);
   });

@@ -192,7 +192,7 @@ describe.each(ENGINES)('statements of a ported application on $name', (engine) =
     expect(await count(sales().where("s.status = 'new'").getSql())).toEqual([{ n: 1 }]);
   });
 
-  it.runIf(engine.supportsReturning)('converts the rows of INSERT ... SELECT', async () => {
+  it('converts the rows of INSERT ... SELECT', async () => {
     const dataSource = await open('postgres');
     const rows = sales(dataSource).select('SUM(s.total) / 7, :noon, :yes');
     await dataSource

@@ -1,7 +1,6 @@
 /** Contract: with `portedFrom`, a query computes ROUND() and CONCAT() as the stored schema computes the same call. */
 import { EntitySchema, type ObjectLiteral } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { findLibrary } from '../../src/native/index.js';
 import { correctFunctions } from '../../src/typeorm/ported/functions.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -15,11 +14,10 @@ const Price = new EntitySchema<ObjectLiteral>({
 const GROSS = 'ROUND(net * 1.19, 2)';
 const CHECK = ', CHECK (gross = round(("Net" * 1.190), 2))';
 /** Other builds of SQLite may lack CONCAT(), and round differently. */
-const PINNED = ENGINES.filter(({ name }) => name === 'dqlite' && findLibrary().profile.isPinned);
 
 describe.each(ENGINES)('calls that the stored schema has on $name', (engine) => {
   const databases = databasesOn(engine);
-  const isPinned = PINNED.includes(engine);
+  const isDqlite = engine.name === 'dqlite';
 
   async function open(more = '', portedFrom = 'postgres') {
     const source = await databases.open({ entities: [Price], portedFrom });
@@ -77,7 +75,7 @@ describe.each(ENGINES)('calls that the stored schema has on $name', (engine) => 
   });
 
   it
-    .runIf(isPinned)
+    .runIf(isDqlite)
     .each([
       `ALTER TABLE price ADD total AS (${GROSS})`,
       `CREATE INDEX i ON price (${GROSS})`,
@@ -106,7 +104,7 @@ describe.each(ENGINES)('calls that the stored schema has on $name', (engine) => 
     expect(plan[0].detail).toContain('by_gross');
   });
 
-  describe.runIf(isPinned).each(['postgres', 'mysql'])('from %s', (from) => {
+  describe.runIf(isDqlite).each(['postgres', 'mysql'])('from %s', (from) => {
     it.each([
       "CONCAT(note, '!')",
       "CONCAT(net, ' EUR')",

@@ -77,9 +77,7 @@ describe.each(ENGINES)('ported writes on $name', (engine) => {
     const stored = await Promise.all(
       rows.map(({ userKey }) => accounts.findOneByOrFail({ userKey })),
     );
-    expect(identifiers).toEqual(
-      stored.map(({ id }) => (engine.supportsReturning ? { id } : undefined)),
-    );
+    expect(identifiers).toEqual(stored.map(({ id }) => ({ id })));
     expect(() => raw.affectedRows).toThrow('raw.affectedRows is unknown');
     expect(() => JSON.stringify(raw)).not.toThrow();
   });

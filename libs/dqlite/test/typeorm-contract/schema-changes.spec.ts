@@ -4,7 +4,6 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startCluster, STEADY, type TestCluster } from '../../src/client/node.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { ENGINES } from './engines.fixture.js';
 
 const Note = new EntitySchema<{ id: number; text: string; done: boolean | null; created: Date }>({
   name: 'notes',
@@ -63,7 +62,7 @@ function expectFirstRow([{ created, ...row }]: Record<string, unknown>[]): void 
   expect(created).toMatch(/^\d{4}-/);
 }
 
-describe.each(ENGINES.filter(({ name }) => name === 'dqlite'))('schema changes', (engine) => {
+describe('schema changes', () => {
   let cluster: TestCluster;
   let old: DqliteDataSource;
   let upgraded: DqliteDataSource;
@@ -105,9 +104,7 @@ describe.each(ENGINES.filter(({ name }) => name === 'dqlite'))('schema changes',
     'SELECT *': () => old.query(SELECT),
     'a stream': () => stream(SELECT),
     'a transaction': () => old.transaction((manager) => manager.query(SELECT)),
-    ...(engine.supportsReturning && {
-      'RETURNING *': () => old.query('UPDATE notes SET done = NULL WHERE id = 1 RETURNING *'),
-    }),
+    'RETURNING *': () => old.query('UPDATE notes SET done = NULL WHERE id = 1 RETURNING *'),
   };
 
   async function useRepository(): Promise<void> {

@@ -1,6 +1,5 @@
 /** Tests the loop that chooses the leader, on real nodes. */
 import { expect, it } from 'vitest';
-import { findLibrary } from '../../native/library.js';
 import { timeLimit } from '../../time-limit.js';
 import { dialTcp } from '../../transport/dial.js';
 import { rolesOf, TestCluster, type TestMember } from '../app.fixture.js';
@@ -83,33 +82,30 @@ it('hands over to a witness instead of an unfit machine, also after their nodes 
   expect(transfersOf(first)).toEqual([witness.address]);
 });
 
-it.runIf(findLibrary().profile.isPinned)(
-  'keeps a witness as the leader while no machine reaches a quorum',
-  async () => {
-    await using cluster = new TestCluster({ ...OPTIONS, voters: 5 });
-    let blocked: string[] = [];
-    const opened = [];
-    const dial = async (address, signal) => {
-      if (blocked.includes(address)) throw new Error('The test has cut this link');
-      const stream = await dialTcp(address, signal);
-      opened.push(stream);
-      return stream;
-    };
-    const machines = [];
-    while (machines.length < 4) machines.push(await cluster.join({ dial }));
-    const witness = await addWitness(cluster);
-    blocked = machines.map(({ address }) => address);
-    for (const stream of opened) stream.destroy();
-    for (const machine of machines) await expect.poll(() => weightOf(machine)).toBe(UNFIT_WEIGHT);
+it('keeps a witness as the leader while no machine reaches a quorum', async () => {
+  await using cluster = new TestCluster({ ...OPTIONS, voters: 5 });
+  let blocked: string[] = [];
+  const opened = [];
+  const dial = async (address, signal) => {
+    if (blocked.includes(address)) throw new Error('The test has cut this link');
+    const stream = await dialTcp(address, signal);
+    opened.push(stream);
+    return stream;
+  };
+  const machines = [];
+  while (machines.length < 4) machines.push(await cluster.join({ dial }));
+  const witness = await addWitness(cluster);
+  blocked = machines.map(({ address }) => address);
+  for (const stream of opened) stream.destroy();
+  for (const machine of machines) await expect.poll(() => weightOf(machine)).toBe(UNFIT_WEIGHT);
 
-    await witness.app.transfer(witness.app.id);
-    await afterRounds(control(witness), 4);
-    expect(transfersOf(witness)).toEqual([]);
+  await witness.app.transfer(witness.app.id);
+  await afterRounds(control(witness), 4);
+  expect(transfersOf(witness)).toEqual([]);
 
-    blocked = [];
-    await expect.poll(() => transfersOf(witness)).toHaveLength(1);
-  },
-);
+  blocked = [];
+  await expect.poll(() => transfersOf(witness)).toHaveLength(1);
+});
 
 it('postpones the transfer to the preferred voter while another member has the write lock', async () => {
   await using cluster = await TestCluster.of(3, OPTIONS);

@@ -4,7 +4,7 @@ import type { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import type { DqliteClient, DqliteClientOptions, ExecResult } from '../index.js';
 import { lossyLink, type LossyLink } from '../lossy-link.fixture.js';
-import { returningOutcome, startCluster, type TestCluster } from '../node.fixture.js';
+import { startCluster, type TestCluster } from '../node.fixture.js';
 
 const INSERT = 'INSERT INTO t (k, v) VALUES (?, ?)';
 
@@ -170,7 +170,7 @@ describe('concurrent writes', () => {
       ...keysOf('b', 5).map((key) => client.exec(INSERT, [key, 'v'])),
     ]);
 
-    const middle = ['ok', returningOutcome(), 'ok', 'PARAMETER_COUNT', 'SQL'];
+    const middle = ['ok', 'ok', 'ok', 'PARAMETER_COUNT', 'SQL'];
     expect(outcomesOf(results)).toEqual([
       ...Array(5).fill('ok'),
       ...middle,

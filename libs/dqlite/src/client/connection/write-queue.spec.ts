@@ -1,10 +1,9 @@
 /** Writers of several clients in the queue of the pinned engine. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { findLibrary } from '../../native/index.js';
 import type { ClientLease, DqliteClient, DqliteConnection } from '../index.js';
 import { startCluster, STEADY, type TestCluster } from '../node.fixture.js';
 
-describe.runIf(findLibrary().profile.isPinned)('the write queue', () => {
+describe('the write queue', () => {
   let cluster: TestCluster;
   let client: DqliteClient;
   let holder: ClientLease;

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
 import { dialTcp } from '../../transport/dial.js';
 import { LeaderConnector } from '../index.js';
-import { startCluster, transferTo, type TestCluster } from '../node.fixture.js';
+import { startCluster, type TestCluster } from '../node.fixture.js';
 
 let cluster: TestCluster | undefined;
 afterEach(async () => {
@@ -19,7 +19,7 @@ describe('the leader connector', () => {
     const [next] = cluster.nodes.filter(({ info }) => info.address !== first.address);
     expect(connector.lastLeader).toBe(first.address);
 
-    await transferTo(first, next?.info.id ?? 0n);
+    await first.transfer(next?.info.id ?? 0n);
     await expect
       .poll(async () => {
         const connection = await connector.connect();
@@ -100,7 +100,7 @@ describe('the client', () => {
           await leader.transfer(0n);
           transfers += 1;
         } catch (error) {
-          // libcowsql sometimes fails a transfer while writes are running.
+          // A transfer can time out while writes are running.
           if (!isDqliteError(error, 'MEMBERSHIP') || attempts >= 20) throw error;
         } finally {
           leader.close();

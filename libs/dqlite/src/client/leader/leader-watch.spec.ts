@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/dial.js';
 import type { Dial } from '../../values.js';
 import { LeaderConnector, type DqliteClient } from '../index.js';
-import { STEADY, startCluster, transferTo, type TestCluster } from '../node.fixture.js';
+import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';
 
 /** Longer than any test, so no call ends by a timeout. */
 const DEADLINE_MS = 600_000;
@@ -44,7 +44,7 @@ async function stallLeader(): Promise<{ readonly before: string; readonly after:
   for (const [stream, address] of streams) if (address === before) stream.pause();
   const next = servers().find(({ address }) => address !== before);
   if (next === undefined) throw new Error('there is no other node');
-  await transferTo(leader, next.id).finally(() => leader.close());
+  await leader.transfer(next.id).finally(() => leader.close());
   return { before, after: next.address };
 }
 

@@ -1,11 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { findLibrary } from '../../native/index.js';
 import { eventually } from '../../native/node.fixture.js';
 import type { DqliteClient } from '../client.js';
 import { startCluster, type TestCluster } from '../node.fixture.js';
 import { IDLE_SNAPSHOT_MS } from './snapshot-watch.js';
 
-const { isPinned } = findLibrary().profile;
 const LIMIT_BYTES = 4 * 2 ** 20;
 const UPDATE = 'UPDATE doc SET body = randomblob(200000)';
 const TOO_OLD = { code: 'SNAPSHOT_TOO_OLD' };
@@ -44,7 +42,7 @@ async function writeUntilCheckpoint(): Promise<void> {
   }
 }
 
-describe.runIf(isPinned)('on the pinned engine', () => {
+describe('on the pinned engine', () => {
   it('aborts a read transaction that makes the leader retain too much', async () => {
     const client = cluster.client({ maxRetainedBytes: LIMIT_BYTES, poolSize: 1 });
     const lease = await beginReading(client);
@@ -71,13 +69,12 @@ describe.runIf(isPinned)('on the pinned engine', () => {
   });
 });
 
-it(`${isPinned ? 'keeps' : 'ends'} an idle read transaction while nothing is written`, async () => {
+it('keeps an idle read transaction while nothing is written', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const lease = await beginReading(cluster.client());
 
   await vi.advanceTimersByTimeAsync(IDLE_SNAPSHOT_MS + 1_000);
 
-  const outcome = await lease.query('SELECT 1').catch((error: unknown) => error);
-  expect(outcome).toMatchObject(isPinned ? { rows: [[1]] } : TOO_OLD);
+  expect((await lease.query('SELECT 1')).rows).toEqual([[1]]);
   await lease.release();
 });

@@ -1,9 +1,7 @@
-import { spawnSync } from 'node:child_process';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { TestCluster, type TestMember } from '../../app/app.fixture.js';
 import type { DqliteAppOptions } from '../../app/options.js';
 import { DqliteError } from '../../errors/index.js';
-import { findLibrary } from '../../native/library.js';
 import type { ClientLease, DqliteClient, StatementOptions } from '../index.js';
 
 const LOCAL = { consistency: 'local', maxStalenessMs: Infinity } as const;
@@ -40,7 +38,7 @@ function freeze({ host }: TestMember): () => void {
 
 const close = (...members: TestMember[]) => Promise.all(members.map(({ app }) => app.close()));
 
-describe('the local level on any build of libdqlite', () => {
+describe('the local level', () => {
   it("sees the member's own writes, and with a bound of 0 those of all members", async () => {
     const { members, clients } = await start(3);
     const other = members[1].app.client('test', { groupCommit: true });
@@ -94,7 +92,7 @@ describe('the local level on any build of libdqlite', () => {
   });
 });
 
-describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
+describe('local reads', () => {
   it('use the copy of a voter or stand-by, and the leader on a spare', async () => {
     const { members, clients } = await start(5, { standBys: 1 });
     const roles = (await members[0].app.members()).map(({ role }) => role);
@@ -251,53 +249,3 @@ describe.runIf(findLibrary().profile.isPinned)('local reads', () => {
     await expect(valueOf(client)).rejects.toMatchObject({ code: 'CLOSED' });
   });
 });
-
-/** The distribution's build, which reports no positions. */
-const otherBuild = /\/\S+\/libdqlite\.so\.0$/m.exec(
-  String(spawnSync('/sbin/ldconfig', ['-p']).stdout),
-)?.[0];
-
-describe.runIf(findLibrary().profile.isPinned && otherBuild)(
-  'local reads with a leader on another build',
-  () => {
-    /** The third member runs that build, and takes over after the others have confirmed their copies. */
-    async function startMixed() {
-      const { cluster, members, clients } = await start(2, {
-        adjustIntervalMs: 30_000,
-        networkLatencyMs: 200,
-      });
-      vi.stubEnv('MICROCLUSTER_LIBDQLITE', otherBuild);
-      const { app, host } = await cluster.join().finally(() => vi.unstubAllEnvs());
-      expect(host.library?.isPinned).toBe(false);
-      clients.push(app.client('test'));
-      await members[0].app.transfer(app.id);
-      return { members, clients };
-    }
-
-    it('keep their guarantees, and use the copy again under a pinned leader', async () => {
-      const { members, clients } = await startMixed();
-
-      for (let n = 1; n <= 12; n++) {
-        if (n === 7) await members[2].app.transfer(members[0].app.id);
-        const [writer, other] = [clients[n % 3], clients[(n + 1) % 3]];
-        await writer.exec(INCREMENT);
-        expect(await valueOf(writer)).toBe(n);
-        expect(await valueOf(other, { maxStalenessMs: 0 })).toBe(n);
-        expect(await valueOf(other)).toBe(n);
-      }
-
-      const before = clients[1].stats.localReads;
-      await expect
-        .poll(() => valueOf(clients[1]).then(() => clients[1].stats.localReads))
-        .not.toBe(before);
-      expect(clients[2].stats.localReads).toBe(0);
-    });
-
-    it('go to that leader while the database process hangs', async () => {
-      const { members, clients } = await startMixed();
-      freeze(members[1]);
-
-      expect(await valueOf(clients[1])).toBe(0);
-    });
-  },
-);

@@ -12,7 +12,6 @@ import {
   vi,
 } from 'vitest';
 import { DqliteConnection } from '../../client/index.js';
-import { findLibrary } from '../../native/index.js';
 import { eventually } from '../../native/node.fixture.js';
 import { RawClient } from '../../native/raw-client.fixture.js';
 import type { TlsIdentity } from '../../node-host.js';
@@ -96,7 +95,7 @@ describe('a silent client of another member', () => {
     await expect(silent.ended).resolves.toBeUndefined();
   });
 
-  describe.runIf(findLibrary().profile.isPinned)('that has waited for the write lock', () => {
+  describe('that has waited for the write lock', () => {
     async function waitForLock(begin: () => Promise<unknown>): Promise<void> {
       await writer.exec('BEGIN IMMEDIATE');
       const granted = begin();

@@ -8,8 +8,6 @@ import {
   DqliteDataSource,
   DqliteEngine,
   DqliteProcess,
-  findLibrary,
-  isDqliteError,
   SqliteEngine,
   type SqlEngine,
 } from '@microcluster/dqlite';
@@ -52,21 +50,7 @@ const dqlite: EngineCase = {
   },
 };
 
-/** The engines that are available on this machine. */
-export const ENGINES: readonly EngineCase[] = hasLibrary() ? [sqlite, dqlite] : [sqlite];
-
-function hasLibrary(): boolean {
-  try {
-    findLibrary();
-    return true;
-  } catch (error) {
-    if (!isDqliteError(error, 'LIBRARY_MISSING')) throw error;
-    process.stderr.write(
-      'libdqlite is not installed: the core database is tested on sqlite3 only\n',
-    );
-    return false;
-  }
-}
+export const ENGINES: readonly EngineCase[] = [sqlite, dqlite];
 
 async function openOn(engine: SqlEngine, stop: () => Promise<void>): Promise<OpenDatabase> {
   const dataSource = new DqliteDataSource({ engine, entities: [] });

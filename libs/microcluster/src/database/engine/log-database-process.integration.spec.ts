@@ -1,8 +1,7 @@
-import { DqliteProcess, findLibrary } from '@microcluster/dqlite';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DqliteProcess } from '@microcluster/dqlite';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { BOOTSTRAP_ID } from '../../../../dqlite/src/native/node-id.js';
 import { freeAddress, temporaryDirectory } from '../../../../dqlite/src/native/node.fixture.js';
-import { wrappedEngine } from '../../../../dqlite/src/native/wrapped-engine.fixture.js';
 import { eventLogger } from '../../logging/event-logger.js';
 import { logDatabaseProcess } from './log-database-process.js';
 
@@ -25,7 +24,7 @@ async function start() {
   return { host, warnings };
 }
 
-describe.runIf(findLibrary().profile.isPinned)('the log of the pinned engine', () => {
+describe('the log of the pinned engine', () => {
   it('has the backtrace of a crash', async () => {
     const { host, warnings } = await start();
     if (host.pid === undefined) throw new Error('no process');
@@ -51,22 +50,5 @@ describe.runIf(findLibrary().profile.isPinned)('the log of the pinned engine', (
 
     await expect.poll(() => host.status).toBe('running');
     expect(warnings).toEqual([]);
-  });
-
-  it('warns at startup about a build from a later release', async () => {
-    const directory = temporaryDirectory();
-    onTestFinished(() => {
-      vi.unstubAllEnvs();
-      directory.remove();
-    });
-    const source = `int microcluster_engine_is_untested(void) { return 1; }
-      int dqlite_version_number(void) { return 11899; }`;
-    vi.stubEnv('MICROCLUSTER_LIBDQLITE', wrappedEngine(directory.path, source));
-
-    const { warnings } = await start();
-
-    expect(warnings).toMatchObject([
-      { event: 'database-engine-untested', engine: 'libdqlite 1.18.99 (patched, untested)' },
-    ]);
   });
 });

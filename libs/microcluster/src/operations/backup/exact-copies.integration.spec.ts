@@ -228,7 +228,7 @@ describe.each(ENGINES)('on $name', ({ name, open }) => {
     }));
 });
 
-it.skipIf(ENGINES.length < 2)('a database that has moved to dqlite equals the original', () =>
+it('a database that has moved to dqlite equals the original', () =>
   forGeneratedDatabases(2, async (generated, parent) => {
     const directory = path.join(parent, 'database');
     await mkdir(directory);
@@ -237,10 +237,9 @@ it.skipIf(ENGINES.length < 2)('a database that has moved to dqlite equals the or
     await moveToDqlite({ directory, address: ADDRESS, signal });
     const node = await openStandaloneNode(directory, ADDRESS, signal);
     expect(await describeAll(node.sql, generated).finally(() => node.close())).toEqual(original);
-  }),
-);
+  }));
 
-it.skipIf(ENGINES.length < 2).each([...OUTDATED_ROWS, STORED_COLUMNS])(
+it.each([...OUTDATED_ROWS, STORED_COLUMNS])(
   'a move to dqlite keeps $name',
   async ({ statements, query, rows }) => {
     const directory = await mkdtemp(path.join(root, 'run-'));

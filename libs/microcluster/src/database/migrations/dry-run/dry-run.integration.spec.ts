@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { findLibrary } from '@microcluster/dqlite';
 import {
   afterAll,
   afterEach,
@@ -196,26 +195,23 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   });
 });
 
-it.runIf(findLibrary().profile.isPinned)(
-  'migrates a large copy only after its snapshot, until which the log holds the data a second time',
-  async () => {
-    const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
-    async function* records() {
-      yield { kind: 'object', type: 'table', name: 't', table: 't', sql: 'CREATE TABLE t (body)' };
-      for (let row = 0; row < 60; row += 1)
-        yield { kind: 'values', table: 't', columns: ['body'], rows: [[randomBytes(MIB)]] };
-    }
+it('migrates a large copy only after its snapshot, until which the log holds the data a second time', async () => {
+  const directory = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  async function* records() {
+    yield { kind: 'object', type: 'table', name: 't', table: 't', sql: 'CREATE TABLE t (body)' };
+    for (let row = 0; row < 60; row += 1)
+      yield { kind: 'values', table: 't', columns: ['body'], rows: [[randomBytes(MIB)]] };
+  }
 
-    const files = await withCopy(directory, 'dqlite', records(), AbortSignal.timeout(60_000), () =>
-      readdir(directory),
-    );
+  const files = await withCopy(directory, 'dqlite', records(), AbortSignal.timeout(60_000), () =>
+    readdir(directory),
+  );
 
-    expect(files).toContainEqual(expect.stringMatching(/^snapshot-[\d-]+$/));
-  },
-);
+  expect(files).toContainEqual(expect.stringMatching(/^snapshot-[\d-]+$/));
+});
 
-describe.runIf(findLibrary().profile.isPinned)('a commit of 60 MiB', () => {
+describe('a commit of 60 MiB', () => {
   const ROWS = `WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 15360) SELECT randomblob(4000) FROM n`;
   const CREATE = `CREATE TABLE copy AS ${ROWS}`;
   const INSERT = `INSERT INTO t ${ROWS}`;
