@@ -51,7 +51,7 @@ export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
       })),
       members: report.members,
       engines: report.engines,
-      releases: report.releases ?? null,
+      releases: report.releases,
     };
   }
 

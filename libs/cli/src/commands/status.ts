@@ -38,7 +38,7 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
       : 'The daemon is not a member of a cluster.\n',
   );
   if (releases) terminal.out(detailLines(releases.details));
-  else if (initialized && releases === null)
+  else if (initialized)
     terminal.out('Upgrade: Unknown, because the database did not respond in time\n');
   if (problems.some(({ severity }) => severity !== 'info')) {
     terminal.err('There are problems. To list them, run: microctl doctor\n');
@@ -51,7 +51,7 @@ function conditionsOf({ members }: Overview): Detail[] {
     .map(({ name, detail }) => ({ label: name, text: detail }));
 }
 
-function rolesOf({ leader, virtual_addresses: addresses = [] }: Overview): Detail[] {
+function rolesOf({ leader, virtual_addresses: addresses }: Overview): Detail[] {
   return [
     { label: 'Leader', text: leader ?? 'None that this member can reach' },
     ...addresses.map(({ address, holders }) => ({

@@ -52,7 +52,7 @@ export function ConnectionBanner(props: {
       Continue on {member}
     </a>
   ));
-  const isOnVirtualAddress = overview?.virtual_addresses?.some(({ address }) => isPageAt(address));
+  const isOnVirtualAddress = overview?.virtual_addresses.some(({ address }) => isPageAt(address));
   if (!isDisconnected.value)
     return <DatabaseBanner isOnOverview={isOnOverview}>{buttons}</DatabaseBanner>;
   return (

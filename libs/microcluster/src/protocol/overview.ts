@@ -16,14 +16,14 @@ export interface Overview {
   readonly problems: readonly Problem[];
   /** The rolling upgrade in progress. */
   readonly upgrade: OverviewUpgrade | null;
-  /** `null` without a leader. Earlier releases omit this field. */
-  readonly releases?: OverviewReleases | null;
-  /** In bytes. At `limit`, the first member lacks memory and rejects new rows. Earlier releases omit this field. */
-  readonly database?: { readonly size: number | null; readonly limit: number | null };
-  /** The names of the running members that have a copy of the data, and are not behind. Earlier releases omit this field. */
-  readonly copies?: readonly string[];
-  /** Empty without a virtual address, and longer than one if the members' settings differ. Earlier releases omit this field. */
-  readonly virtual_addresses?: readonly OverviewVirtualAddress[];
+  /** `null` without a leader. */
+  readonly releases: OverviewReleases | null;
+  /** In bytes. At `limit`, the first member lacks memory and rejects new rows. */
+  readonly database: { readonly size: number | null; readonly limit: number | null };
+  /** The names of the running members that have a copy of the data, and are not behind. */
+  readonly copies: readonly string[];
+  /** Empty without a virtual address, and longer than one if the members' settings differ. */
+  readonly virtual_addresses: readonly OverviewVirtualAddress[];
 }
 
 export interface OverviewVirtualAddress {
@@ -88,11 +88,8 @@ export interface OverviewMember {
   readonly last_heartbeat: string | null;
   /** The file system of the state directory, in bytes. */
   readonly disk: { readonly free: number; readonly total: number } | null;
-  /**
-   * In bytes: what the daemon and its database process use, what they can still allocate, and what the machine or
-   * container has. Earlier releases omit this field.
-   */
-  readonly memory?: {
+  /** In bytes: what the daemon and its database process use, what they can still allocate, and what the machine or container has. */
+  readonly memory: {
     readonly used: number;
     readonly available: number;
     readonly total: number;
@@ -184,5 +181,5 @@ export interface DoctorReport {
   /** The engines of the members that have reported one. */
   readonly engines: readonly { readonly member: string; readonly engine: string }[];
   /** As in {@link Overview}. */
-  readonly releases?: OverviewReleases | null;
+  readonly releases: OverviewReleases | null;
 }

@@ -38,14 +38,14 @@ export function Capacity(): JSX.Element | null {
             <p class="muted">These members have the least available memory.</p>
           )}
         </div>
-        {can('data:read') && <LargestTables databaseBytes={data.database?.size ?? Infinity} />}
+        {can('data:read') && <LargestTables databaseBytes={data.database.size ?? Infinity} />}
       </div>
     </Panel>
   );
 }
 
 function DatabaseSize({ database }: { readonly database: Overview['database'] }): JSX.Element {
-  const { size = null, limit = null } = database ?? {};
+  const { size, limit } = database;
   if (size === null) return <p class="muted">The size is unknown.</p>;
   if (limit === null) return <p>{formatBytes(size)}</p>;
   return (

@@ -44,7 +44,7 @@ export function Headline({ overview }: { readonly overview: Overview }): JSX.Ele
               {quorum.has_quorum && (
                 <Fact label="Failures tolerated" value={failuresTolerated(overview)} />
               )}
-              {overview.virtual_addresses?.map(({ address, holders }) => (
+              {overview.virtual_addresses.map(({ address, holders }) => (
                 <Fact
                   key={address}
                   label="Virtual address"

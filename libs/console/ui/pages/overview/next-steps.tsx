@@ -33,7 +33,7 @@ export function NextSteps(): JSX.Element | null {
             ? "Open that machine's setup page, choose “Join a cluster”, and paste the token."
             : 'On that machine, run the command that the dialog shows, and paste the token.'}
         </li>
-        {overview?.virtual_addresses?.length === 0 && (
+        {overview?.virtual_addresses.length === 0 && (
           <li>
             If clients need one address that survives a failure, set a virtual address on{' '}
             <a href={href('members')}>Members</a>.

@@ -158,7 +158,7 @@ it.each([
   ['online', 1, ['n1'], 'Only one copy of the data is current, on n1.'],
   ['online offline offline', 3, ['n1'], 'Only one copy of the data is reachable, on n1.'],
   ['online online', 1, ['n1', 'n2'], undefined],
-  ['online', 1, undefined, undefined],
+  ['online', 1, [], undefined],
 ])('describes the copies of %s, with %i voters and %j', (states, voters, copies, expected) => {
   const text = describeOnlyCopy({ ...overviewOf(states, { voters }), copies });
   expect(text?.replace(/ If .*/, '')).toBe(expected);

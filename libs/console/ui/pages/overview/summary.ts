@@ -76,7 +76,7 @@ export function membersToAdd({ initialized, members }: Overview): number {
 }
 
 /** Says so if only one copy of the data exists. Without a quorum, the serving member cannot know about the others. */
-export function describeOnlyCopy({ copies = [], quorum }: Overview): string | undefined {
+export function describeOnlyCopy({ copies, quorum }: Overview): string | undefined {
   if (copies.length !== 1) return undefined;
   return quorum.has_quorum
     ? `Only one copy of the data is current, on ${copies[0]}. If that disk fails, data is lost.`

@@ -118,7 +118,7 @@ function renewals(facts: Facts, holders: readonly Holder[]): Finding[] {
 function browserSupport(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   const findings = new Map<string, Finding>();
   for (const { name, report } of reporters) {
-    for (const { server, kind, problem, advice } of report.browser_problems ?? []) {
+    for (const { server, kind, problem, advice } of report.browser_problems) {
       const text = `The certificate of the server "${server}": ${problem}`;
       findings.set(text, {
         // A private root CA that is left out looks the same as a missing intermediate one.

@@ -17,7 +17,7 @@ const REPORT_ENGINE_BUG =
 /** The engine of one member. */
 export interface MemberEngine {
   readonly member: string;
-  /** For example `libdqlite 1.18.7 (pinned)`; only `dqlite` for an earlier release, and `sqlite` for the embedded engine. */
+  /** For example `libdqlite 1.18.7 (pinned)`, or `sqlite` for the embedded engine. */
   readonly engine: string;
 }
 
@@ -58,7 +58,7 @@ function fallback(member: string, process: DatabaseProcess): Finding[] {
 
 function stall(member: string, process: DatabaseProcess): Finding[] {
   const { unresponsive_seconds: unresponsiveSeconds, seconds_since_stall_restart: ago } = process;
-  const { not_applying_seconds: notApplyingSeconds = 0 } = process;
+  const { not_applying_seconds: notApplyingSeconds } = process;
   const cause = `On ${member}, check for a statement that never finishes, a slow disk, or a stopped process`;
   const about = { check: 'database', member } as const;
   if (unresponsiveSeconds >= STALLED_SECONDS) {

@@ -3,7 +3,7 @@ import { checkLayout } from './check-layout.js';
 import { healthy, machine, report, reported, row, unreachable } from './facts.fixture.js';
 
 /**
- * The findings for members such as `5@1 5@2w -5 old go`. A word has the setting `voters`, after `@` a failure domain, and
+ * The findings for members such as `5@1 5@2w -5 go`. A word has the setting `voters`, after `@` a failure domain, and
  * `w` for a witness. `-` marks an offline member. The first `voters` members vote.
  */
 function findingsOf(text: string, { inForce = 3, voters = 3 } = {}) {
@@ -23,11 +23,8 @@ function findingsOf(text: string, { inForce = 3, voters = 3 } = {}) {
   const responseOf = (placement) => {
     if (placement.word.startsWith('-')) return unreachable;
     if (placement.word === 'go') return { kind: 'no-report', version: '' };
-    const current = placement.word !== 'old' && {
-      placement,
-      layout: { voters: inForce, nodes: words },
-    };
-    return reported(report(1, { address: placement.address, nodes, ...current }));
+    const layout = { voters: inForce, nodes: words };
+    return reported(report(1, { address: placement.address, nodes, placement, layout }));
   };
   const facts = healthy({
     table: words.map(({ number }) => row(number)),
@@ -41,7 +38,7 @@ const FIVE = { inForce: 5, voters: 5 };
 describe('the layout check', () => {
   it.each([
     ['3 3 3', {}],
-    ['3 old go', {}],
+    ['3 3 go', {}],
     ['3 3 3w', {}],
     ['3 3 -3w', {}],
     ['3@1 3@2 3w', {}],
@@ -57,7 +54,7 @@ describe('the layout check', () => {
     ['5 5 5 5', { inForce: 5 }, /^info: .* for 5 voters: its size of 4 allows only 3$/],
     ['5 5 3 3 3', {}, /^warning: .*: 3 on c3, c4 and c5; 5 on c1 and c2. .* stays at 3 /],
     ['5 5 5 5 -3', {}, /^warning: .*: 3 on c5; 5 on c1, c2, c3 and c4/],
-    ['5 5 5 5 old', FIVE, /^warning: c5 would undo the setting of 5 voters/],
+    ['5 5 5 5 go', FIVE, /^warning: c5 would undo the setting of 5 voters/],
     ['5 5 5 5 go', {}, /^warning: c5 would undo the setting of 5 voters/],
     ['3 -3 3w', {}, /^warning: Only one member serves the application: c1$/],
     ['3 3w -3w', {}, /^warning: Only one member serves the application: c1$/],

@@ -25,7 +25,7 @@ export function checkLayout(facts: Facts): Finding[] {
   const members = membersOf(facts).toSorted(byName);
   return [
     ...checkServingMembers(facts, members),
-    ...checkEarlierReleases(facts, members),
+    ...checkGoMembers(facts, members),
     ...checkAgreement(facts, members),
     ...checkSize(facts, members.length),
     ...checkFailureDomains(facts),
@@ -53,16 +53,16 @@ function checkServingMembers(facts: Facts, members: readonly MemberFacts[]): Fin
     : [finding('warning', `Only one member serves the application: ${namesOf(serving)}`, repair)];
 }
 
-function checkEarlierReleases(facts: Facts, members: readonly MemberFacts[]): Finding[] {
+function checkGoMembers(facts: Facts, members: readonly MemberFacts[]): Finding[] {
   const wanted = Math.max(
     layoutOf(facts).voters,
     ...members.map((it) => settingOf(facts, it) ?? 0),
   );
   if (wanted <= DEFAULT_VOTERS) return [];
-  return members.filter(lacksSetting).map(({ name }) => ({
+  return members.filter(isGoMember).map(({ name }) => ({
     ...finding(
       'warning',
-      `${name} would undo the setting of ${wanted} voters: it runs Go or an earlier release, which keeps ${DEFAULT_VOTERS} voters while it is the leader`,
+      `${name} would undo the setting of ${wanted} voters: it runs Go Microcluster, which keeps ${DEFAULT_VOTERS} voters while it is the leader`,
       `Upgrade ${name} to this release with MICROCLUSTER_VOTERS=${wanted}, or remove it`,
     ),
     member: name,
@@ -103,7 +103,7 @@ function checkSize(facts: Facts, members: number): Finding[] {
 function checkFailureDomains(facts: Facts): Finding[] {
   const { voters = [], needed = 0 } = quorumStatus(facts) ?? {};
   const placed = reportersOf(facts).flatMap(({ name, address, report: { placement } }) =>
-    placement === undefined || (placement.witness && placement.failure_domain === '0')
+    placement.witness && placement.failure_domain === '0'
       ? []
       : [{ name, address, domain: placement.failure_domain }],
   );
@@ -126,13 +126,12 @@ function checkFailureDomains(facts: Facts): Finding[] {
 /** The member's setting `voters`: from its report or, if it does not respond, from what it has stored. */
 function settingOf(facts: Facts, member: MemberFacts): number | undefined {
   const { address, response } = member;
-  if (lacksSetting(member)) return undefined;
-  if (response.kind === 'report') return response.report.placement?.voters;
+  if (isGoMember(member)) return undefined;
+  if (response.kind === 'report') return response.report.placement.voters;
   return layoutOf(facts).nodes.find((node) => sameAddress(node.address, address))?.voters;
 }
 
-function lacksSetting({ response }: MemberFacts): boolean {
-  if (response.kind === 'report') return response.report.placement === undefined;
+function isGoMember({ response }: MemberFacts): boolean {
   return response.kind === 'no-report' && response.isLate !== true;
 }
 

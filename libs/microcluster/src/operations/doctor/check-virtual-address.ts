@@ -85,7 +85,7 @@ function unservedAddresses(facts: Facts): Problem[] {
 /** Members in another network cannot have the address, so that is a warning only if no member could take over. */
 function missingSettings(facts: Facts): Problem[] {
   const reporters = reportersOf(facts)
-    .filter(({ report }) => report.placement?.witness !== true)
+    .filter(({ report }) => !report.placement.witness)
     .toSorted(byName);
   const candidates = facts.members.filter((member) => !isWitness(facts, member)).length;
   const lacking = reporters.filter(({ report }) => report.virtual_address === undefined);

@@ -50,6 +50,7 @@ function withDatabaseProcess(changes: Partial<MemberReport['database_process']>)
     library: 'dqlite',
     data_loss_risks: [],
     unresponsive_seconds: 0,
+    not_applying_seconds: 0,
     stall_restarts: 0,
     seconds_since_stall_restart: 0,
     ...changes,

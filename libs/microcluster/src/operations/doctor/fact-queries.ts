@@ -36,7 +36,7 @@ export function layoutOf(facts: Facts): NonNullable<MemberReport['layout']> {
 
 /** Whether the member is a witness: according to its report or, without one, to what it has stored. */
 export function isWitness(facts: Facts, { address, response }: MemberFacts): boolean {
-  if (response.kind === 'report') return response.report.placement?.witness === true;
+  if (response.kind === 'report') return response.report.placement.witness;
   return isWitnessAt(layoutOf(facts), address);
 }
 

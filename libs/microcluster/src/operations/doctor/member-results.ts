@@ -9,7 +9,7 @@ import type { FailedCheck } from './report.js';
 export function lagOf(facts: Facts, { address }: MemberFacts): LaggingNode | undefined {
   return facts.members
     .flatMap(({ response, summary }) => {
-      const hasResult = response.kind === 'report' && response.report.node_responds !== false;
+      const hasResult = response.kind === 'report' && response.report.node_responds;
       return (hasResult ? response.report : summary)?.lagging ?? [];
     })
     .find((node) => sameAddress(node.address, address));
@@ -52,9 +52,7 @@ export function isImpaired(facts: Facts, member: MemberFacts): boolean {
 /** Accepts either of the two checks, because one may time out on a busy machine. */
 function isNodeStopped({ response, summary }: MemberFacts): boolean {
   return (
-    response.kind === 'report' &&
-    response.report.node_responds === false &&
-    summary?.node_responds !== true
+    response.kind === 'report' && !response.report.node_responds && summary?.node_responds !== true
   );
 }
 

@@ -26,7 +26,7 @@ export const memberSummarySchema = z.object({
   lagging: z.array(laggingNodeSchema).optional(),
   /** Absent if the member has no virtual address. */
   holds_virtual_address: z.boolean().optional(),
-  /** The cluster hooks that are running. Absent if there are none, and in earlier releases. */
+  /** The cluster hooks that are running. Absent if there are none. */
   running_hooks: z.array(z.string()).optional(),
 });
 export type MemberSummary = z.output<typeof memberSummarySchema>;

@@ -35,7 +35,7 @@ export interface ReleaseState {
   readonly members: readonly ReleaseMember[];
 }
 
-/** `undefined` without a leader, and if only earlier releases have reported. */
+/** `undefined` without a leader, and if no member has reported its migrations. */
 export function releaseStateOf(facts: Facts): ReleaseState | undefined {
   const reporters = reportersOf(facts);
   const members = upgradeMembers(facts).map(({ name, activity }): ObservedMember => {

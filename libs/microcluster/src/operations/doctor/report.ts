@@ -53,12 +53,12 @@ const databaseProcessSchema = goObject({
   pinned_engine_error: z.string().optional(),
   /** How long the process has been unresponsive; 0 while it responds. */
   unresponsive_seconds: countSchema,
-  /** How long the leader has left the same committed entry unapplied. Earlier releases omit it. */
-  not_applying_seconds: countSchema.optional(),
+  /** How long the leader has left the same committed entry unapplied. */
+  not_applying_seconds: countSchema,
   /** The number of restarts after a stall, and the time since the last one. */
   stall_restarts: countSchema,
   seconds_since_stall_restart: countSchema,
-  /** `unresponsive` or `not-applying`. Earlier releases omit it, and detect only the first. */
+  /** `unresponsive` or `not-applying`. Absent if there was no restart. */
   last_stall_cause: textSchema.optional(),
 });
 
@@ -118,20 +118,20 @@ export const memberReportSchema = goObject({
   database_status: textSchema,
   /** `dqlite`, `sqlite`, or empty while no engine is open. */
   engine: textSchema,
-  /** Absent on the embedded engine, and in the reports of earlier releases. */
+  /** Absent on the embedded engine. */
   database_process: databaseProcessSchema.optional(),
-  /** Whether the database node has responded while the report was built. Earlier releases omit this field. */
-  node_responds: z.boolean().optional(),
+  /** Whether the database node has responded while the report was built. */
+  node_responds: z.boolean(),
   /** Only a leader with the pinned engine has this field. */
   lagging: z.array(laggingNodeSchema).optional(),
-  /** The failing checks of `readyz`. Absent if the database is closed or they took too long, and in the reports of earlier releases. */
+  /** The failing checks of `readyz`. Absent if the database is closed or they took too long. */
   failed_checks: z.array(failedCheckSchema).optional(),
-  /** Absent if the member has not used the write lock lately, and in the reports of earlier releases. */
+  /** Absent if the member has not used the write lock lately. */
   write_load: writeLoadSchema.optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,
-  /** Absent if the member cannot read the database, and in the reports of earlier releases. */
+  /** Absent if the member cannot read the database. */
   upgrade: upgradeReportSchema.optional(),
   /** The trust store. */
   trusted: z.array(goObject({ name: textSchema, address: addressSchema, fingerprint: textSchema })),
@@ -139,10 +139,8 @@ export const memberReportSchema = goObject({
   leader: addressSchema,
   /** The Raft configuration; empty if no leader could provide it. */
   nodes: z.array(nodeSchema),
-  /** This member's settings `voters`, `witness` and `failureDomain`. Earlier releases omit this field. */
-  placement: z
-    .object({ voters: countSchema, witness: z.boolean(), failure_domain: z.string() })
-    .optional(),
+  /** This member's settings `voters`, `witness` and `failureDomain`. */
+  placement: z.object({ voters: countSchema, witness: z.boolean(), failure_domain: z.string() }),
   /** The number of voters in force, and the settings that the nodes have stored. Absent while no engine is open. */
   layout: z
     .object({
@@ -153,24 +151,22 @@ export const memberReportSchema = goObject({
     })
     .optional(),
   certificates: z.array(certificateSchema),
-  /** Why browsers may reject the certificates of its servers. Earlier releases omit this field. */
-  browser_problems: z
-    .array(
-      z.object({ server: z.string(), kind: z.string(), problem: z.string(), advice: z.string() }),
-    )
-    .optional(),
-  /** Keys in use that may be compromised. Earlier releases omit this field. */
-  exposed_keys: z.array(exposedKeySchema).default([]),
+  /** Why browsers may reject the certificates of its servers. */
+  browser_problems: z.array(
+    z.object({ server: z.string(), kind: z.string(), problem: z.string(), advice: z.string() }),
+  ),
+  /** Keys in use that may be compromised. */
+  exposed_keys: z.array(exposedKeySchema),
   /** The free and total bytes of the state directory's file system, or of the database's if that has less free. */
   disk_free: countSchema,
   disk_total: countSchema,
-  /** Present while the member rejects writes because its disk is full. Earlier releases omit it. */
+  /** Present while the member rejects writes because its disk is full. */
   disk_full: z.boolean().optional(),
   /** Present while either of those file systems has too few free inodes. */
   disk_lacks_inodes: z.boolean().optional(),
   /** The free space plus the database's files. Absent if the member does not limit the database. */
   disk_capacity: countSchema.optional(),
-  /** Faults of the disk and of the database's files. Absent if there are none, and in the reports of earlier releases. */
+  /** Faults of the disk and of the database's files. Absent if there are none. */
   storage: z
     .object({
       /** Why the member cannot store entries. */
@@ -181,7 +177,7 @@ export const memberReportSchema = goObject({
       last_repair: storedCauseSchema.extend({ seconds_ago: countSchema }).optional(),
     })
     .optional(),
-  /** In bytes. Absent if it cannot be read, and in the reports of earlier releases. */
+  /** In bytes. Absent if it cannot be read. */
   memory: z
     .object({
       /** The resident memory of the daemon and its database process. */
@@ -196,7 +192,7 @@ export const memberReportSchema = goObject({
     .optional(),
   /** Why the memory of the database process cannot be read. */
   memory_error: textSchema.optional(),
-  /** The last known size of the database in bytes. Absent while it is closed, and in the reports of earlier releases. */
+  /** The last known size of the database in bytes. Absent while it is closed. */
   database_size: countSchema.optional(),
   /** The part of `database_size` that a compaction would release. Absent if the member's engine cannot compact. */
   database_free: countSchema.optional(),

@@ -54,7 +54,10 @@ describe('the quorum', () => {
     ['is down', down(3)],
     ['only another member reaches', { ...down(3), reachedBy: ['c2'] }],
     ['does not trust this member', machine(3, { kind: 'forbidden', reason: 'not authorized' })],
-    ['has a hung database process', { ...up(3), summary: { ...summary, node_responds: false } }],
+    [
+      'has a hung database process',
+      { ...up(3, { node_responds: false }), summary: { ...summary, node_responds: false } },
+    ],
   ])('does not count a voter that %s', (_, third) => {
     expect(overviewOf({ members: [up(1), up(2), third] }).quorum).toMatchObject({
       online: 2,
@@ -65,7 +68,7 @@ describe('the quorum', () => {
   });
 
   it('counts a voter that failed the presence check, if its report shows that its node responds', () => {
-    const slow = machine(3, reported(report(3, { node_responds: true })));
+    const slow = machine(3, reported(report(3)));
     expect(overviewOf({ members: [up(1), up(2), slow] }).quorum.tolerated).toBe(1);
   });
 

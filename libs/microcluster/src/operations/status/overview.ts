@@ -159,7 +159,7 @@ function quorumOf(
 /** A member that waits for an upgrade votes. A daemon whose database process hangs does not. */
 function canVote({ response, summary }: MemberFacts): boolean {
   // Accept either of the two checks, because one may time out on a busy machine.
-  if (response.kind === 'report' && response.report.node_responds === true) return true;
+  if (response.kind === 'report' && response.report.node_responds) return true;
   const responds = response.kind === 'report' || response.kind === 'no-report';
   return responds && summary?.node_responds === true;
 }
