@@ -69,6 +69,7 @@ export { rewriteMembership, type MembershipRewrite } from './app/recovery/member
 export type { RecoveryPoint } from './app/recovery/log-history.js';
 export type {
   SqlAcquireOptions,
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
@@ -76,7 +77,6 @@ export type {
   SqlExecutor,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from './engine/engine.js';
 export { SqliteEngine, type SqliteEngineOptions } from './engine/sqlite/sqlite-engine.js';

@@ -8,6 +8,7 @@ import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import {
+  type BatchMode,
   batchOf,
   mainStatement,
   type Sequence,
@@ -211,9 +212,9 @@ export class ClientLease {
   /** Like `DqliteClient.batch()`. Inside a transaction, a failure undoes only the batch. */
   async batch(
     statements: readonly SqlBatchStatement[],
-    options?: StatementOptions,
+    options?: StatementOptions & BatchMode,
   ): Promise<readonly StepResult[]> {
-    const steps = batchOf(statements);
+    const steps = batchOf(statements, options);
     return steps === undefined ? [] : this.#sequence(steps, options);
   }
 

@@ -15,6 +15,7 @@ import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import {
+  type BatchMode,
   batchOf,
   EMPTY_RESULT,
   mainStatement,
@@ -213,9 +214,9 @@ export class DqliteClient {
   /** Runs reads and writes in one transaction, without a round trip between them, and returns each result. */
   async batch(
     statements: readonly SqlBatchStatement[],
-    options?: StatementOptions,
+    options?: StatementOptions & BatchMode,
   ): Promise<readonly StepResult[]> {
-    const steps = batchOf(statements);
+    const steps = batchOf(statements, options);
     return steps === undefined ? [] : this.#sequence(steps, options);
   }
 

@@ -5,13 +5,13 @@ import { DqliteError } from '../errors/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlEngineStats,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 import { BoundStatement } from './rewrites/bound-statement.js';
@@ -22,6 +22,7 @@ import {
   type StoredColumns,
   StoredValues,
 } from './rewrites/stored-values.js';
+import { checkRunOptions } from './run-options.js';
 
 export interface DqliteEngineOptions {
   /** The client for the database. It determines the pool size and the default timeout. Closing the engine closes it. */
@@ -29,10 +30,7 @@ export interface DqliteEngineOptions {
 }
 
 /** Runs statements: the client itself, or a lease. */
-type Runner = Pick<
-  DqliteClient | ClientLease,
-  'batch' | 'exec' | 'query' | 'sequence' | 'streamParts'
->;
+type Runner = Pick<DqliteClient | ClientLease, 'batch' | 'exec' | 'query' | 'streamParts'>;
 
 /** How often a statement is sent if the schema keeps changing between its lookup and its execution. */
 const MAX_ATTEMPTS = 4;
@@ -68,9 +66,16 @@ export class DqliteEngine implements SqlEngine {
   run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     return runOn(this.client, this.stored, new BoundStatement(sql, parameters), options);
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return runBatch(this.client, this.stored, statements, options);
   }
 
   stream(
@@ -106,11 +111,18 @@ class DqliteLease implements SqlConnection {
   run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     const statement = new BoundStatement(sql, parameters);
     if (statement.parsed.kind === 'ddl') this.changedSchema = true;
     return runOn(this.lease, this.stored, statement, options);
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return runBatch(this.lease, this.stored, statements, options);
   }
 
   stream(
@@ -155,20 +167,18 @@ async function runOn(
   runner: Runner,
   stored: StoredValues,
   statement: BoundStatement,
-  options: SqlRunOptions | undefined,
+  options: SqlCallOptions | undefined,
 ): Promise<SqlResult> {
-  if (options?.batch !== undefined)
-    return { ...EMPTY_RESULT, following: await runBatch(runner, stored, options.batch, options) };
+  checkRunOptions(options);
   const { kind, returning } = statement.parsed;
-  const isSequence = options?.followedBy !== undefined;
-  const returnsRows = returning || (kind === 'read' && !isSequence);
+  const returnsRows = returning || kind === 'read';
   // A plain write must reach the client without an await, to keep its place before a COMMIT that follows at once.
   if (returnsRows && options?.asStored === true) {
     return runAsStored(runner, stored, statement, options);
   }
-  if (kind !== 'ddl') return sendAll(runner, statement, options);
+  if (kind !== 'ddl') return send(runner, statement, options);
   try {
-    return await sendAll(runner, statement, options);
+    return await send(runner, statement, options);
   } finally {
     stored.invalidate();
   }
@@ -179,13 +189,13 @@ async function runAsStored(
   runner: Runner,
   stored: StoredValues,
   statement: BoundStatement,
-  options: SqlRunOptions,
+  options: SqlCallOptions,
 ): Promise<SqlResult> {
   for (let attempt = 1; ; attempt += 1) {
     const storedColumns = await lookUpColumns(runner, stored, statement, options);
     const lookup = { statement, storedColumns, attempt };
     try {
-      const result = await sendAll(runner, statement, options, lookup);
+      const result = await send(runner, statement, options, lookup);
       if (!isStaleResult(lookup, result)) return result;
     } catch (error) {
       if (!isStaleError(lookup, error)) throw error;
@@ -199,9 +209,9 @@ async function runBatch(
   runner: Runner,
   stored: StoredValues,
   batch: readonly SqlBatchStatement[],
-  options: SqlCallOptions,
+  options: SqlBatchOptions = {},
 ): Promise<SqlResult[]> {
-  const steps = batchOf(batch) ?? [];
+  const steps = batchOf(batch, options) ?? [];
   const asStored = options.asStored === true;
   const writes = steps.some(({ statement }) => statement.writes);
   const lookupOptions: SqlCallOptions = writes ? { ...options, consistency: 'leader' } : options;
@@ -211,9 +221,12 @@ async function runBatch(
     for (const { statement: parsed, parameters, index } of steps) {
       const statement = new BoundStatement(parsed.sql, parameters);
       try {
+        // Without a lookup, the write reaches the client before a COMMIT that follows at once.
+        const completesWrite = options.asOneWrite === true && lookups.length > 0;
         const lookup =
           asStored &&
           parsed.useQuery &&
+          !completesWrite &&
           lookUpColumns(runner, stored, statement, lookupOptions, known);
         lookups.push({ statement, storedColumns: lookup ? await lookup : undefined, attempt });
       } catch (error) {
@@ -237,7 +250,7 @@ async function sendBatch(
   runner: Runner,
   batch: readonly SqlBatchStatement[],
   lookups: readonly Lookup[],
-  options: SqlCallOptions,
+  options: SqlBatchOptions,
 ): Promise<SqlResult[]> {
   const sent = lookups.map((lookup) => rewrite(lookup.statement, 'dqlite', lookup));
   const statements = sent.map(({ sql, parameters }, at) => ({ ...batch[at], sql, parameters }));
@@ -281,20 +294,6 @@ function lookUpColumns(
     known?.set(query.sql, result);
     return result;
   });
-}
-
-/** Sends a statement together with the statements that follow it. */
-function sendAll(
-  runner: Runner,
-  statement: BoundStatement,
-  options: SqlRunOptions | undefined,
-  context?: RewriteContext,
-): Promise<SqlResult> {
-  if (options?.followedBy === undefined) return send(runner, statement, options, context);
-  const following = options.followedBy.map(({ sql, parameters }) =>
-    rewrite(new BoundStatement(sql, parameters), 'dqlite-sequence'),
-  );
-  return runner.sequence(rewrite(statement, 'dqlite-sequence', context), following, options);
 }
 
 /** Rewrites a statement and passes it to the client. */

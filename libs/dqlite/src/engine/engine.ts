@@ -1,5 +1,6 @@
 /** The database interface that the data source uses. It is implemented on dqlite and on sqlite3. */
-import type { ClientStats, Consistency, SqlBatchStatement, SqlStatement } from '../client/index.js';
+import type { BatchMode } from '../client/connection/sequence.js';
+import type { ClientStats, Consistency, SqlBatchStatement } from '../client/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 
 /** Options for one call. The engine supplies the default timeout. */
@@ -49,21 +50,7 @@ export interface SqlCallOptions {
   readonly resolveOutcome?: boolean;
 }
 
-export interface SqlRunOptions extends SqlCallOptions {
-  /**
-   * Reads and writes that run directly after the statement, which must be a write, in the same transaction. Their results
-   * are in `following`. If one of them fails, none has an effect, with one exception: inside an open transaction, a failed
-   * read does not undo a single write. `asStored` does not apply to them.
-   *
-   * An engine that does not implement this option runs only the statement and leaves `following` undefined.
-   */
-  readonly followedBy?: readonly SqlStatement[];
-  /**
-   * Reads and writes to run atomically in place of the statement. Their results are in `following`. Pass `SELECT 1` as
-   * the statement, so that an engine that does not implement this option changes nothing.
-   */
-  readonly batch?: readonly SqlBatchStatement[];
-}
+export interface SqlBatchOptions extends SqlCallOptions, BatchMode {}
 
 export interface SqlAcquireOptions extends SqlCallOptions {
   /** Also acquire the write lock, and hold it until the connection is released. */
@@ -79,8 +66,6 @@ export interface SqlResult {
   readonly rowsAffected: number;
   /** Row id of the last row inserted; 0 for every statement but INSERT and REPLACE. */
   readonly lastInsertId: number | bigint;
-  /** The results of the statements in `followedBy` or `batch`, in order. */
-  readonly following?: readonly SqlResult[];
 }
 
 /** One row of a streamed result, by column name. */
@@ -92,7 +77,7 @@ export type SqlRow = Record<string, SqlValue>;
  */
 export type TransactionMode = 'immediate' | 'deferred';
 
-/** Runs single statements. */
+/** Runs statements and batches. */
 export interface SqlExecutor {
   /**
    * Runs one statement.
@@ -102,8 +87,19 @@ export interface SqlExecutor {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult>;
+  /**
+   * Runs reads and writes atomically, with no other statement between them. Inside a transaction, a failure undoes only
+   * the batch.
+   *
+   * @returns the result of each statement
+   * @throws DqliteError `UNEXPECTED_ROW_COUNT` or the errors of {@link run}, with the `statementIndex` of the cause
+   */
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]>;
   /** Yields the rows of a query one at a time, with bounded memory. Leaving the loop early cancels the statement. */
   stream(
     sql: string,

@@ -1,14 +1,15 @@
 /** Base classes for engine wrappers. Extend them, and override only the methods that your wrapper changes. */
+import type { SqlBatchStatement } from '../client/index.js';
 import type { SqlParameter } from '../values.js';
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlEngineStats,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 
@@ -39,9 +40,16 @@ export class ForwardingEngine implements SqlEngine {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     return this.inner.run(sql, parameters, options);
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return this.inner.batch(statements, options);
   }
 
   stream(
@@ -72,9 +80,16 @@ export class ForwardingConnection implements SqlConnection {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     return this.inner.run(sql, parameters, options);
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return this.inner.batch(statements, options);
   }
 
   stream(

@@ -1,17 +1,18 @@
 /**
  * An engine wrapper that reports the duration of transactions, for metrics. It does not depend on a metrics library.
  */
+import type { SqlBatchStatement } from '../client/index.js';
 import { classify } from '../client/sql/statement.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 import { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
@@ -50,9 +51,16 @@ class ObservedEngine extends ForwardingEngine {
   override run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    return timed(this.observe, writes(sql, options), super.run(sql, parameters, options));
+    return timed(this.observe, writes({ sql }), super.run(sql, parameters, options));
+  }
+
+  override batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return timed(this.observe, statements.some(writes), super.batch(statements, options));
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -78,14 +86,16 @@ class ObservedConnection extends ForwardingConnection {
   override run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    const isAutocommit = !this.inTransaction;
-    this.requestedAt = undefined;
-    const result = super.run(sql, parameters, options);
-    if (isAutocommit) return timed(this.observe, writes(sql, options), result);
-    this.hasWritten ||= writes(sql, options);
-    return result;
+    return this.observed(writes({ sql }), () => super.run(sql, parameters, options));
+  }
+
+  override batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return this.observed(statements.some(writes), () => super.batch(statements, options));
   }
 
   override stream(
@@ -94,7 +104,7 @@ class ObservedConnection extends ForwardingConnection {
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
     this.requestedAt = undefined;
-    this.hasWritten ||= writes(sql);
+    this.hasWritten ||= writes({ sql });
     return super.stream(sql, parameters, options);
   }
 
@@ -137,6 +147,13 @@ class ObservedConnection extends ForwardingConnection {
     }
   }
 
+  private observed<T>(isWrite: boolean, call: () => Promise<T>): Promise<T> {
+    this.requestedAt = undefined;
+    if (!this.inTransaction) return timed(this.observe, isWrite, call());
+    this.hasWritten ||= isWrite;
+    return call();
+  }
+
   private end(outcome: ObservedTransaction['outcome']): void {
     if (this.beganAt === undefined) return;
     this.report(outcome, this.beganAt);
@@ -149,11 +166,11 @@ class ObservedConnection extends ForwardingConnection {
   }
 }
 
-async function timed(
+async function timed<T>(
   observe: TransactionObserver,
   isWrite: boolean,
-  running: Promise<SqlResult>,
-): Promise<SqlResult> {
+  running: Promise<T>,
+): Promise<T> {
   const startedAt = performance.now();
   const report = (outcome: 'committed' | 'failed'): void => {
     const durationMs = performance.now() - startedAt;
@@ -169,9 +186,9 @@ async function timed(
   }
 }
 
-function writes(sql: string, options?: SqlRunOptions): boolean {
+function writes({ sql }: { readonly sql: string }): boolean {
   try {
-    return options?.batch?.some((next) => classify(next.sql).writes) ?? classify(sql).writes;
+    return classify(sql).writes;
   } catch {
     // Ignore the error here. The engine rejects the statement, and the caller gets that error.
     return false;

@@ -24,6 +24,12 @@ export class IdleTimeoutConnection extends ForwardingConnection {
     return this.withTimerPaused(() => super.run(...call));
   }
 
+  override batch(
+    ...call: Parameters<ForwardingConnection['batch']>
+  ): Promise<readonly SqlResult[]> {
+    return this.withTimerPaused(() => super.batch(...call));
+  }
+
   override async *stream(
     ...call: Parameters<ForwardingConnection['stream']>
   ): AsyncGenerator<SqlRow, void, undefined> {

@@ -1,9 +1,14 @@
 /** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
 import { type ObjectLiteral, QueryResult } from 'typeorm';
-import { atStatement, type SqlBatchStatement } from '../client/connection/sequence.js';
+import {
+  atStatement,
+  type BatchMode,
+  EMPTY_RESULT,
+  type SqlBatchStatement,
+} from '../client/connection/sequence.js';
 import { classify, type Statement } from '../client/sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
-import type { SqlCallOptions, SqlResult, SqlRow, SqlRunOptions } from '../engine/engine.js';
+import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
 import { errorAfterWrite } from './compat/autocommit.js';
@@ -33,9 +38,16 @@ export interface BatchedQuery {
   readonly expectAffected: number | undefined;
 }
 
-type Call = [statement: BoundStatement, others?: Pick<SqlRunOptions, 'followedBy' | 'batch'>];
-/** Builds a call again for the stored schema. `false` if the call does not depend on it. */
-type Rebind = ((definitions: Definitions) => Call) | false;
+/** A call of the engine. */
+interface Call<T> {
+  /** The statement that decides where the call may run. In a batch, it is the first write. */
+  readonly statement: Statement;
+  readonly isSingleRead: boolean;
+  readonly send: (executor: SqlExecutor, options: SqlCallOptions) => Promise<T>;
+}
+
+/** Builds a call, again with the stored schema if it depends on that. */
+type Bind<T> = (definitions?: Definitions) => T;
 
 const NO_EFFECT = new BoundStatement('SELECT 1');
 
@@ -86,26 +98,29 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   /** @internal Runs the statements of `batch()`, which logs them, converts their rows and wraps their errors. */
   async queryBatch(statements: readonly BatchedQuery[]): Promise<FollowedResult[]> {
-    const bind = (definitions?: Definitions): BoundStatement[][] =>
-      statements.map((statement, index) => this.bindBatched(statement, index, definitions));
+    return this.runBatch(
+      statements,
+      (definitions) => statements.map((it, index) => this.bindBatched(it, index, definitions)),
+      statements.some(({ queries }) => queries.some((it) => this.needsDefinitions(...it))),
+    );
+  }
+
+  /** @param bind returns the parts of each statement */
+  private async runBatch(
+    statements: readonly Pick<BatchedQuery, 'expectAffected'>[],
+    bind: Bind<BoundStatement[][]>,
+    needsDefinitions: boolean,
+    mode?: BatchMode,
+  ): Promise<FollowedResult[]> {
     const bound = bind();
-    const batchOf = (all: BoundStatement[][]): SqlBatchStatement[] =>
-      all.flatMap((parts, index) =>
-        parts.map(({ sql, parameters }, at): SqlBatchStatement => {
-          const expectAffected =
-            at === parts.length - 1 ? statements[index]?.expectAffected : undefined;
-          return { sql, parameters, expectAffected, isContinuation: at > 0 };
-        }),
-      );
-    const { following: results = [] } = await this.run(
-      [NO_EFFECT, { batch: batchOf(bound) }],
-      statements.some(({ queries }) => queries.some((it) => this.needsDefinitions(...it))) &&
-        ((definitions) => [NO_EFFECT, { batch: batchOf(bind(definitions)) }]),
+    const results = await this.run(
+      batchCall(bound, statements, mode),
+      needsDefinitions && ((definitions) => batchCall(bind(definitions), statements, mode)),
     );
     let next = 0;
     return bound.map((parts) => {
       const [first = new QueryResult(), ...following] = parts.map(({ parsed }) =>
-        this.toQueryResult(parsed, results[next++] ?? rejectEngineWithoutBatches()),
+        this.toQueryResult(parsed, results[next++] ?? EMPTY_RESULT),
       );
       return following.length === 0 ? first : Object.assign(first, { following });
     });
@@ -202,7 +217,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const locking = lockOptimisticCaller(this);
     if (locking) await locking;
     const probe = columnProbe(sql);
-    if (probe !== undefined) await this.run([new BoundStatement(probe)]);
+    if (probe !== undefined) await this.run(statementCall(new BoundStatement(probe)));
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(
@@ -216,48 +231,43 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
         await this.rollbackNow(this.requireTransaction('ROLLBACK'));
         return new QueryResult();
       default: {
-        const rebind =
-          statement.kind !== 'ddl' &&
-          this.needsDefinitions(given, values) &&
-          ((definitions: Definitions): Call => [
-            this.toEngineStatement(given, values, definitions),
-          ]);
-        if (following) return this.runFollowed(bound, following, rebind);
-        return this.toQueryResult(statement, await this.run([bound], rebind));
+        const needsDefinitions = statement.kind !== 'ddl' && this.needsDefinitions(given, values);
+        const bind: Bind<BoundStatement> = (definitions) =>
+          definitions ? this.toEngineStatement(given, values, definitions) : bound;
+        if (following?.length) return this.runFollowed(bind, following, needsDefinitions);
+        const rebind = needsDefinitions && ((it?: Definitions) => statementCall(bind(it)));
+        return this.toQueryResult(statement, await this.run(statementCall(bound), rebind));
       }
     }
   }
 
   private async runFollowed(
-    write: BoundStatement,
+    bindWrite: Bind<BoundStatement>,
     following: readonly BuiltQuery[],
-    rebind: Rebind,
+    needsDefinitions: boolean,
   ): Promise<FollowedResult> {
     for (const query of following) this.dataSource.logger.logQuery(...query, this);
-    const bind = (definitions?: Definitions): BoundStatement[] =>
-      following.map((query) => this.toEngineStatement(...query, definitions));
-    const followedBy = bind();
-    const result = await this.run(
-      [write, { followedBy }],
-      rebind && ((definitions) => [rebind(definitions)[0], { followedBy: bind(definitions) }]),
-    );
-    const others = result.following?.flatMap((next, at) => {
-      const statement = followedBy[at]?.parsed;
-      return statement ? [this.toQueryResult(statement, next)] : [];
-    });
-    return Object.assign(this.toQueryResult(write.parsed, result), others && { following: others });
+    const bind: Bind<BoundStatement[][]> = (definitions) => [
+      [
+        bindWrite(definitions),
+        ...following.map((it) => this.toEngineStatement(...it, definitions)),
+      ],
+    ];
+    const [result] = await this.runBatch([], bind, needsDefinitions, { asOneWrite: true });
+    return result ?? new QueryResult();
   }
 
-  private run(call: Call, rebind: Rebind = false): Promise<SqlResult> {
-    const isRead = call[0].parsed.kind === 'read' && call[1] === undefined;
+  /** @param rebind `false` if the call does not depend on the stored schema */
+  private run<T>(call: Call<T>, rebind: Bind<Call<T>> | false = false): Promise<T> {
+    const isRead = call.isSingleRead;
     const level = isRead ? this.levelOfRead() : this.currentLevel();
     if (!isRead) void level?.writes?.send();
     let sent = call;
-    const send = (): Promise<SqlResult> => this.runNow(...sent);
+    const send = (): Promise<T> => this.runNow(sent);
     // Read the definitions every time, because another member can migrate or restore the database at any time.
     const prepare = rebind
       ? async (): Promise<void> => {
-          sent = rebind((await this.runNow(new BoundStatement(DEFINITIONS))).rows);
+          sent = rebind((await this.runNow(statementCall(new BoundStatement(DEFINITIONS)))).rows);
         }
       : undefined;
     if (level) return level.run(this.createDeadline, send, prepare);
@@ -273,10 +283,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     return this.currentLevel()?.descend(({ isExplicit }) => isExplicit);
   }
 
-  private async runNow(
-    { sql, parameters, parsed: statement }: BoundStatement,
-    others?: Call[1],
-  ): Promise<SqlResult> {
+  private async runNow<T>({ statement, send }: Call<T>): Promise<T> {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A write',
@@ -295,21 +302,20 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const executor = this.isPinned
       ? await this.dedicatedConnection(false)
       : (this.dedicated ?? new TracedEngine(this.driver.engine));
-    const readOptions = this.readOptions();
-    const options = others ? { ...readOptions, ...others } : readOptions;
+    const options = this.readOptions();
     if (!usesCachedSchema(statement)) {
       try {
-        return await executor.run(sql, parameters, options);
+        return await send(executor, options);
       } catch (error) {
         if (!isDqliteError(error, 'SQL') || !STALE_SCHEMA.test(error.message)) throw error;
       }
     }
     const connection =
-      this.dedicated ?? (await new TracedEngine(this.driver.engine).acquire(readOptions));
+      this.dedicated ?? (await new TracedEngine(this.driver.engine).acquire(options));
     try {
       // Refresh the connection's cached schema with a read first, because SQLite runs such a statement against that cache.
-      await connection.run(REFRESH_SCHEMA, [], readOptions);
-      return await connection.run(sql, parameters, options);
+      await connection.run(REFRESH_SCHEMA, [], options);
+      return await send(connection, options);
     } finally {
       if (connection !== this.dedicated) await connection.release();
     }
@@ -373,10 +379,32 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 }
 
-function rejectEngineWithoutBatches(): never {
-  const reason =
-    "the engine ignores the option 'batch' of run(); implement it, or use transaction()";
-  throw new DqliteError('MISUSE', { what: 'batch()', reason });
+function statementCall({ sql, parameters, parsed }: BoundStatement): Call<SqlResult> {
+  return {
+    statement: parsed,
+    isSingleRead: parsed.kind === 'read',
+    send: (executor, options) => executor.run(sql, parameters, options),
+  };
+}
+
+/** @param bound the parts of each statement, of which the last carries its expectation */
+function batchCall(
+  bound: readonly BoundStatement[][],
+  expectations: readonly Pick<BatchedQuery, 'expectAffected'>[],
+  mode: BatchMode | undefined,
+): Call<readonly SqlResult[]> {
+  const statements = bound.flatMap((parts, index) =>
+    parts.map(({ sql, parameters }, at): SqlBatchStatement => {
+      const expectAffected =
+        at === parts.length - 1 ? expectations[index]?.expectAffected : undefined;
+      return { sql, parameters, expectAffected, isContinuation: at > 0 };
+    }),
+  );
+  return {
+    statement: (bound.flat().find(({ parsed }) => parsed.writes) ?? NO_EFFECT).parsed,
+    isSingleRead: false,
+    send: (executor, options) => executor.batch(statements, { ...options, ...mode }),
+  };
 }
 
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';

@@ -2,7 +2,6 @@
 import type { ObjectLiteral, QueryResult, QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { quoteAlways } from '../client/sql/sql-names.js';
-import { classify } from '../client/sql/statement.js';
 import type { SqlRow } from '../engine/engine.js';
 
 /** A statement as a query builder produces it. */
@@ -77,14 +76,5 @@ export async function queryAll(
 ): Promise<[QueryResult<SqlRow>, ...QueryResult<SqlRow>[]]> {
   const call = following.length === 0 ? [...write, true] : [...write, true, following];
   const first: FollowedResult = await Reflect.apply(runner.query, runner, call);
-  if (first.following !== undefined) return [first, ...first.following];
-  // A custom engine may ignore `followedBy`. The other statements may then run on other connections.
-  const results: QueryResult<SqlRow>[] = [];
-  for (const [sql, parameters] of following) {
-    const { raw } = results.at(-1) ?? first;
-    const id = typeof raw === 'number' || typeof raw === 'bigint' ? `(${raw})` : 'NULL';
-    const text = classify(sql).writes ? sql : sql.replaceAll(LAST_ROWID, id);
-    results.push(await runner.query(text, parameters, true));
-  }
-  return [first, ...results];
+  return [first, ...(first.following ?? [])];
 }

@@ -32,6 +32,7 @@ import {
 } from './span-attributes.js';
 
 type RunCall = Parameters<SqlExecutor['run']>;
+type BatchCall = Parameters<SqlExecutor['batch']>;
 type StreamCall = Parameters<SqlExecutor['stream']>;
 
 interface Transaction {
@@ -43,6 +44,10 @@ interface Transaction {
 export class TracedEngine extends ForwardingEngine {
   override run(...call: RunCall): Promise<SqlResult> {
     return traceRun(sampledSpan(), this.inner, call);
+  }
+
+  override batch(...call: BatchCall): Promise<readonly SqlResult[]> {
+    return traceBatch(sampledSpan(), this.inner, call);
   }
 
   override stream(...call: StreamCall): AsyncIterable<SqlRow> {
@@ -71,6 +76,10 @@ export class TracedConnection extends ForwardingConnection {
 
   override run(...call: RunCall): Promise<SqlResult> {
     return traceRun(this.parent(), this.inner, call);
+  }
+
+  override batch(...call: BatchCall): Promise<readonly SqlResult[]> {
+    return traceBatch(this.parent(), this.inner, call);
   }
 
   override stream(...call: StreamCall): AsyncIterable<SqlRow> {
@@ -144,12 +153,20 @@ function startTransaction(): Transaction | undefined {
   return caller && { caller, span: startChild(caller, operationAttributes('TRANSACTION')) };
 }
 
-/** The reads that complete a write's entities are part of that write. */
 function traceRun(parent: Span | undefined, inner: SqlExecutor, call: RunCall): Promise<SqlResult> {
   if (parent === undefined) return inner.run(...call);
-  const [sql, , options] = call;
-  const batch = options?.batch?.filter((it) => it.isContinuation !== true).map((it) => it.sql);
-  return inSpan(startChild(parent, statementAttributes(batch ?? [sql])), () => inner.run(...call));
+  return inSpan(startChild(parent, statementAttributes([call[0]])), () => inner.run(...call));
+}
+
+/** The reads that complete a write's entities are part of that write. */
+function traceBatch(
+  parent: Span | undefined,
+  inner: SqlExecutor,
+  call: BatchCall,
+): Promise<readonly SqlResult[]> {
+  if (parent === undefined) return inner.batch(...call);
+  const statements = call[0].filter((it) => it.isContinuation !== true).map((it) => it.sql);
+  return inSpan(startChild(parent, statementAttributes(statements)), () => inner.batch(...call));
 }
 
 function traceStream(

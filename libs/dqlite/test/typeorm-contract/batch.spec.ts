@@ -1,7 +1,6 @@
 /** `dataSource.batch()`. */
 import { EntitySchema, QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
 import { observeEngine } from '../../src/engine/observe-engine.js';
 import { DqliteError } from '../../src/errors/index.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -322,18 +321,5 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
     await observed.batch([{ sql: 'SELECT 1' }]);
     await observed.destroy();
     expect(kinds.slice(-2)).toEqual(['write', 'read']);
-  });
-
-  it('has no effect on an engine that does not implement it', async () => {
-    class OldEngine extends ForwardingEngine {
-      override run(sql: string) {
-        return super.run(sql);
-      }
-    }
-    const old = source.onEngine(new OldEngine(databases.engine(database)));
-    await old.setOptions({ synchronize: false }).initialize();
-    await expect(old.batch([debit(1)])).rejects.toThrow("ignores the option 'batch'");
-    await old.destroy();
-    expect(await state()).toEqual([10]);
   });
 });

@@ -38,7 +38,10 @@ describe.each(ENGINES)('numbered parameters on $name', (engine) => {
     const sql = 'UPDATE item SET stock = coalesce(stock, 0) + $2 WHERE id = $1';
     await Promise.all(upTo(30).map((n) => db.query(sql, [(n % 2) + 1, 3])));
     await db.transaction((manager) => manager.query(sql, [1, 2]));
-    await db.driver.engine.run(sql, [3, 1], { followedBy: [{ sql, parameters: [3, 2] }] });
+    await db.driver.engine.batch(
+      [1, 2].map((amount) => ({ sql, parameters: [3, amount] })),
+      { asOneWrite: true },
+    );
     const rows = await db.query('SELECT stock FROM item ORDER BY id');
     expect(rows).toEqual([{ stock: 47 }, { stock: 45 }, { stock: 3 }]);
   });

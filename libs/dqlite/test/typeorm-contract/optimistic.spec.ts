@@ -1,7 +1,7 @@
 /** `optimisticTransaction()`: what it checks, and when it takes the lock. */
 import { EntitySchema, MoreThan, type EntityManager } from 'typeorm';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { SqlEngine, SqlRunOptions } from '../../src/engine/engine.js';
+import type { SqlEngine } from '../../src/engine/engine.js';
 import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
 import { DqliteError } from '../../src/errors/index.js';
 import { inRootContext } from '../../src/root-context.js';
@@ -25,11 +25,8 @@ const ignore = (): void => undefined;
 const BALANCE = 'SELECT balance FROM account WHERE id = 1';
 const ONE_CONFLICT = { attempts: 2, conflicts: 1, locked: 0 };
 
-type Intercept = (
-  sql: string,
-  options: SqlRunOptions,
-  run: (options: SqlRunOptions) => ReturnType<SqlEngine['run']>,
-) => ReturnType<SqlEngine['run']>;
+/** Receives the SQL of a statement, or the list of a batch. */
+type Intercept = <T>(sent: string | readonly string[], run: () => Promise<T>) => Promise<T>;
 
 describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
   const databases = databasesOn(engine);
@@ -57,8 +54,15 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
   /** Replaces `source` with one whose calls outside the lock go through `intercept`. */
   async function intercepting(intercept: Intercept): Promise<void> {
     class Intercepted extends ForwardingEngine {
-      override run(...[sql, parameters, options = {}]: Parameters<SqlEngine['run']>) {
-        return intercept(sql, options, (sent) => super.run(sql, parameters, sent));
+      override run(...call: Parameters<SqlEngine['run']>) {
+        return intercept(call[0], () => super.run(...call));
+      }
+
+      override batch(...call: Parameters<SqlEngine['batch']>) {
+        return intercept(
+          call[0].map(({ sql }) => sql),
+          () => super.batch(...call),
+        );
       }
     }
     const created = await source
@@ -433,12 +437,12 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
     });
 
     it('for a slow read', async () => {
-      await intercepting(async (sql, options, run) => {
+      await intercepting(async (sql, run) => {
         if (sql === BALANCE) {
           const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 300);
           onTestFinished(() => clock.mockRestore());
         }
-        return run(options);
+        return run();
       });
       await increment(undefined, async (manager) => (await manager.query(BALANCE))[0].balance);
       expect(statsOf(source)).toEqual({ attempts: 1, conflicts: 0, locked: 1 });
@@ -483,30 +487,6 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
         expect(seen).toEqual([sharedCommit, sharedCommit]);
       },
     );
-
-    it.each<[string, (options: SqlRunOptions) => SqlRunOptions]>([
-      ['ignores batches', (options) => Object.assign({}, options, { batch: undefined })],
-      [
-        'copies only the documented fields of a batch',
-        ({ batch, ...options }) => ({
-          ...options,
-          ...(batch && {
-            batch: batch.map(({ sql, parameters, expectAffected, isContinuation }) => ({
-              sql,
-              parameters,
-              expectAffected,
-              isContinuation,
-            })),
-          }),
-        }),
-      ],
-    ])('from the start on an engine that %s', async (_, strip) => {
-      await intercepting((_sql, options, run) => run(strip(options)));
-      await source.transaction(() => increment());
-      await Promise.all([increment(), increment(), increment()]);
-      expect(await balanceOf(source.manager)).toBe(14);
-      expect(statsOf(source)).toEqual({ attempts: 3, conflicts: 0, locked: 3 });
-    });
   });
 
   describe('rejects after one attempt', () => {
@@ -560,9 +540,9 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
     });
 
     it('with READ_NOT_RETRIED, even if an earlier read has changed', async () => {
-      await intercepting(async (sql, options, run) => {
+      await intercepting(async (sql, run) => {
         if (sql === BALANCE) throw new DqliteError('READ_NOT_RETRIED', { address: 'a' });
-        return run(options);
+        return run();
       });
       const error = await failure(async (manager) => {
         await balanceOf(manager);
@@ -573,9 +553,10 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
     });
 
     it('with an unknown outcome, even with the option idempotent', async () => {
-      await intercepting(async (_, options, run) => {
-        const result = await run(options);
-        if (options.batch) throw new DqliteError('OUTCOME_UNKNOWN', { address: 'a', reason: 'b' });
+      await intercepting(async (sent, run) => {
+        const result = await run();
+        if (Array.isArray(sent))
+          throw new DqliteError('OUTCOME_UNKNOWN', { address: 'a', reason: 'b' });
         return result;
       });
       const options = { idempotent: true, deadlineMs: 5000 };
@@ -638,10 +619,10 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
 
   it('retries after a failure that had no effect', async () => {
     let failures = 1;
-    await intercepting((_, options, run) => {
-      if (options.batch?.length === 2 && failures-- > 0)
+    await intercepting((sent, run) => {
+      if (Array.isArray(sent) && sent.length === 2 && failures-- > 0)
         throw new DqliteError('LEADERSHIP_LOST', { address: 'a' });
-      return run(options);
+      return run();
     });
     expect(await increment()).toBe(11);
     expect(statsOf(source)).toEqual({ attempts: 2, conflicts: 0, locked: 0 });

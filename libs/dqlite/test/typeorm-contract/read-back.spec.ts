@@ -1,10 +1,6 @@
 /** Contract: after a write, the entity has the values that the database stored. */
 import { type EntitySchemaOptions, EntitySchema, type Repository } from 'typeorm';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
-import type { SqlResult } from '../../src/engine/engine.js';
-import type { SqlParameter } from '../../src/values.js';
-import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
 interface Row {
@@ -221,28 +217,5 @@ describe.each(ENGINES)('reading back on $name', (engine) => {
     const { affected } = await update.andWhere({ version: row.version }).execute();
 
     expect([affected, row.version]).toEqual([0, 1]);
-  });
-
-  it("works on an engine that does not forward a statement's options", async () => {
-    class WithoutOptions extends ForwardingEngine {
-      override run(sql: string, parameters?: readonly SqlParameter[]): Promise<SqlResult> {
-        return super.run(sql, parameters);
-      }
-    }
-    await open([TABLE, LABELLING]);
-    const entity = entityWith();
-    const wrapped = new WithoutOptions(databases.engine(database));
-    const dataSource = await new DqliteDataSource({
-      engine: wrapped,
-      entities: [entity],
-    }).initialize();
-    try {
-      const rows = dataSource.getRepository(entity);
-      const one = await rows.save({ name: 'a' });
-      const several = await rows.save([{ name: 'b' }, { id: 9, name: 'c' }, { name: 'd' }]);
-      expect([one, ...several]).toEqual(await stored(rows, 'a', 'b', 'c', 'd'));
-    } finally {
-      await dataSource.destroy();
-    }
   });
 });

@@ -17,18 +17,23 @@ export interface SqlBatchStatement extends SqlStatement {
   readonly expectAffected?: number | undefined;
   /** Whether it forms one statement with the previous entry. It shares that entry's index, and adds to its row count. */
   readonly isContinuation?: boolean | undefined;
+  /**
+   * For a read of an optimistic transaction: the batch fails with `UNEXPECTED_ROW_COUNT` unless it returns exactly these
+   * rows. Such reads come first in a batch, and their indexes are negative, so that the other statements keep theirs.
+   */
+  readonly expectRows?: Rows | undefined;
+}
+
+export interface BatchMode {
+  /**
+   * Whether the batch is a write followed by the statements that complete it, such as the read of its row. It then costs
+   * no more round trips than the write alone. Errors have no `statementIndex`, `asStored` applies only to the write, and
+   * inside an open transaction, a failed read does not undo a single write. A batch with expectations ignores this option.
+   */
+  readonly asOneWrite?: boolean;
 }
 
 type Rows = readonly (readonly SqlValue[])[];
-
-/**
- * A read of an optimistic transaction. Such reads come first in a batch, and their indexes are negative, so that the
- * other statements keep theirs.
- */
-export interface CheckedRead extends SqlStatement {
-  /** The batch fails with `UNEXPECTED_ROW_COUNT` unless the read returns exactly these rows. */
-  readonly expectRows: Rows;
-}
 
 /** One statement of a sequence, classified. */
 export interface Step {
@@ -74,8 +79,12 @@ function stepOf({ sql, parameters }: SqlStatement): Step {
  * @throws DqliteError `STATEMENT_REFUSED` unless each statement reads or writes rows, or `PARAMETER_COUNT`
  */
 export function batchOf(
-  statements: readonly (SqlBatchStatement & Partial<CheckedRead>)[],
+  statements: readonly SqlBatchStatement[],
+  { asOneWrite }: BatchMode = {},
 ): Sequence | undefined {
+  const [write] = statements;
+  if (asOneWrite && write && !statements.some(hasExpectation))
+    return sequenceOf(write, statements.slice(1));
   let index = -1 - statements.filter(({ expectRows }) => expectRows).length;
   const [first, ...others] = statements.map((entry): Step => {
     const { parameters, expectAffected, expectRows } = entry;
@@ -90,6 +99,10 @@ export function batchOf(
     }
   });
   return first && [first, ...others];
+}
+
+function hasExpectation({ expectAffected, expectRows }: SqlBatchStatement): boolean {
+  return expectAffected !== undefined || expectRows !== undefined;
 }
 
 /** @throws DqliteError `STATEMENT_REFUSED` unless the statement reads or writes rows */

@@ -53,19 +53,9 @@ describe('the order of the rewrites', () => {
 });
 
 describe('the stages', () => {
-  it.each(['typeorm', 'dqlite', 'dqlite-sequence'] as const)(
-    '%s returns an ordinary statement itself',
-    (stage) => {
-      const given = new BoundStatement('SELECT a FROM t WHERE b = ?', [2n ** 60n]);
-      expect(rewrite(given, stage)).toBe(given);
-    },
-  );
-
-  it('dqlite-sequence limits the parameters but keeps the column names', () => {
-    const sql = `SELECT 1 IN (${placeholders(300)}) AS ${LONG_NAME}`;
-    const sent = rewrite(new BoundStatement(sql, numbers(300)), 'dqlite-sequence');
-    expect(sent.sql).toMatch(/^SELECT 1 IN/);
-    expect(sent.parameters).toHaveLength(255);
+  it.each(['typeorm', 'dqlite'] as const)('%s returns an ordinary statement itself', (stage) => {
+    const given = new BoundStatement('SELECT a FROM t WHERE b = ?', [2n ** 60n]);
+    expect(rewrite(given, stage)).toBe(given);
   });
 
   it('sqlite applies none of the rewrites for the dqlite protocol', () => {

@@ -29,11 +29,9 @@ import { unwrapSubqueryLists } from './subquery-lists.js';
  *
  * - `typeorm`: in the query runner, before the statement reaches an engine.
  * - `dqlite`: in `DqliteEngine`.
- * - `dqlite-sequence`: in `DqliteEngine`, for a write with `followedBy` and the statements that follow it. Their results
- *   are returned as they arrive, so their columns cannot be renamed.
  * - `sqlite`: in `SqliteEngine`.
  */
-export type Stage = 'typeorm' | 'dqlite' | 'dqlite-sequence' | 'sqlite';
+export type Stage = 'typeorm' | 'dqlite' | 'sqlite';
 
 /** The information that a rewrite cannot derive from the statement. The caller fetches it first. */
 export interface RewriteContext {
@@ -59,7 +57,7 @@ const REWRITES: readonly Rewrite[] = [
 
   // 3. Selects each column as an expression, so that the protocol does not convert its values.
   {
-    stages: ['dqlite', 'dqlite-sequence'],
+    stages: ['dqlite'],
     apply: (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
   },
 
@@ -71,10 +69,10 @@ const REWRITES: readonly Rewrite[] = [
   // because step 3 caches its result by SQL.
 
   // 5. Inlines strings that contain NUL, which the protocol would truncate.
-  { stages: ['dqlite', 'dqlite-sequence'], apply: inlineNulStrings },
+  { stages: ['dqlite'], apply: inlineNulStrings },
 
   // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
-  { stages: ['dqlite', 'dqlite-sequence'], apply: limitParameterCount },
+  { stages: ['dqlite'], apply: limitParameterCount },
 
   // 7. Inlines the values that the sqlite3 package binds incorrectly.
   { stages: ['sqlite'], apply: adaptToSqlite3 },
@@ -89,7 +87,6 @@ const ofStage = (stage: Stage): readonly Rewrite[] =>
 const BY_STAGE: Readonly<Record<Stage, readonly Rewrite[]>> = {
   typeorm: ofStage('typeorm'),
   dqlite: ofStage('dqlite'),
-  'dqlite-sequence': ofStage('dqlite-sequence'),
   sqlite: ofStage('sqlite'),
 };
 

@@ -9,8 +9,7 @@ import {
   needsSavepoint,
   runSteps,
   type Sequence,
-  sequenceOf,
-  sequenceResult,
+  type SqlBatchStatement,
 } from '../../client/connection/sequence.js';
 import { Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
@@ -18,14 +17,15 @@ import type { Statement } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import type {
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from '../engine.js';
 import { BoundStatement } from '../rewrites/bound-statement.js';
+import { checkRunOptions } from '../run-options.js';
 import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
 import type { SqliteHandle } from './sqlite-handle.js';
 
@@ -77,17 +77,9 @@ export class SqliteConnection implements SqlConnection {
   async run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options: SqlRunOptions = {},
+    options: SqlCallOptions = {},
   ): Promise<SqlResult> {
-    const { batch, followedBy } = options;
-    if (batch) {
-      const steps = batchOf(batch);
-      return { ...NO_RESULT, following: steps ? await this.sequence(steps, options) : [] };
-    }
-    if (followedBy)
-      return sequenceResult(
-        await this.sequence(sequenceOf({ sql, parameters }, followedBy), options),
-      );
+    checkRunOptions(options);
     const statement = new BoundStatement(sql, parameters);
     const { kind, beginMode } = statement.parsed;
     if (this.state !== 'ended' || kind !== 'rollback') this.assertUsable();
@@ -103,6 +95,17 @@ export class SqliteConnection implements SqlConnection {
       );
     }
     return NO_RESULT;
+  }
+
+  async batch(
+    statements: readonly SqlBatchStatement[],
+    options: SqlBatchOptions = {},
+  ): Promise<readonly SqlResult[]> {
+    const steps = batchOf(statements, options);
+    if (steps === undefined) return [];
+    return this.withinTransaction(options, (remaining) =>
+      this.runNow(mainStatement(steps), remaining, (rest) => this.runSequence(steps, rest)),
+    );
   }
 
   /** Other statements can use the connection between two rows, including statements from the consumer's loop. */
@@ -231,12 +234,6 @@ export class SqliteConnection implements SqlConnection {
     return this.lease.holdsWriteLock
       ? commit(options)
       : this.withLock(this.lease.writeLock, options, commit);
-  }
-
-  private sequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
-    return this.withinTransaction(options, (remaining) =>
-      this.runNow(mainStatement(steps), remaining, (rest) => this.runSequence(steps, rest)),
-    );
   }
 
   /** Outside a transaction, the savepoint is the transaction. */

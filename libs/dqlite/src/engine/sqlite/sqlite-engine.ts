@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
+import type { SqlBatchStatement } from '../../client/index.js';
 import { INTERNAL_CONNECTIONS } from '../../client/leader/leader-pool.js';
 import { NO_BACKLOG, PriorityLock } from '../../client/priority-lock.js';
 import { classify } from '../../client/sql/statement.js';
@@ -13,12 +14,12 @@ import { performance } from '../../timers.js';
 import type { SqlParameter } from '../../values.js';
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
   SqlCallOptions,
   SqlEngine,
   SqlEngineStats,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
 } from '../engine.js';
 import { loadSqlite3, type Sqlite3Binding } from './binding.js';
 import { SqliteConnection } from './sqlite-connection.js';
@@ -115,15 +116,18 @@ export class SqliteEngine implements SqlEngine {
   async run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options: SqlRunOptions = {},
+    options: SqlCallOptions = {},
   ): Promise<SqlResult> {
-    const write = (options.batch ?? [{ sql }]).some((next) => classify(next.sql).writes);
-    const connection = await this.acquire({ ...options, write });
-    try {
-      return await connection.run(sql, parameters, options);
-    } finally {
-      await connection.release();
-    }
+    const { writes } = classify(sql);
+    return this.withConnection(writes, options, (it) => it.run(sql, parameters, options));
+  }
+
+  async batch(
+    statements: readonly SqlBatchStatement[],
+    options: SqlBatchOptions = {},
+  ): Promise<readonly SqlResult[]> {
+    const writes = statements.some(({ sql }) => classify(sql).writes);
+    return this.withConnection(writes, options, (it) => it.batch(statements, options));
   }
 
   async *stream(
@@ -191,6 +195,19 @@ export class SqliteEngine implements SqlEngine {
     await Promise.allSettled(database.opening);
     await Promise.all([...database.handles].map((handle) => closeHandle(database, handle)));
     if (database.temporary) await rm(database.temporary, { recursive: true, force: true });
+  }
+
+  private async withConnection<T>(
+    write: boolean,
+    options: SqlCallOptions,
+    use: (connection: SqliteConnection) => Promise<T>,
+  ): Promise<T> {
+    const connection = await this.acquire({ ...options, write });
+    try {
+      return await use(connection);
+    } finally {
+      await connection.release();
+    }
   }
 
   /** @throws DqliteError `ABORTED` when the database was closed in the meantime */

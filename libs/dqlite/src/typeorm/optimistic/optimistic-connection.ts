@@ -10,18 +10,17 @@
  * Invariant: no write takes effect unless every recorded read has the same result under the same write lock.
  */
 import { SLOW_MS } from '../../client/batching/slow-statements.js';
-import { type CheckedRead, EMPTY_RESULT } from '../../client/connection/sequence.js';
 import { Deadline } from '../../client/deadline.js';
-import type { SqlStatement } from '../../client/index.js';
+import type { SqlBatchStatement, SqlStatement } from '../../client/index.js';
 import { classify } from '../../client/sql/statement.js';
 import type {
+  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlExecutor,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
   TransactionMode,
 } from '../../engine/engine.js';
 import { databaseErrorOf, DqliteError, isDqliteError } from '../../errors/index.js';
@@ -48,8 +47,8 @@ export class OptimisticConnection implements SqlConnection {
   locking: Promise<SqlConnection> | undefined;
   /** The options of BEGIN with their remaining time. They limit the wait for the lock, as in `transaction()`. */
   #options: () => SqlCallOptions = () => ({});
-  readonly #reads: CheckedRead[] = [];
-  readonly #unawaitedReads: CheckedRead[] = [];
+  readonly #reads: SqlBatchStatement[] = [];
+  readonly #unawaitedReads: SqlBatchStatement[] = [];
   /** The error of a read can depend on the data too, and the callback may catch it. */
   readonly #failedReads: SqlStatement[] = [];
   readonly #running = new Set<Promise<unknown>>();
@@ -74,19 +73,27 @@ export class OptimisticConnection implements SqlConnection {
   async run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options: SqlRunOptions = {},
+    options: SqlCallOptions = {},
   ): Promise<SqlResult> {
     if (!this.#acceptsStatements) throw transactionEnded();
-    const read = !options.batch && classify(sql).kind === 'read' && { sql, parameters };
-    if (!this.needsLock) {
-      if (read && !this.contended.has(read)) return this.#record(read, options);
-      if (options.batch && this.commitsNextBatch && this.#failedReads.length === 0)
-        return this.#commitBatch(options);
-    }
+    const read = classify(sql).kind === 'read' && { sql, parameters };
+    if (read && !this.needsLock && !this.contended.has(read)) return this.#record(read, options);
     const connection = await this.#lock();
     const result = await connection.run(sql, parameters, this.#withinDeadline(options));
     if (read) this.contended.observe(read, result.rows);
     return result;
+  }
+
+  async batch(
+    statements: readonly SqlBatchStatement[],
+    options: SqlBatchOptions = {},
+  ): Promise<readonly SqlResult[]> {
+    if (!this.#acceptsStatements) throw transactionEnded();
+    // If the added statements run one by one, more can follow a write that is read back.
+    const isLast = this.commitsNextBatch && options.asOneWrite !== true;
+    if (isLast && !this.needsLock && this.#failedReads.length === 0)
+      return this.#commitBatch(statements, options);
+    return (await this.#lock()).batch(statements, this.#withinDeadline(options));
   }
 
   /** A stream takes the lock, because its rows may not fit in memory. */
@@ -156,12 +163,15 @@ export class OptimisticConnection implements SqlConnection {
     return isBlob ? Buffer.from(value) : value;
   };
 
-  async #commitBatch(options: SqlRunOptions): Promise<SqlResult> {
+  async #commitBatch(
+    statements: readonly SqlBatchStatement[],
+    options: SqlCallOptions,
+  ): Promise<readonly SqlResult[]> {
     this.#acceptsStatements = false;
     try {
-      const { following } = await this.#check(this.engine, this.#reads, options);
+      const results = await this.#check(this.engine, this.#reads, options, statements);
       this.isCommitted = true;
-      return { ...EMPTY_RESULT, following: following?.slice(this.#reads.length) ?? [] };
+      return results.slice(this.#reads.length);
     } catch (error) {
       // Do not check again after an unknown outcome, because that check could see the batch's own writes.
       this.#isChecked = databaseErrorOf(error)?.outcome !== 'not-executed';
@@ -201,20 +211,19 @@ export class OptimisticConnection implements SqlConnection {
     throw conflictError();
   }
 
-  /** Runs `reads`, and then the batch in `options`, which has no effect if a result has changed. */
+  /** Runs `reads`, and then `statements`, which have no effect if a result has changed. */
   async #check(
     executor: SqlExecutor,
-    reads: readonly CheckedRead[],
-    options: SqlRunOptions,
-  ): Promise<SqlResult> {
-    const batch = [...reads, ...(options.batch ?? [])];
+    reads: readonly SqlBatchStatement[],
+    options: SqlCallOptions,
+    statements: readonly SqlBatchStatement[] = [],
+  ): Promise<readonly SqlResult[]> {
+    const batch = [...reads, ...statements];
     try {
-      const result =
-        batch.length === 0
-          ? EMPTY_RESULT
-          : await executor.run('SELECT 1', [], { ...options, asStored: true, batch });
+      const results =
+        batch.length === 0 ? [] : await executor.batch(batch, { ...options, asStored: true });
       this.#isChecked = true;
-      return result;
+      return results;
     } catch (error) {
       // A read that now fails, as after a migration, has changed too.
       const index = databaseErrorOf(error)?.statementIndex ?? 0;

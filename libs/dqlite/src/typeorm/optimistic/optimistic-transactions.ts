@@ -3,8 +3,7 @@
  * postpones the write lock, so repositories, subscribers and nested transactions need no special case.
  */
 import type { EntityManager } from 'typeorm';
-import type { CheckedRead } from '../../client/connection/sequence.js';
-import type { SqlCallOptions, SqlEngine } from '../../engine/engine.js';
+import type { SqlCallOptions } from '../../engine/engine.js';
 import { databaseErrorOf, DqliteError, errorAfterCommit } from '../../errors/index.js';
 import type { BatchStatement } from '../batch-types.js';
 import type { EngineDriver } from '../compat/schema-query-runner.js';
@@ -61,8 +60,6 @@ export function optimisticTransactionsOf(dataSource: Host): OptimisticTransactio
 class OptimisticTransactions {
   readonly stats: OptimisticStats = { attempts: 0, conflicts: 0, locked: 0 };
   readonly #contended = new ContendedReads();
-  /** Whether the engine compares rows. Undefined before the first attempt. */
-  #isSupported: boolean | undefined;
 
   constructor(private readonly dataSource: Host) {}
 
@@ -85,9 +82,8 @@ class OptimisticTransactions {
 
   async #untilNoConflict<T>(work: Work<T>): Promise<T> {
     const { engine } = this.dataSource.driver;
-    this.#isSupported ??= await comparesRows(engine);
     const changed = new Set<string>();
-    for (let needsLock = !this.#isSupported; ;) {
+    for (let needsLock = false; ;) {
       const connection = new OptimisticConnection(engine, this.#contended, needsLock);
       this.stats.attempts += 1;
       try {
@@ -127,8 +123,7 @@ class OptimisticTransactions {
     const withWrites = async (manager: EntityManager): Promise<T> => {
       const level = runner.currentLevel();
       if (level === undefined) throw transactionEnded();
-      const supportsBatches = connection !== undefined && this.#isSupported === true;
-      const queue = new QueuedWrites(runner, level, supportsBatches, connection);
+      const queue = new QueuedWrites(runner, level, connection);
       level.writes = queue;
       try {
         return await work(manager, { add: (...statements) => queue.add(statements.flat()) });
@@ -162,17 +157,4 @@ function isUnavailable(error: DqliteError | undefined): boolean {
   if (error === undefined) return false;
   const codes = ['ABORTED', 'CLOSED', 'NO_LEADER', 'NOT_OPEN', 'READ_NOT_RETRIED', 'TIMEOUT'];
   return error.retry !== 'none' || codes.includes(error.code);
-}
-
-/** An application's own engine, or its wrapper around ours, may ignore `expectRows`. Such an engine accepts a wrong one. */
-async function comparesRows(engine: SqlEngine): Promise<boolean> {
-  const wrong: CheckedRead = { sql: 'SELECT 1', parameters: [], expectRows: [] };
-  try {
-    await engine.run('SELECT 1', [], { ...currentOptions(), batch: [wrong] });
-    return false;
-  } catch (error) {
-    const cause = databaseErrorOf(error);
-    if (cause?.code !== 'UNEXPECTED_ROW_COUNT') throw error;
-    return cause.statementIndex === -1;
-  }
 }

@@ -29,7 +29,6 @@ export class QueuedWrites implements WriteQueue {
   constructor(
     private readonly runner: PooledQueryRunner,
     private readonly level: TransactionLevel,
-    private readonly supportsBatches: boolean,
     private readonly connection: OptimisticConnection | undefined,
   ) {}
 
@@ -74,7 +73,7 @@ export class QueuedWrites implements WriteQueue {
     const createDeadline = (): Deadline =>
       new Deadline(currentOptions(), runner.driver.engine.deadlineMs);
     const work = async (): Promise<void> => {
-      const isPipelined = this.supportsBatches && !hasListeners(runner, inputs);
+      const isPipelined = connection !== undefined && !hasListeners(runner, inputs);
       if (connection && isLast)
         Object.assign(connection, { isAfterCallback: false, commitsNextBatch: isPipelined });
       if (!isPipelined || !(await runPipelined(runner, inputs, false)))

@@ -6,6 +6,8 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import {
   DqliteError,
   type SqlAcquireOptions,
+  type SqlBatchOptions,
+  type SqlBatchStatement,
   type SqlCallOptions,
   type SqlConnection,
   type SqlEngine,
@@ -13,7 +15,6 @@ import {
   type SqlParameter,
   type SqlResult,
   type SqlRow,
-  type SqlRunOptions,
 } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { performance } from '@microcluster/dqlite/internal/timers';
@@ -97,10 +98,19 @@ export class GatedEngine implements SqlEngine {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     return this.enter(this.deps.labels.addTo(options), (engine, remaining) =>
       engine.run(sql, parameters, remaining),
+    );
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return this.enter(this.deps.labels.addTo(options), (engine, remaining) =>
+      engine.batch(statements, remaining),
     );
   }
 

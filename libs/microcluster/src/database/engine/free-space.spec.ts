@@ -80,9 +80,7 @@ describe('an engine on a disk that fills up', () => {
     await filled();
 
     await engine.run('DELETE FROM t WHERE v = 1');
-    await engine.run('SELECT 1', [], {
-      batch: [{ sql: 'DELETE FROM t WHERE v = 2', parameters: [] }],
-    });
+    await engine.batch([{ sql: 'DELETE FROM t WHERE v = 2', parameters: [] }]);
     const connection = await engine.acquire({ write: true });
     await connection.begin('immediate');
     expect((await connection.run('SELECT v FROM t')).rows).toEqual([[3]]);
@@ -114,8 +112,8 @@ describe('an engine on a disk that fills up', () => {
       sql,
       parameters: [],
     }));
-    await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject(rejection);
-    await engine.run('SELECT 1', [], { batch: batch.slice(0, 1) });
+    await expect(engine.batch(batch)).rejects.toMatchObject(rejection);
+    await engine.batch(batch.slice(0, 1));
     await expect(connection.run('CREATE TABLE u (v)')).rejects.toMatchObject(rejection);
     for (const mode of ['immediate', 'deferred'] as const) {
       await connection.begin(mode);

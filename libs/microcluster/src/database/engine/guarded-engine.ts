@@ -8,12 +8,13 @@
 import { isDqliteError } from '@microcluster/dqlite';
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
+  SqlBatchStatement,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlParameter,
   SqlResult,
-  SqlRunOptions,
   TransactionMode,
 } from '@microcluster/dqlite';
 import {
@@ -71,10 +72,18 @@ class GuardedEngine extends ForwardingEngine {
   override async run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, options, { hasBegunWithSpace: false, changesSchema: false }, this.guards);
+    requireRoomFor([{ sql }], noTransaction(), this.guards);
     return super.run(sql, parameters, options).catch(explainShortage);
+  }
+
+  override async batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    requireRoomFor(statements, noTransaction(), this.guards);
+    return super.batch(statements, options).catch(explainShortage);
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -88,9 +97,13 @@ interface Transaction {
   changesSchema: boolean;
 }
 
+function noTransaction(): Transaction {
+  return { hasBegunWithSpace: false, changesSchema: false };
+}
+
 /** A transaction can always begin, because it may only delete. Its statements are checked instead. */
 class GuardedConnection extends ForwardingConnection {
-  private transaction: Transaction = { hasBegunWithSpace: false, changesSchema: false };
+  private transaction = noTransaction();
 
   constructor(
     inner: SqlConnection,
@@ -102,12 +115,21 @@ class GuardedConnection extends ForwardingConnection {
   override async run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     // The statement may be a BEGIN.
     if (!this.inTransaction) this.resetTransaction();
-    requireRoomFor(sql, options, this.transaction, this.guards);
+    requireRoomFor([{ sql }], this.transaction, this.guards);
     return super.run(sql, parameters, options).catch(explainShortage);
+  }
+
+  override async batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    if (!this.inTransaction) this.resetTransaction();
+    requireRoomFor(statements, this.transaction, this.guards);
+    return super.batch(statements, options).catch(explainShortage);
   }
 
   override commit(options?: SqlCallOptions): Promise<void> {
@@ -144,16 +166,14 @@ export function explainShortage(cause: unknown): never {
       );
 }
 
-/** @throws if a gate rejects the statement */
+/** @throws if a gate rejects one of the statements */
 function requireRoomFor(
-  sql: string,
-  options: SqlRunOptions | undefined,
+  statements: readonly { readonly sql: string }[],
   transaction: Transaction,
   { space, growth, capacity, survivesFullDisk }: Guards,
 ): void {
   const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace;
   if (!lacksSpace && growth?.isMemoryLow !== true && capacity?.isFull !== true) return;
-  const statements = options?.batch ?? [{ sql }, ...(options?.followedBy ?? [])];
   const needsSpace = (next: string): boolean =>
     isWrite(next) && !(isDelete(next) && survivesFullDisk());
   if (lacksSpace && statements.some((next) => needsSpace(next.sql))) space.requireSpace();

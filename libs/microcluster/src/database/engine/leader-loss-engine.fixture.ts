@@ -35,6 +35,11 @@ class LeaderLossConnection extends ForwardingConnection {
     return super.run(...statement);
   }
 
+  override async batch(...statements: Parameters<SqlConnection['batch']>) {
+    if (this.isLosing()) throw lost();
+    return super.batch(...statements);
+  }
+
   override async begin(...how: Parameters<SqlConnection['begin']>) {
     if (this.isLosing()) throw lost();
     return super.begin(...how);

@@ -76,7 +76,7 @@ describe('a database that outgrows the available memory', () => {
         'The database has 26 MiB, for which a member needs 65 MiB of memory, but this member has only 64 MiB, so inserts are rejected; delete what is not needed, or give the members more memory',
     });
     const batch = [{ sql: 'INSERT INTO items DEFAULT VALUES', parameters: [] }];
-    await expect(engine.run('SELECT 1', [], { batch })).rejects.toMatchObject({
+    await expect(engine.batch(batch)).rejects.toMatchObject({
       code: 'MEMORY_FULL',
     });
     const connection = await engine.acquire();

@@ -1,13 +1,14 @@
 /** An engine whose calls overtake the application's (docs/internals/overload.md). */
 import type {
   SqlAcquireOptions,
+  SqlBatchOptions,
+  SqlBatchStatement,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
   SqlParameter,
   SqlResult,
   SqlRow,
-  SqlRunOptions,
 } from '@microcluster/dqlite';
 import { ForwardingEngine } from '@microcluster/dqlite/internal';
 
@@ -19,9 +20,16 @@ class PriorityEngine extends ForwardingEngine {
   override run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlRunOptions,
+    options?: SqlCallOptions,
   ): Promise<SqlResult> {
     return super.run(sql, parameters, { ...options, priority: true });
+  }
+
+  override batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return super.batch(statements, { ...options, priority: true });
   }
 
   override stream(

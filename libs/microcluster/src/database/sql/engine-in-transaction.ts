@@ -24,6 +24,10 @@ class EngineInTransaction extends ForwardingEngine {
     return this.connection.run(...call);
   }
 
+  override batch(...call: Parameters<SqlEngine['batch']>): ReturnType<SqlEngine['batch']> {
+    return this.connection.batch(...call);
+  }
+
   override stream(...call: Parameters<SqlEngine['stream']>): ReturnType<SqlEngine['stream']> {
     return this.connection.stream(...call);
   }

@@ -1,0 +1,9 @@
+import { DqliteError } from '../errors/index.js';
+import type { SqlCallOptions } from './engine.js';
+
+/** @throws DqliteError `MISUSE` if the options of `run()` carry further statements, which would be lost silently */
+export function checkRunOptions(options: SqlCallOptions | undefined): void {
+  if (options === undefined || !('batch' in options || 'followedBy' in options)) return;
+  const reason = "it has no options 'batch' and 'followedBy'; pass the statements to batch()";
+  throw new DqliteError('MISUSE', { what: 'run()', reason });
+}
