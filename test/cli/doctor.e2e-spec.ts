@@ -106,7 +106,7 @@ describe('the doctor and the dry run of a removal', () => {
   });
 
   it('removes a member without a prompt when there is no terminal', async () => {
-    expect(await cluster.member(1).control('cluster', 'remove', 'c3')).toBe('');
+    expect(await cluster.member(1).control('cluster', 'remove', 'c3', '--yes')).toBe('');
     expect((await cluster.table()).map(({ name }) => name)).toEqual(['c1', 'c2']);
     expect(await cluster.member(1).tryControl('doctor', '-f', 'csv')).toMatchObject({ err: '' });
   });

@@ -114,7 +114,7 @@ describe('with a running member', () => {
       async (point) => {
         const [first, removed] = [cluster.member(1), cluster.member(IN_JOIN.length + 1)];
         await removed.kill();
-        await first.control('cluster', 'remove', removed.name, '--force');
+        await first.control('cluster', 'remove', removed.name, '--force', '--yes');
         await startAndKill(removed, point);
         await removed.start();
         await isUninitialized(removed);

@@ -115,7 +115,7 @@ it("shows a join's progress and failure after a reload, and retries it", async (
   await expect(page.getByRole('banner')).toShow('on c2');
   await expect(page.getByRole('region', { name: 'Next steps' })).toShow('needs 1 more member ');
 
-  await first.daemon.control('cluster', 'remove', 'c2');
+  await first.daemon.control('cluster', 'remove', 'c2', '--yes');
 
   await field(page, 'Setup code').waitFor();
 });

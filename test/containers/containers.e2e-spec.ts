@@ -355,7 +355,7 @@ describe.skipIf(!canRun)('a generated project', () => {
     });
 
     it.sequential('the fourth member can be removed before its pod', async () => {
-      await kubelet.exec('notes-0', 'notesctl', 'cluster', 'remove', 'notes-3');
+      await kubelet.exec('notes-0', 'notesctl', 'cluster', 'remove', 'notes-3', '--yes');
       await plane.kubectl(['scale', 'statefulset/notes', '--replicas=3']);
       await untilEvent('notes-3 deleted');
       await untilReady(PODS);

@@ -183,7 +183,7 @@ it('a fourth machine joins in join-only mode, with the new one of two secrets', 
 });
 
 it('a removed member stays out, and can still join with a token', async () => {
-  await c1.control('cluster', 'remove', 'c4');
+  await c1.control('cluster', 'remove', 'c4', '--yes');
   await untilWaiting(c4, 'run "microctl formation admit c4" on a member');
   await untilFindings(c1, 'A removed member knows the secret');
   expect(await names(c1)).not.toContain('c4');
@@ -205,7 +205,7 @@ it('the first founder does not bootstrap again after it loses its disk', async (
   c1.spawn();
   await untilWaiting(c1, 'run "microctl cluster remove c1 --force" and then');
   expect((await c2.tryControl('formation', 'admit', 'c1')).err).toContain('"c1" is a member');
-  await c2.control('cluster', 'remove', 'c1', '--force');
+  await c2.control('cluster', 'remove', 'c1', '--force', '--yes');
   await untilWaiting(c1, 'c1 was removed from the cluster');
   await c2.control('formation', 'admit', 'c1');
   await untilReady(c1);

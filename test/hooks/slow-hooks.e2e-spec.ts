@@ -86,7 +86,7 @@ describe('in a cluster', () => {
     const { code, err } = await withSlow(
       c4,
       'preRemove',
-      () => c2.tryControl('cluster', 'remove', 'c4', '--timeout', '10m'),
+      () => c2.tryControl('cluster', 'remove', 'c4', '--timeout', '10m', '--yes'),
       async () => {
         expect(await c3.control('status')).toMatch(/^c4: +It is running the preRemove hook$/m);
         const { members } = await clientOf(c3).overview();
@@ -176,7 +176,10 @@ describe('in a cluster', () => {
   });
 
   it.each([
-    ['command', () => c2.control('cluster', 'remove', 'c4', '--force', '--timeout', '10m')],
+    [
+      'command',
+      () => c2.control('cluster', 'remove', 'c4', '--force', '--timeout', '10m', '--yes'),
+    ],
     ['client', () => remove(c2, c4, { force: true, timeoutMs: 0 })],
   ])('a forced removal gives preRemove the timeout that the %s passes', async (_, operation) => {
     await withSlow<unknown>(c4, 'preRemove', operation);
@@ -263,7 +266,7 @@ describe('in a cluster', () => {
     it.each([[[]], [['--timeout', '4s']]])('a removal outlasts postRemove %j', async (flags) => {
       hang('postRemove', c1, c2);
 
-      const { code, err } = await c3.tryControl('cluster', 'remove', 'c4', ...flags);
+      const { code, err } = await c3.tryControl('cluster', 'remove', 'c4', ...flags, '--yes');
 
       expect(err).toContain('not reached: c1 (still running), c2 (still running)\n');
       expect([code, await names()]).toEqual([0, ['c1', 'c2', 'c3']]);

@@ -38,7 +38,7 @@ describe('the reset of an only member', () => {
       expect((await reset(machine, session, { password: wrong })).error).toContain('is wrong');
     expect((await reset(machine, session, { name: 'c2' })).error).toContain('is "c1"');
     await expect(daemon.control('cluster', 'reset', 'c1')).rejects.toThrow('Pass --yes');
-    await expect(daemon.control('cluster', 'remove', 'c1', '--force')).rejects.toThrow(
+    await expect(daemon.control('cluster', 'remove', 'c1', '--force', '--yes')).rejects.toThrow(
       'Cannot leave a cluster with 1 members',
     );
     expect(await hooksOf(machine)).toBe('');
@@ -140,7 +140,7 @@ describe("the repair of the cluster's key", () => {
   async function problemsAfterRemoval([first, { daemon: dead }]: Appliance[]) {
     await dead.join(await first.daemon.issueToken('c2'));
     await dead.kill();
-    await first.daemon.control('cluster', 'remove', 'c2', '--force');
+    await first.daemon.control('cluster', 'remove', 'c2', '--force', '--yes');
     return problemsOf(first);
   }
 

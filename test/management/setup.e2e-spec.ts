@@ -104,7 +104,7 @@ describe('the setup code', () => {
     expect((await machine.join(await first.daemon.issueToken('c2'))).status).toBe(200);
     expect(await machine.post('administrator', ADMINISTRATOR)).toMatchObject(CLOSED);
 
-    await first.daemon.control('cluster', 'remove', 'c2');
+    await first.daemon.control('cluster', 'remove', 'c2', '--yes');
 
     await expect.poll(() => statusOf(machine)).toMatchObject({ stage: 'restarting' });
     await machine.daemon.exit();

@@ -38,7 +38,8 @@ describe('a join to three members', () => {
   beforeEach(async () => {
     const leader = await cluster.leader(three);
     const names = (await cluster.table(leader)).map(({ name }) => name);
-    if (names.includes(joiner.name)) await leader.control('cluster', 'remove', joiner.name);
+    if (names.includes(joiner.name))
+      await leader.control('cluster', 'remove', joiner.name, '--yes');
     await isUninitialized(joiner);
     await cluster.until(
       'three voters',

@@ -68,7 +68,7 @@ describe('in a cluster of three', () => {
       `Failed to execute pre-remove hook on cluster member "${offline.name}"`,
     );
     // The member that received the request reports the steps that the leader skipped.
-    const forced = await via.tryControl('cluster', 'remove', offline.name, '--force');
+    const forced = await via.tryControl('cluster', 'remove', offline.name, '--force', '--yes');
     expect(forced.err.split('\n')).toEqual([
       expect.stringMatching(/^Warning: the step "reach" was skipped: /),
       'Warning: the step "pre-remove hook" was skipped: the member cannot be reached',

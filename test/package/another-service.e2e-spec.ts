@@ -112,7 +112,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && haproxy)
 
     it("stops HAProxy on a removed member, and deletes the member's keys and settings", async () => {
       const [n1, n2] = machines;
-      await n2.run('gatewayctl cluster remove n1');
+      await n2.run('gatewayctl cluster remove n1 --yes');
 
       await expect.poll(() => statusAt(n1, '127.0.0.2')).toBe('000');
       await expect.poll(() => n1.run(`ls ${FOLDER}`)).toBe('');

@@ -349,7 +349,9 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
     await holder();
     await powerOff(removed);
     await setRecord('fault', '192.0.2.206');
-    await remaining.run('dnsctl cluster remove n2 --force; dnsctl certificates renew --cluster');
+    await remaining.run(
+      'dnsctl cluster remove n2 --force --yes; dnsctl certificates renew --cluster',
+    );
 
     await powerOn(removed);
     await eventually('the cleanup', WAIT_MS, () =>

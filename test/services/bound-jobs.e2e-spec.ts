@@ -42,6 +42,6 @@ it('runs a job after a self-repair, a new certificate, a new address, a recovery
   expect(await runsOf(c3)).toEqual(['c3 kept']);
 
   await untilJob(c3, lost, { state: 'delayed' });
-  await c3.control('cluster', 'remove', 'c2', '--force');
+  await c3.control('cluster', 'remove', 'c2', '--force', '--yes');
   await untilJob(c3, lost, { state: 'failed', error: expect.stringContaining('c2 was removed') });
 });

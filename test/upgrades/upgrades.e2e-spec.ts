@@ -135,11 +135,17 @@ describe('a lost member on the old release', () => {
   it('is removed by force while all others wait, and they come online immediately', async () => {
     await exchange(others, { RELEASE: '5' });
     for (const member of others) await waiting(member, 1);
-    const rejectedWhileUp = await first.tryControl('cluster', 'remove', last.name, '--force');
+    const rejectedWhileUp = await first.tryControl(
+      'cluster',
+      'remove',
+      last.name,
+      '--force',
+      '--yes',
+    );
     await last.kill();
     expect(rejectedWhileUp.err).toMatch(/is running; upgrade it, or stop its daemon/);
     const removedAt = await eventually('the removal', TIMEOUT_MS, async () => {
-      const removed = await first.tryControl('cluster', 'remove', last.name, '--force');
+      const removed = await first.tryControl('cluster', 'remove', last.name, '--force', '--yes');
       if (removed.code !== 0) throw new Error(removed.err);
       return performance.now();
     });
