@@ -142,17 +142,17 @@ it.concurrent(
     await using sandbox = await Sandbox.create();
     const form = await formationCommands('with join tokens');
     const members = [...form, ...(await blocksOf('docs/operate/members.md', 'sh'))];
-    const commands = members.filter((block) => block.includes('/tmp/items/'));
+    const commands = members.filter((block) => block.includes('/var/tmp/items/'));
     // The guide supposes that the third daemon is lost before the fifth one starts.
-    const replacement = commands.findIndex((block) => block.includes('/tmp/items/5'));
+    const replacement = commands.findIndex((block) => block.includes('/var/tmp/items/5'));
     commands.splice(replacement, 0, 'kill -KILL %3');
     for (const guide of ['rotate-certificates', 'back-up-and-restore']) {
       commands.push(...(await blocksOf(`docs/operate/${guide}.md`, 'sh')));
-      commands.push('npx microctl --state-dir /tmp/items/2 cluster list');
+      commands.push('npx microctl --state-dir /var/tmp/items/2 cluster list');
     }
     // By now the third member is lost, the fourth was removed, and a fifth has replaced it.
     for (const member of [5, 4, 2, 1]) {
-      commands.push(`npx microctl --state-dir /tmp/items/${member} shutdown`);
+      commands.push(`npx microctl --state-dir /var/tmp/items/${member} shutdown`);
     }
     const script = await sandbox.relocate(commands.join('\n'));
     const { code, output } = await sandbox.run(script);
@@ -172,9 +172,9 @@ it.concurrent(
     await using sandbox = await Sandbox.create();
     const commands = [
       ...(await formationCommands('automatically')),
-      'for name in n2 n3; do npx microctl --state-dir /tmp/formed/$name waitready; done',
-      'npx microctl --state-dir /tmp/formed/n1 cluster list',
-      'for name in n3 n2 n1; do npx microctl --state-dir /tmp/formed/$name shutdown; done',
+      'for name in n2 n3; do npx microctl --state-dir /var/tmp/formed/$name waitready; done',
+      'npx microctl --state-dir /var/tmp/formed/n1 cluster list',
+      'for name in n3 n2 n1; do npx microctl --state-dir /var/tmp/formed/$name shutdown; done',
     ];
     const { code, output } = await sandbox.run(await sandbox.relocate(commands.join('\n')));
     expect(code, output).toBe(0);
@@ -190,7 +190,7 @@ it.concurrent(
     await using sandbox = await Sandbox.create();
     const form = await formationCommands('with join tokens');
     const recover = await blocksOf('docs/operate/recover.md', 'sh');
-    const first = 'npx microctl --state-dir /tmp/items/1';
+    const first = 'npx microctl --state-dir /var/tmp/items/1';
     const allVote = `until [ "$(${first} cluster list | grep -c '| voter')" = 3 ]; do sleep 1; done`;
     const commands = [
       ...form,
@@ -218,8 +218,8 @@ it.concurrent(
     const blocks = await blocksBelow('docs/operate/deploy.md', '## Move from one machine to many');
     const commands = [
       ...blocks.map(commandsOf),
-      'ls /tmp/single/database/embedded.db.before-dqlite',
-      'npx microctl --state-dir /tmp/single shutdown',
+      'ls /var/tmp/single/database/embedded.db.before-dqlite',
+      'npx microctl --state-dir /var/tmp/single shutdown',
     ];
     const { code, output } = await sandbox.run(await sandbox.relocate(commands.join('\n')));
     expect(code, output).toBe(0);

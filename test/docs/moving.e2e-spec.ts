@@ -127,7 +127,7 @@ it.runIf(hasShell)(
     const script = [
       `sqlite3 books.db "${OLD_DATABASE}"`,
       ...blocks.map(commandsOf),
-      'npx microctl --state-dir /tmp/books/1 shutdown',
+      'npx microctl --state-dir /var/tmp/books/1 shutdown',
       commandsOf({ language: 'ts', text: SPEC }),
       'VITEST= npx vitest run --dir src',
     ]

@@ -69,7 +69,7 @@ it('the commands of Monitor show a healthy member', async () => {
     .join('\n')
     .replaceAll(/(?:127\.0\.0\.1)?:9001/g, metrics)
     .replaceAll('127.0.0.1:9002', core)
-    .replaceAll('/tmp/', `${sandbox.directory}/`);
+    .replaceAll(/(?:\/var)?\/tmp\//g, `${sandbox.directory}/`);
   const { code, output } = await sandbox.run(script, { MICROCLUSTER_ENGINE: 'sqlite' });
   expect(code, output).toBe(0);
   const probes = output.split('\n').filter((line) => line.includes('"status":"ok","checks"'));

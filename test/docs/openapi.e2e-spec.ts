@@ -90,12 +90,12 @@ it('the application in Describe your API serves a document, from which a typed c
   }
   const [, commands = ''] = await blocksOf(GUIDE, 'sh');
   const script = `npx tsc
-    mkdir -m 700 /tmp/notes
-    STATE_DIR=/tmp/notes node dist/main.js & daemon=$!
-    npx microctl --state-dir /tmp/notes waitready
+    mkdir -m 700 /var/tmp/notes
+    STATE_DIR=/var/tmp/notes node dist/main.js & daemon=$!
+    npx microctl --state-dir /var/tmp/notes waitready
     ${commands}
     kill $daemon && wait $daemon`;
-  const made = await sandbox.run(script.replaceAll('/tmp/', `${sandbox.directory}/`));
+  const made = await sandbox.run(script.replaceAll(/(?:\/var)?\/tmp\//g, `${sandbox.directory}/`));
   expect(made.code, made.output).toBe(0);
   await sandbox.addSource(CLIENT);
   expect(await sandbox.run('npx tsc')).toEqual({ code: 0, output: '' });

@@ -110,7 +110,7 @@ esac
         const port = address.slice(address.indexOf(':') + 1);
         return text.replaceAll(`:900${at + 1}`, `:${port}`);
       }, script)
-      .replaceAll('/tmp/', `${this.directory}/`)
+      .replaceAll(/(?:\/var)?\/tmp\//g, `${this.directory}/`)
       .replaceAll('node dist/microd/', `node '${REPOSITORY}'/dist/microd/`);
   }
 

@@ -51,7 +51,7 @@ describe('the example', () => {
     const [, commands = ''] = await blocksOf(`${EXAMPLE}/README.md`, 'sh');
     const [core = '', reports = ''] = await freeAddresses(2);
     const script = commands
-      .replaceAll('/tmp/', `${project.directory}/`)
+      .replaceAll(/(?:\/var)?\/tmp\//g, `${project.directory}/`)
       .replaceAll('127.0.0.1:9001', core)
       .replaceAll('127.0.0.1:8000', reports);
     const { code, output } = await project.run(script, { REPORTS_ADDRESS: reports });

@@ -22,7 +22,7 @@ async function commandsBelow(heading: string): Promise<string[]> {
 async function run(...commands: string[]): Promise<string> {
   const script = commands
     .join('')
-    .replaceAll('/tmp/notes', `${project.path}/../run`)
+    .replaceAll('/var/tmp/notes', `${project.path}/../run`)
     .replaceAll(':8443', `:${corePort}`)
     .replaceAll(':8080', `:${httpPort}`)
     .replaceAll(/http:\S+:300(\d)\/notes/g, (_, at) => dev.member(`n${Number(at) + 1}`).url)
