@@ -55,14 +55,11 @@ export async function writeApi(root, out) {
     const sourceFile = program.getSourceFile(types);
     return { displayName: specifier, program, sourceFile };
   });
-  // TypeDoc ignores `@deprecated` on a re-export.
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const { displayName, sourceFile } of modules) {
       for (const symbol of checker.getExportsOfModule(checker.getSymbolAtLocation(sourceFile))) {
         const reflection = project.getChildByName([displayName, symbol.name]);
-        const hidden = symbol.declarations.some(ts.getJSDocDeprecatedTag)
-          ? reflection
-          : PROVIDED.test(symbol.name) && reflection?.getChildByName('constructor');
+        const hidden = PROVIDED.test(symbol.name) && reflection?.getChildByName('constructor');
         if (hidden) project.removeReflection(hidden);
       }
     }

@@ -59,7 +59,7 @@ beforeAll(async () => {
   if (code !== 0) throw new Error(output);
 }, 900_000);
 
-it('leaves internal and deprecated exports out of the API reference', async () => {
+it('leaves internal exports out of the API reference', async () => {
   const read = (path: string) => readFile(join(OUTPUT, 'api', path, 'index.html'), 'utf8');
 
   expect(await read('')).toContain('@microcluster/services/queue');

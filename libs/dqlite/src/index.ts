@@ -94,4 +94,3 @@ export type {
   BatchWriteBuilder,
 } from './typeorm/batch-types.js';
 export type { OptimisticWrites } from './typeorm/optimistic/optimistic-transactions.js';
-export * from './deprecated.js';

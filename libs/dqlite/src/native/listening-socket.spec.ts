@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { freeAddress } from '../free-address.js';
-import { inspectListener } from '../index.js';
+import { inspectListener } from './descriptors.js';
 import { ListeningSocket } from './listening-socket.fixture.js';
 
 it('listens on a free port that has a connection in TIME_WAIT', async () => {
