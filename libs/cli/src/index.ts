@@ -7,11 +7,7 @@ export type {
   OptionValue,
 } from './application-command.js';
 export type { Method, RequestOptions } from './connection.js';
-export {
-  parseResponse,
-  /** @deprecated Use `parseResponse`. */
-  parseResponse as parseAnswer,
-} from './connection.js';
+export { parseResponse } from './connection.js';
 export type { Settings } from './settings.js';
 export type { Terminal } from './terminal.js';
 export { assertAddress } from './address.js';

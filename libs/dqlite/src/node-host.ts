@@ -42,8 +42,6 @@ export interface TunnelTrust {
    * certificate and may claim to be the leader.
    */
   readonly blockedAddresses?: readonly string[];
-  /** @deprecated Use {@link blockedAddresses}. */
-  readonly strangers?: readonly string[];
   /** Maps a peer's address to the address to dial instead. Tests use it to put a proxy between members. */
   readonly routes?: Readonly<Record<string, string>>;
 }

@@ -120,9 +120,10 @@ describe('Microcluster', () => {
     }
   });
 
-  it.each(['requestTimeoutMs', 'questionMs'])('applies %s to a diagnosis', async (option) => {
+  it('applies requestTimeoutMs to a diagnosis, and rejects its former name', async () => {
     server.respond = () => undefined;
-    expect(JSON.stringify(await app.diagnose({ [option]: 123 }))).toContain('123 ms');
+    expect(JSON.stringify(await app.diagnose({ requestTimeoutMs: 123 }))).toContain('123 ms');
+    await expect(app.diagnose({ questionMs: 123 } as never)).rejects.toThrow('requestTimeoutMs');
   });
 
   it('requires a state directory', () => {

@@ -44,7 +44,13 @@ describe('inject', () => {
     });
   });
 
-  it.each([{}, { peer: 'untrusted' }, { peer: 'stranger' }] as const)(
+  it('rejects an unknown peer instead of trusting it', async () => {
+    await expect(
+      send({ listener: 'core', peer: 'stranger' as never, url: CALLER }),
+    ).rejects.toThrow("peer must be 'trusted', 'untrusted' or { name }");
+  });
+
+  it.each([{}, { peer: 'untrusted' }] as const)(
     'gets 403 on the Core API listener as %j, unless the route allows untrusted callers',
     async (origin) => {
       const core = { listener: 'core', ...origin };

@@ -20,10 +20,10 @@ import type { InjectOptions, LightMyRequestResponse } from 'fastify';
  * The caller to simulate on a network listener.
  *
  * - `'trusted'`: any cluster member.
- * - `'untrusted'`: a client without a certificate. `'stranger'` is an alias.
+ * - `'untrusted'`: a client without a certificate.
  * - `{ name }`: the member with that name. A name that is not in the trust store is trusted for this request only.
  */
-export type AssumedPeer = 'trusted' | 'untrusted' | 'stranger' | { readonly name: string };
+export type AssumedPeer = 'trusted' | 'untrusted' | { readonly name: string };
 
 /** The options of Fastify's `inject()`, plus the listener and caller to simulate. */
 export interface InjectRequest extends InjectOptions {
@@ -102,7 +102,9 @@ function originOf(
   peer: AssumedPeer | undefined,
 ): AssumedOrigin {
   if (peer === undefined) return { listener };
-  if (peer === 'untrusted' || peer === 'stranger') return { listener, caller: { trusted: false } };
+  if (peer === 'untrusted') return { listener, caller: { trusted: false } };
+  if (typeof peer === 'string' && peer !== 'trusted')
+    throw new TypeError("peer must be 'trusted', 'untrusted' or { name }");
   const { trustedMembers } = app.get(ClusterState, { strict: false });
   const member =
     peer === 'trusted'

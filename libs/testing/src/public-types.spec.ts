@@ -32,7 +32,7 @@ describe('a testing module', () => {
     >();
     expectTypeOf(inject).returns.resolves.toEqualTypeOf<LightMyRequestResponse>();
     expectTypeOf<
-      'trusted' | 'untrusted' | 'stranger' | { readonly name: string }
+      'trusted' | 'untrusted' | { readonly name: string }
     >().toEqualTypeOf<AssumedPeer>();
   });
 });

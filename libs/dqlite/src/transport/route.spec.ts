@@ -9,8 +9,8 @@ describe('a peer', () => {
     expect(routeTo('10.0.0.2:1', {})).toBe('10.0.0.2:1');
   });
 
-  it.each(['blockedAddresses', 'strangers'])('is not dialed if %s lists it', (field) => {
-    expect(() => routeTo('10.0.0.1:1', { [field]: ['10.0.0.1:1'] })).toThrow(
+  it('is not dialed if its address is blocked', () => {
+    expect(() => routeTo('10.0.0.1:1', { blockedAddresses: ['10.0.0.1:1'] })).toThrow(
       '10.0.0.1:1 belongs to another cluster',
     );
   });

@@ -10,14 +10,6 @@ export interface ApplicationServer {
   readonly http: Server;
   /** The options that it was created with. */
   readonly options: ServerOptions;
-  /** @deprecated Use `MicroclusterAdapter.dispatch()`. */
-  dispatch(request: IncomingMessage, response: ServerResponse): void;
-  /**
-   * The HTTP status with which a public server would reject an upgrade, if any.
-   *
-   * @deprecated `MicroclusterAdapter.dispatchUpgrade()` makes this check.
-   */
-  refusalOfUpgrade(request: IncomingMessage): number | undefined;
 }
 
 /** Receives the requests of a listener. */

@@ -52,7 +52,7 @@ async function upload(path: string) {
 beforeEach(async () => {
   received = [];
   clients = [];
-  const application = { http: createServer(), options: {}, dispatch, refusalOfUpgrade: () => 404 };
+  const application = { http: createServer(), options: {} };
   listeners = new ListenerSet(
     { application, dispatch, dispatchUpgrade: () => undefined },
     { limits: { maxUntrustedConnections: 2 } },
@@ -112,7 +112,7 @@ it('requests no client certificate, and passes no connection to the database', a
 it('disconnects a client that sends plain HTTP too slowly to the TLS port', async () => {
   vi.useRealTimers();
   await listeners.closeAll();
-  const application = { http: createServer(), options: {}, dispatch, refusalOfUpgrade: () => 404 };
+  const application = { http: createServer(), options: {} };
   listeners = new ListenerSet(
     { application, dispatch, dispatchUpgrade: () => undefined },
     { limits: { headersTimeoutMs: 50, checkIntervalMs: 10 } },

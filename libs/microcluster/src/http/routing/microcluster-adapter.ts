@@ -23,7 +23,6 @@ import type { Authorizer } from '../authorization/authorizer.js';
 import { coreRoutesOf, type CoreRouteDefinition } from '../core-router/core-route.js';
 import { CoreRouter, type ProxyRequest } from '../core-router/core-router.js';
 import type { OnCoreUpgrade } from '../core-router/core-upgrades.js';
-import { listenerOf } from '../listeners/listener-identity.js';
 import type { ApplicationServer } from '../listeners/listener-adapter.js';
 import type { RequestObserver } from '../listeners/request-observer.js';
 import type { OnTunnel } from '../listeners/tunnel.js';
@@ -128,15 +127,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
     this.upgrades = upgrades;
     this.requests = requests;
     this.testRequests = testRequests;
-    this.application = {
-      http: applicationServer,
-      options: http,
-      dispatch: (request, response) => requests.dispatch(request, response),
-      refusalOfUpgrade: (request) => {
-        const listener = listenerOf(request);
-        return listener === undefined ? 404 : upgrades.publicRejectionStatus(request, listener);
-      },
-    };
+    this.application = { http: applicationServer, options: http };
   }
 
   /**

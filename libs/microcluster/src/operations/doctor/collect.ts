@@ -52,8 +52,6 @@ export interface CollectOptions {
   readonly signal?: AbortSignal;
   /** The timeout of each request, in milliseconds. Default 5,000. All members are queried concurrently. */
   readonly requestTimeoutMs?: number;
-  /** @deprecated Use `requestTimeoutMs`. */
-  readonly questionMs?: number;
   /** Called with a description of each step. */
   readonly onProgress?: (step: string) => void;
 }
@@ -301,8 +299,10 @@ async function trustedMembers(directory: string): Promise<TrustedMember[]> {
   return [...(files?.entries.values() ?? [])];
 }
 
-export function requestTimeoutOf({ requestTimeoutMs, questionMs }: CollectOptions): number {
-  return requestTimeoutMs ?? questionMs ?? REQUEST_TIMEOUT_MS;
+export function requestTimeoutOf(options: CollectOptions): number {
+  if ('questionMs' in options)
+    throw new TypeError('Rename the option questionMs to requestTimeoutMs');
+  return options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
 }
 
 function signalOf({ signal }: CollectOptions): { readonly signal?: AbortSignal } {
