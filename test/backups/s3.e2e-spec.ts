@@ -130,7 +130,7 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
     expect(doctor.out).toMatch(/Scheduled backups fail on c\d.*403 SignatureDoesNotMatch/);
     const support = JSON.stringify(await leader.request('GET', '/core/internal/support'));
     expect(support).toContain('microcluster_backup_failing{destination=\\"s3\\"} 1');
-    expect(support).toContain('"name":"backup-failed"');
+    expect(support).toContain('"type":"backup-failed"');
     const shown = [doctor.out, support, await leader.log(1_000)].join();
     for (const secret of ['a-wrong-secret', ...Object.values(server.credentials)]) {
       expect(shown).not.toContain(secret);
@@ -140,7 +140,7 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
     await nextBackup(cluster.members);
     await expect
       .poll(() => leader.request('GET', '/core/internal/support').then(JSON.stringify))
-      .toContain('"name":"backup-recovered"');
+      .toContain('"type":"backup-recovered"');
   });
 
   describe('after all machines are lost', () => {

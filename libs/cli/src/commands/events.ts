@@ -55,6 +55,10 @@ function formatEvent(event: StreamedEvent): string {
       return `${event.member} upgraded to ${versionOf(event.to)} (was ${versionOf(event.from)})`;
     case 'certificate-updated':
       return `${event.member} presents a new certificate "${event.certificate}": ${event.to}`;
+    case 'database-repaired':
+    case 'backup-failed':
+    case 'backup-recovered':
+      return `${event.member}: ${event.message}`.replaceAll('\n', ' ');
     case 'feature':
       return `${event.feature} on ${event.member}: ${event.message}`.replaceAll('\n', ' ');
     case 'gap':

@@ -97,6 +97,41 @@ const certificateUpdated = z.object({
   to: z.string(),
 });
 
+/** One sentence for the operator. */
+const message = z.string().max(2_000);
+
+/** A member has repaired or replaced its copy of the database. */
+const databaseRepaired = z.object({
+  type: z.literal('database-repaired'),
+  ...common,
+  message,
+  /** What was wrong with the copy. */
+  damage: z.string(),
+  /** Whether the member has fetched a new copy from the leader. */
+  new_copy: z.boolean(),
+});
+
+/** Scheduled backups have begun to fail on a member. Its retries cause no further event. */
+const backupFailed = z.object({
+  type: z.literal('backup-failed'),
+  ...common,
+  message,
+  /** `directory` or `s3` */
+  destination: z.string(),
+});
+
+/** A member's scheduled backups work again. */
+const backupRecovered = backupFailed.extend({ type: z.literal('backup-recovered') });
+
+const WITHOUT_COMMON = { id: true, time: true, member: true } as const;
+
+/** The contents of an event that the framework on one member announces to the others. */
+export const announcementSchema = z.discriminatedUnion('type', [
+  databaseRepaired.omit(WITHOUT_COMMON),
+  backupFailed.omit(WITHOUT_COMMON),
+  backupRecovered.omit(WITHOUT_COMMON),
+]);
+
 /** A library has published an event. `member` is the member on which that happened. */
 export const featureEventSchema = z.object({
   type: z.literal('feature'),
@@ -105,13 +140,12 @@ export const featureEventSchema = z.object({
   feature: z.string().min(1).max(64),
   /** What happened, such as `job-failed`. */
   name: z.string().min(1).max(64),
-  /** One sentence for the operator. */
-  message: z.string().max(2_000),
+  message,
   /** Details for programs. */
   data: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])),
 });
 
-/** One event. Programs switch over these types, so publish any new kind of event as a `feature` event. */
+/** One event. A later release can add types. */
 export const clusterEventSchema = z.discriminatedUnion('type', [
   memberJoined,
   memberLeft,
@@ -122,6 +156,9 @@ export const clusterEventSchema = z.discriminatedUnion('type', [
   memberOnline,
   schemaUpgraded,
   certificateUpdated,
+  databaseRepaired,
+  backupFailed,
+  backupRecovered,
   featureEventSchema,
 ]);
 

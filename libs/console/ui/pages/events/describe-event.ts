@@ -33,6 +33,11 @@ export function describeEvent(event: EventJson): readonly [Tone, string] {
       ];
     case 'certificate-updated':
       return ['info', `${member} presents a new ${event.certificate} certificate`];
+    case 'database-repaired':
+    case 'backup-failed':
+      return ['warning', event.message];
+    case 'backup-recovered':
+      return ['good', event.message];
     case 'feature':
       return ['neutral', event.message];
     default:

@@ -55,6 +55,36 @@ describe('ClusterEvents', () => {
     ]);
   });
 
+  it("gives the framework's published events their own types, and sends them in the form of 0.6", () => {
+    const log = new EventLog();
+    const sent: unknown[] = [];
+    let deliver = (_payload: unknown, _origin: { from: string }): void => undefined;
+    const bus = {
+      on: (_topic: string, listener: typeof deliver) => void (deliver = listener),
+      emit: (_topic: string, payload: unknown) => void sent.push(payload),
+    };
+    const events = new ClusterEvents(log, console, bus as never);
+    const repair = { damage: 'a checksum', new_copy: true };
+    const published = [
+      { feature: 'database', name: 'repaired', message: 'a', data: repair },
+      { feature: 'backups', name: 'backup-failed', message: 'b', data: { destination: 's3' } },
+      { feature: 'backups', name: 'backup-recovered', message: 'c', data: { destination: 's3' } },
+      { feature: 'database', name: 'repaired', message: 'Of a library', data: {} },
+    ];
+
+    for (const event of published) events.publish(event);
+    for (const payload of sent) deliver(payload, { from: 'm2' });
+
+    expect(sent).toEqual(published);
+    const common = { id: expect.stringMatching(/-\d$/), time: expect.any(Date), member: 'm2' };
+    expect(log.retained).toEqual([
+      { ...common, type: 'database-repaired', message: 'a', ...repair },
+      { ...common, type: 'backup-failed', message: 'b', destination: 's3' },
+      { ...common, type: 'backup-recovered', message: 'c', destination: 's3' },
+      { ...common, type: 'feature', ...published[3] },
+    ]);
+  });
+
   it('completes its streams at shutdown', () => {
     const { events } = create();
     let isComplete = false;

@@ -7,12 +7,13 @@ import { z } from 'zod';
 import type { ClusterBus } from '../../cluster/bus/cluster-bus.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import {
+  announcementSchema,
   featureEventSchema,
   type ClusterEvent,
   type ClusterEventOf,
   type ClusterEventType,
 } from '../../protocol/cluster-events.js';
-import type { EventLog } from './event-log.js';
+import type { EventDraft, EventLog } from './event-log.js';
 
 const TOPIC = 'microcluster.event';
 /** Each member retains 1,000 events. */
@@ -24,6 +25,16 @@ const publishedSchema = featureEventSchema.pick({
   message: true,
   data: true,
 });
+
+/**
+ * The types of the framework's own events, by `feature` and `name`. They travel like a library's, so that a member whose
+ * release lacks a type still reports its events.
+ */
+const OWN_TYPES = new Map<string, ClusterEventType>([
+  ['database repaired', 'database-repaired'],
+  ['backups backup-failed', 'backup-failed'],
+  ['backups backup-recovered', 'backup-recovered'],
+]);
 
 /** An event that a library publishes. */
 export type FeatureEvent = Pick<ClusterEventOf<'feature'>, 'feature' | 'name' | 'message'> &
@@ -64,14 +75,7 @@ export class ClusterEvents {
     private readonly bus?: Pick<ClusterBus, 'emit' | 'on'>,
   ) {
     this.logger = logger;
-    bus?.on(TOPIC, (event, { from }) => {
-      log.append({
-        ...publishedSchema.parse(event),
-        type: 'feature',
-        time: currentDate(),
-        member: from,
-      });
-    });
+    bus?.on(TOPIC, (event, { from }) => void log.append(receivedEvent(event, from)));
     log.onEvent((event) => {
       this.subject.next(event);
     });
@@ -127,6 +131,14 @@ export class ClusterEvents {
       this.logger.error({ event: 'cluster-event-listener-failed', type: event.type, error });
     }
   }
+}
+
+function receivedEvent(payload: unknown, member: string): EventDraft {
+  const published = publishedSchema.parse(payload);
+  const { feature, name, message, data } = published;
+  const type = OWN_TYPES.get(`${feature} ${name}`);
+  const own = type && announcementSchema.safeParse({ ...data, type, message }).data;
+  return { ...(own ?? { ...published, type: 'feature' }), time: currentDate(), member };
 }
 
 function isOneOf<Type extends ClusterEventType>(

@@ -26,12 +26,20 @@ describe('the allowlist of support archives', () => {
       allowedEvents([
         { ...published, message: 'hidden', data: { key: 'hidden' } },
         { ...changed, token: 'hidden' },
+        {
+          ...common,
+          type: 'database-repaired',
+          message: 'hidden',
+          damage: 'hidden',
+          new_copy: true,
+        },
         { ...common, type: 'hidden' },
         'hidden',
       ]),
     ).toEqual([
       { ...published, time },
       { ...changed, time },
+      { ...common, type: 'database-repaired', time },
     ]);
   });
 

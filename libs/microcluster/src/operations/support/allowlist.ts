@@ -125,13 +125,15 @@ export function allowedMember(member: ClusterMember): object {
   };
 }
 
-/** Keeps the known fields of the known types. Of a published event, it keeps neither `message` nor `data`. */
+/** Keeps the known fields of the known types. Of an event with a message, it keeps only what identifies it. */
 export function allowedEvents(events: readonly unknown[]): object[] {
   return events.flatMap((value): object[] => {
     const { data: event } = clusterEventSchema.safeParse(value);
-    if (event?.type !== 'feature') return event === undefined ? [] : [event];
-    const { type, id, time, member, feature, name } = event;
-    return [{ type, id, time, member, feature, name }];
+    if (event === undefined) return [];
+    if (!('message' in event)) return [event];
+    const { type, id, time, member } = event;
+    const names = event.type === 'feature' && { feature: event.feature, name: event.name };
+    return [{ type, id, time, member, ...names }];
   });
 }
 
