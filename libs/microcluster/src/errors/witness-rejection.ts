@@ -3,7 +3,7 @@ import { causesOf } from './causes.js';
 import { isClientError, MicroclusterClientError } from './client-error.js';
 import { MicroclusterError } from './microcluster-error.js';
 
-/** Members of other releases compare this text, so it never changes. A new code or reason would widen a public union. */
+/** Members of other releases compare this text, so it never changes. */
 const TEXT = 'This member is a witness, and does not serve the application';
 
 export function witnessRejection(): MicroclusterError {
