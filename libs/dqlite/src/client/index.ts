@@ -9,10 +9,9 @@ export type {
 export { ClientLease } from './client-lease.js';
 export type { StatementOptions } from './leader/statement-options.js';
 export { DqliteConnection, type ConnectOptions } from './connection/connection.js';
-export { checkDatabaseName } from './connection/database-name.js';
 export type { WaitOptions } from './deadline.js';
 export type { QueryResult } from './connection/exchanges.js';
-export { LeaderConnector, type LeaderConnectorOptions } from './leader/leader-connector.js';
+export { LeaderConnector } from './leader/leader-connector.js';
 export type { LeaderAnswer, NodeMetadata } from './connection/node-requests.js';
 export type { Consistency } from './leader/read-barrier.js';
 export { isRetryable } from './leader/retry.js';
@@ -26,5 +25,4 @@ export type {
 export { splitStatements, type StatementText } from './sql/split-statements.js';
 export type { ExecResult } from './connection/statement-runner.js';
 export { tokens as sqlTokens, type Token as SqlToken } from './sql/sql-tokens.js';
-export { classify, classifyAll, type Statement, type StatementKind } from './sql/statement.js';
-export type { SchemaGeneration } from './connection/statement-cache.js';
+export { classify, classifyAll } from './sql/statement.js';

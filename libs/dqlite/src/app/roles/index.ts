@@ -17,4 +17,4 @@ export {
 } from './cluster-state.js';
 export { decideSuccession, decideTransfer, mayRetire } from './handover.js';
 export { isVoteRedundant, mayStopVoting } from './guards.js';
-export { decideRemoval, type Departure, type RemovalStep } from './removal.js';
+export { decideRemoval, type Departure } from './removal.js';
