@@ -46,6 +46,7 @@ export const REQUIRED_BY_DEFAULT = [
 
 /** The tests of atomicity, isolation and Raft's safety, which `core` takes from the group `contract`. */
 export const DATABASE_SAFETY_TESTS = [
+  'disk/later-format.',
   'faults/safety.',
   'typeorm-contract/after-commit.',
   'typeorm-contract/ambient-transactions.',

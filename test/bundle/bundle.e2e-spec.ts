@@ -60,7 +60,6 @@ it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node'
   });
   const started = await machine.run(
     `${start.trim().replace('/tmp/', './')} > log 2>&1 & echo $! > pid`,
-    { MICROCLUSTER_LIBDQLITE: '' },
   );
   expect(started.code, started.output).toBe(0);
   const socket = join(machine.directory, 'bundled', 'control.socket');

@@ -77,7 +77,7 @@ describe.each([
 
   it('the launchers run a member with its assets and the pinned engine', async () => {
     const [address = ''] = await freeAddresses(1);
-    const env = { STATE_DIR: join(machine.directory, 'state'), MICROCLUSTER_LIBDQLITE: '' };
+    const env = { STATE_DIR: join(machine.directory, 'state') };
     const started = await machine.run(
       `shop > log 2>&1 & echo $! > pid
     shopctl waitready --timeout 2m && shopctl init n1 ${address} --bootstrap || { cat log; exit 1; }`,

@@ -56,10 +56,7 @@ async function responsesOf(command: string) {
   const read = (file: string) => readFile(join(sandbox.directory, file), 'utf8');
   const [address, web, grpc] = await freeAddresses(3);
   const env = { STATE_DIR: 'state', HTTP_ADDRESS: web, GRPC_ADDRESS: grpc };
-  await sandbox.run(`${command} > log 2>&1 & echo $! > pid`, {
-    ...env,
-    MICROCLUSTER_LIBDQLITE: '',
-  });
+  await sandbox.run(`${command} > log 2>&1 & echo $! > pid`, env);
   const socket = join(sandbox.directory, 'state/control.socket');
   await expect
     .poll(() => overSocket(socket, 'GET', '/core/1.0/ready').catch(() => read('log')))

@@ -5,7 +5,6 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { lostWrites, Writer } from '../support/writer.js';
 import { databaseProcess } from './processes.js';
 
@@ -34,7 +33,7 @@ describe('a cluster of three', () => {
   let cluster: DaemonCluster;
 
   beforeAll(async () => {
-    cluster = await DaemonCluster.form(3, { env: { MICROCLUSTER_LIBDQLITE: '' } });
+    cluster = await DaemonCluster.form(3);
     await cluster.settled();
   });
   afterAll(() => cluster.close());
@@ -127,26 +126,3 @@ it('reports a database process that does not respond, and restarts it', async ()
   expect(await doctor()).toContain('because it did not respond');
   expect(await member.log(100)).toContain('database-process-restarting');
 });
-
-it.runIf(isDebian)(
-  'warns of a library that can lose data, and says how to get the pinned engine',
-  async () => {
-    const env = { MICROCLUSTER_LIBDQLITE: await debian12LibraryFile() };
-    await using cluster = await DaemonCluster.form(1, { env });
-    const member = cluster.member(1);
-
-    const { code, out } = await member.tryControl('doctor', '-f', 'json');
-
-    expect(await member.log(500)).toMatch(
-      /WARN.*database-engine-can-lose-data.*Install the package/,
-    );
-    expect(code).toBe(2);
-    expect(JSON.parse(out)).toContainEqual(
-      expect.objectContaining({
-        severity: 'warning',
-        problem: expect.stringContaining('c1 runs libdqlite 1.11, which can lose an acknowledged'),
-        repair: expect.stringContaining('@microcluster/engine-linux-'),
-      }),
-    );
-  },
-);

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { lostWrites, Writer } from '../support/writer.js';
 import { addBallast, MIB, sql, storedBytes, WAIT } from './ballast.js';
 
@@ -86,17 +85,4 @@ it('keeps all data if every member is killed during a compaction', async () => {
   expect(await c1.control('sql', 'PRAGMA integrity_check')).toContain('ok');
   for (const member of cluster.members)
     expect(storedBytes(member)).toBeLessThan(1.2 * BALLAST_MIB * MIB);
-});
-
-it.runIf(isDebian)("is refused while a member runs the distribution's library", async () => {
-  await using cluster = await DaemonCluster.prepare(2);
-  const [c1, c2] = [cluster.member(1), cluster.member(2)];
-  c2.nextEnvironment['MICROCLUSTER_LIBDQLITE'] = await debian12LibraryFile();
-  await Promise.all([c1.start(), c2.start()]);
-  await c1.bootstrap();
-  await cluster.join(c2);
-
-  const { code, err } = await c1.tryControl('database', 'compact');
-
-  expect([code, err]).toEqual([1, expect.stringContaining('c2 runs libdqlite 1.11')]);
 });

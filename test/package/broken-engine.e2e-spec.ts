@@ -23,35 +23,29 @@ afterAll(async () => {
 it.each(['bundle', 'deb'])("npm run %s fails with the loader's error", async (script) => {
   const { code, output } = await project.run(`npm run ${script}`);
 
-  expect(output).toMatch(/^Error: The pinned engine cannot be loaded.*GLIBC_2\.99/m);
+  expect(output).toMatch(/^Error: Cannot load the pinned engine.*GLIBC_2\.99/m);
   expect(code).toBe(1);
   expect((await project.run('ls -A')).output).not.toMatch(/bundle|\.deb/);
 });
 
 it.runIf(isDebian)(
-  "a member on the distribution's build names the cause in its log and to the doctor",
+  "a bootstrap names the cause, and does not use the distribution's build",
   async () => {
     const [address, web] = await freeAddresses(2);
     const env = {
       STATE_DIR: `${project.path}/../state`,
       HTTP_ADDRESS: web,
       LD_LIBRARY_PATH: dirname(await debian12LibraryFile()),
-      MICROCLUSTER_LIBDQLITE: '',
     };
-    const run = (script: string) => project.run(script, env);
-    const started = await run(
+
+    const { code, output } = await project.run(
       `node dist/main.js > log 2>&1 &
-    node dist/cli.js waitready --timeout 2m && node dist/cli.js init n1 ${address} --bootstrap || { cat log; exit 1; }`,
-    );
-    expect(started.code, started.output).toBe(0);
-
-    const { output: doctor } = await run(
-      'node dist/cli.js doctor || true; node dist/cli.js shutdown',
+    trap 'node dist/cli.js shutdown' EXIT
+    node dist/cli.js waitready --timeout 2m && node dist/cli.js init n1 ${address} --bootstrap`,
+      env,
     );
 
-    const log = await project.read('log');
-    expect(log).toMatch(/database-engine-not-loaded.*GLIBC_2\.99.*build the engine/);
-    expect(doctor).toMatch(/cannot load the pinned engine.*GLIBC_2\.99.*libdqlite\s+1\.11/s);
-    expect(log + doctor).not.toMatch(/install\s+the\s+package/i);
+    expect(output).toMatch(/Cannot load the pinned engine.*GLIBC_2\.99.*npm run pack/s);
+    expect(code).toBe(1);
   },
 );

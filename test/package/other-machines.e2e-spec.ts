@@ -130,12 +130,11 @@ describe('on Linux', () => {
       });
     }
     expect(await run(project, 'ls')).not.toMatch(/bundle|\.deb/);
-    // Hides the distribution's library.
-    const tests = await project.run('npm test -- notes', {
-      ...ENV,
-      MICROCLUSTER_LIBDQLITE: '/missing',
+    const tests = await project.run('npm test -- notes', ENV);
+    expect(tests).toEqual({
+      code: 1,
+      output: expect.stringContaining('Cannot load the pinned engine (it is not installed)'),
     });
-    expect(tests).toEqual({ code: 1, output: expect.stringContaining('could not be loaded') });
   });
 
   it('a project without its optional dependencies does not ship', async () => {
@@ -148,15 +147,18 @@ describe('on Linux', () => {
     expect(await run(project, 'ls')).not.toContain('bundle');
   });
 
-  it('a bundle warns about the engine of another version', async () => {
+  it('a project with the engine of another release does not ship', async () => {
     await using project = await GeneratedProject.installed();
 
-    const output = await run(
-      project,
-      `sed --in-place 's/"version": "[^"]*"/"version": "0.0.1"/' node_modules/@microcluster/engine-*/package.json
+    const { code, output } = await project.run(
+      `library=$(echo node_modules/@microcluster/engine-*/lib/libdqlite.so.0)
+      rm $library
+      echo 'int microcluster_engine_revision(void) { return 1; }' | cc -shared -xc - -o $library
       npm run bundle`,
+      ENV,
     );
 
-    expect(output).toMatch(/Warning: .*engine.* has version 0\.0\.1/);
+    expect(code, output).toBe(1);
+    expect(output).toMatch(/^Error: Cannot load the pinned engine .* has revision 1, but/m);
   });
 });

@@ -6,15 +6,16 @@ import { DqliteClient, DqliteProcess, dialTcp } from '@microcluster/dqlite';
 import { BOOTSTRAP_ID, LeaderConnector } from '@microcluster/dqlite/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
+import { otherBuild } from '../support/other-build.js';
 
 const SNAPSHOT = { threshold: 16, trailing: 16 };
 const TIMEOUT_MS = 120_000;
 const PINNED = '';
 
 it.runIf(isDebian)('a node catches up from the snapshots of the other library', async () => {
-  const old = await debian12LibraryFile();
+  const old = await otherBuild();
   const root = await mkdtemp(join(tmpdir(), 'microcluster-test-'));
   const nodes = (await freeAddresses(3)).map((address, at) => ({
     id: at === 0 ? BOOTSTRAP_ID : BigInt(at + 1),
@@ -37,7 +38,6 @@ it.runIf(isDebian)('a node catches up from the snapshots of the other library', 
     vi.stubEnv('MICROCLUSTER_LIBDQLITE', library);
     await mkdir(directory, { recursive: true });
     await host.start({ id, address, directory, transport: { kind: 'tcp' }, snapshot: SNAPSHOT });
-    expect(host.library?.isPinned).toBe(library === PINNED);
   };
   // Reads go to the leader, so a node must lead for its own copy to be checked.
   const makeLeader = (node: Node) =>

@@ -1,4 +1,4 @@
-/** 'Move a cluster to the pinned engine' in docs/operate/upgrade.md, on real daemons under write load. */
+/** The files that another build of libdqlite has written, on real daemons under write load. */
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
@@ -7,6 +7,7 @@ import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
 import { identityOf } from '../../scripts/demo/leader.mjs';
 import { databaseLibraries } from '../support/mapped-libraries.js';
+import { otherBuild } from '../support/other-build.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
 const STEP_TIMEOUT_MS = 300_000;
@@ -22,8 +23,7 @@ interface Library {
 const PINNED: Library = { setting: '', path: '/node_modules/@microcluster/engine-' };
 
 async function debian12Library(): Promise<Library> {
-  const file = await debian12LibraryFile();
-  return { setting: file, path: file };
+  return { setting: await otherBuild(), path: await debian12LibraryFile() };
 }
 
 /** Reads go to the leader, so a member must lead for its own copy to be checked. */

@@ -1,6 +1,7 @@
 /** Tests that a request which ends before the leader's last entry never confirms a former leader's entries. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { isDebian } from '../support/debian-library.js';
+import { otherBuild } from '../support/other-build.js';
 import { preamble } from '../../libs/dqlite/src/process/raft-workarounds/raft-messages.js';
 import { timeLimit } from '../../libs/dqlite/src/time-limit.js';
 import {
@@ -32,7 +33,7 @@ describe('a former leader with several uncommitted entries', () => {
     async (build, { skip }) => {
       const staysPinned = build === 'the pinned engine';
       skip(!staysPinned && !isDebian);
-      const library = staysPinned ? '' : await debian12LibraryFile();
+      const library = staysPinned ? '' : await otherBuild();
       const { former, leader } = await depose();
       vi.stubEnv('MICROCLUSTER_LIBDQLITE', library);
       onTestFinished(() => void vi.unstubAllEnvs());
@@ -41,7 +42,6 @@ describe('a former leader with several uncommitted entries', () => {
       await expect.poll(() => former.leader()).toBe(leader.address);
       await (await leader.connect()).transfer(former.member.id);
 
-      expect(former.process.library.isPinned).toBe(staysPinned);
       await leaderAmong([former]);
       const rows = [];
       for (const name of DATABASES) {

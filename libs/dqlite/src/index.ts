@@ -52,7 +52,7 @@ export {
   type StepResult,
   type ExecResult,
 } from './client/index.js';
-export { findLibrary, type LoadedLibrary, type LibraryProfile } from './native/index.js';
+export { findLibrary, type LoadedLibrary } from './native/index.js';
 export { dialTcp, dialTls, dialTunnel, type TlsDialOptions } from './transport/dial.js';
 export {
   DqliteProcess,

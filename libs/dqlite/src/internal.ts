@@ -35,6 +35,7 @@ export { nodeStorage, type NodeStorage } from './process/node-storage.js';
 export { deletePartialSnapshot, listRaftFiles, snapshotsOf } from './native/raft-files.js';
 export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
+export { rejectLaterFormat } from './native/log-check/later-format.js';
 export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';
 export {
   hasEntriesMissingFrom,
@@ -86,4 +87,4 @@ export { codecOf } from './typeorm/dialects/values.js';
 export { InvalidValue } from './typeorm/parameters.js';
 export { checkReadOptions } from './client/local/read-options.js';
 export { isSqlite3Installed } from './engine/sqlite/binding.js';
-export { pinnedEngineFiles } from './native/pinned-engine.js';
+export { PINNED_ENGINE, pinnedEngineFiles } from './native/pinned-engine.js';

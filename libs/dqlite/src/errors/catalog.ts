@@ -175,16 +175,16 @@ export const DQLITE_ERRORS = {
     'reinstall node_modules on this platform, without --omit=optional',
   ),
   LIBRARY_MISSING: entry(
-    'libdqlite could not be loaded (tried {tried})',
+    'Cannot load the pinned engine ({reason})',
     'none',
     'not-executed',
-    "install a pinned engine (the package @microcluster/engine-linux-<arch>) that suits this machine's glibc, and do not omit optional dependencies, or set MICROCLUSTER_LIBDQLITE to the path of a library",
+    'install the package @microcluster/engine-linux-<arch> of this release, without --omit=optional, and unset MICROCLUSTER_LIBDQLITE. If you have no such package, or it needs a later glibc, build it with "npm run pack" in a clone of the framework, on the oldest distribution that you deploy to',
   ),
-  LIBRARY_SYMBOL_MISSING: entry(
-    'The library {library} has no function {symbol}',
+  LATER_FORMAT: entry(
+    '{file} has format {format}, but this release reads only format 1, so it has left the files unchanged',
     'none',
     'not-executed',
-    'install the pinned engine (the package @microcluster/engine-linux-<arch>), and unset MICROCLUSTER_LIBDQLITE',
+    'run the program that wrote the file. To change to this release, or if the file is damaged, remove the node from the cluster and rejoin it with an empty directory, or restore a backup into a new cluster',
   ),
   NODE_STATE: entry('Cannot {action}: the node is {state}', 'none', 'not-executed'),
   DIRECTORY_LOCKED: entry(

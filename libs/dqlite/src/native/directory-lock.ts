@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DqliteError, errorMessage } from '../errors/index.js';
 import { libc } from './libc.js';
 
-/** Not `dqlite-lock`: libdqlite 1.16.5 and later lock that one themselves (dqlite-protocol.md, "Server versions"). */
+/** Not `dqlite-lock`: libdqlite locks that one itself (dqlite-protocol.md, "Server versions"). */
 const LOCK_FILE = 'node.lock';
 /** `LOCK_EX | LOCK_NB`, on Linux and macOS. Their error numbers differ. */
 const LOCK_EX_NB = 2 | 4;

@@ -10,9 +10,9 @@ import { limitPreallocation } from './file-system.js';
 import { koffi } from './koffi.js';
 import { findLibrary, type LoadedLibrary, type NodePointer } from './library.js';
 import { prepareLog } from './log-check/log-check.js';
-import { NativeStorage, nativeStorage } from './native-storage.js';
+import { NativeStorage } from './native-storage.js';
 import { tuneListener } from './node-sockets.js';
-import { intervalScale, snapshotsFor, type SnapshotInterval } from './snapshot-interval.js';
+import { intervalScale } from './snapshot-interval.js';
 
 /** `created` --start--> `starting` --> `running` --stop--> `stopping` --> `closed`; a failure leads to `closed`. */
 export type DqliteNodeState = 'created' | 'starting' | 'running' | 'stopping' | 'closed';
@@ -35,8 +35,8 @@ export interface DqliteNodeOptions {
   readonly failureDomain?: bigint | undefined;
   /** One-way latency, milliseconds, 1 to 3,600,000. Default 200. */
   readonly networkLatencyMs?: number | undefined;
-  /** Default: derived from the size of the data in the directory. */
-  readonly snapshot?: SnapshotInterval | undefined;
+  /** See `NodeStartOptions.snapshot`. */
+  readonly snapshot?: { readonly threshold: number; readonly trailing: number } | undefined;
   /** See `NodeStartOptions.reservedBytes`. */
   readonly reservedBytes?: number | undefined;
 }
@@ -59,6 +59,8 @@ const CORRUPT_DATABASE = 'restore snapshot: persisted data is corrupted';
  */
 export class DqliteNode {
   readonly options: DqliteNodeOptions;
+  /** @internal */
+  readonly storage: NativeStorage;
   readonly #library: LoadedLibrary;
   readonly #lock: DirectoryLock;
   readonly #pointer: NodePointer;
@@ -79,13 +81,13 @@ export class DqliteNode {
     this.#lock = lock;
     this.#pointer = pointer;
     const running = () => (this.#state === 'running' ? pointer : undefined);
-    nativeStorage.attach(this, new NativeStorage(running, droppedFiles));
+    this.storage = new NativeStorage(running, droppedFiles);
   }
 
   /**
    * Locks the directory, checks its files and creates the native object, without starting it.
    *
-   * @throws DqliteError `LIBRARY_MISSING`, `LIBRARY_SYMBOL_MISSING`, `DIRECTORY_LOCKED`, `STATE_FILES`, or
+   * @throws DqliteError `LIBRARY_MISSING`, `DIRECTORY_LOCKED`, `LATER_FORMAT`, `STATE_FILES`, or
    * `NODE_START_FAILED` with the reason
    */
   static create(options: DqliteNodeOptions): DqliteNode {
@@ -104,7 +106,7 @@ export class DqliteNode {
       const code = library.create(options.id, address, directory, out);
       const pointer = out[0] ?? 0n;
       if (code === 0) return new DqliteNode(options, library, lock, pointer, dropped);
-      // On failure, newer versions return an object that holds the error message and must be destroyed.
+      // On failure, libdqlite may return an object that holds the error message and must be destroyed.
       const detail = pointer === 0n ? null : library.errorMessage(pointer);
       if (pointer !== 0n) library.destroy(pointer);
       throw failed(unusableDirectory(directory, code, detail));
@@ -124,12 +126,12 @@ export class DqliteNode {
   }
 
   /**
-   * The index of the first committed entry that this node has not applied. It is 0 if there is none, if the node is not
-   * a running leader, or if the library does not report it.
+   * The index of the first committed entry that this node has not applied. It is 0 if there is none, or if the node is
+   * not a running leader.
    */
   get waitingIndex(): bigint {
     if (this.#state !== 'running') return 0n;
-    return BigInt(this.#library.waitingIndex?.(this.#pointer) ?? 0);
+    return BigInt(this.#library.waitingIndex(this.#pointer));
   }
 
   /**
@@ -218,18 +220,21 @@ export class DqliteNode {
   }
 
   #configure(): void {
-    const { directory, networkLatencyMs, snapshot, failureDomain, bindAddress } = this.options;
+    const { networkLatencyMs, snapshot, failureDomain, bindAddress } = this.options;
     const library = this.#library;
     const node = this.#pointer;
     const latency = networkLatencyMs ?? DEFAULT_LATENCY_MS;
-    const { threshold, trailing } = snapshot ?? snapshotsFor(directory, this.options.id);
     this.#check(library.setNetworkLatencyMs(node, latency), `a latency of ${latency} ms`);
-    this.#check(
-      library.setSnapshotParameters(node, threshold, trailing),
-      `a snapshot every ${threshold} entries with ${trailing} trailing entries`,
-    );
-    if (snapshot === undefined) library.scaleSnapshots?.(node, intervalScale(this.options.id));
-    library.reserveDiskSpace?.(node, this.options.reservedBytes ?? 0);
+    if (snapshot === undefined) {
+      library.scaleSnapshots(node, intervalScale(this.options.id));
+    } else {
+      const { threshold, trailing } = snapshot;
+      this.#check(
+        library.setSnapshotParameters(node, threshold, trailing),
+        `a snapshot every ${threshold} entries with ${trailing} trailing entries`,
+      );
+    }
+    library.reserveDiskSpace(node, this.options.reservedBytes ?? 0);
     if (failureDomain !== undefined) {
       this.#check(library.setFailureDomain(node, failureDomain), 'setting the failure domain');
     }

@@ -5,7 +5,6 @@ export { sendUnixDatagram } from './datagram.js';
 export { duplicateDescriptor, inspectListener, setCloseOnExec } from './descriptors.js';
 export { DqliteNode, type DqliteNodeOptions, type DqliteNodeState } from './dqlite-node.js';
 export { findLibrary, type LoadedLibrary } from './library.js';
-export type { LibraryProfile } from './library-profile.js';
 export { BOOTSTRAP_ID, generateNodeId } from './node-id.js';
 export { isRaftFile } from './raft-files.js';
 export { SqliteFile, type SqliteFileOptions, type SqliteFileResult } from './sqlite-file.js';

@@ -34,13 +34,12 @@ function load(): Koffi {
  * Loads the first of `files` that can be loaded.
  *
  * @param missing creates the error to throw, from the reason why the first file could not be loaded
- * @returns with that reason as `cause`, if a later file was loaded
  * @throws DqliteError `UNSUPPORTED_PLATFORM`, `KOFFI_MISSING`
  */
 export function loadFirst(
   files: readonly string[],
   missing: (cause: Error | undefined) => Error,
-): { readonly handle: LibraryHandle; readonly file: string; readonly cause: Error | undefined } {
+): { readonly handle: LibraryHandle; readonly file: string } {
   const { platform } = process;
   if (platform !== 'linux') throw new DqliteError('UNSUPPORTED_PLATFORM', { platform });
   const ffi = koffi();
@@ -48,7 +47,7 @@ export function loadFirst(
   for (const file of files) {
     try {
       // Load with `deep`, or the library binds to the libuv or the SQLite inside Node (dqlite-protocol.md, rule 2).
-      return { handle: ffi.load(file, { deep: true }), file, cause };
+      return { handle: ffi.load(file, { deep: true }), file };
     } catch (error) {
       cause ??= toError(error);
     }

@@ -3,8 +3,6 @@ import { raftCrc } from './raft-crc.js';
 
 /** The only format version so far. */
 const SEGMENT_FORMAT = 1n;
-/** A later version's format number would be small. Any larger number indicates damage. */
-const MAX_FORMAT = 255n;
 /** The size of the format, and the alignment of all batches. */
 const WORD = 8;
 /** The pinned engine's stamp is in the unused bytes of a batch's first entry (docs/internals/storage.md). */
@@ -44,7 +42,6 @@ export interface SegmentScan {
   readonly hasBrokenBatch: boolean;
   /** The format is wrong, although the batch that begins in the same sector was written. */
   readonly hasBadFormat: boolean;
-  readonly hasLaterFormat: boolean;
   /** If the pinned engine has written the segment, {@link stampOf} its first index. */
   readonly stamp: number | undefined;
   /** It includes that stamp if a write began after the broken batch was durable. Other values have no meaning. */
@@ -131,7 +128,6 @@ export function scanSegment(segment: Buffer): SegmentScan {
     size: segment.length,
     hasBrokenBatch,
     hasBadFormat: stamp !== undefined && format !== SEGMENT_FORMAT,
-    hasLaterFormat: format > SEGMENT_FORMAT && format <= MAX_FORMAT,
     stamp,
     laterStamps,
   };
@@ -152,7 +148,7 @@ export function scanSingleBatch(
   const batch = batchAt(head, WORD, Infinity);
   if (batch === undefined || head.readBigUInt64LE(0) !== SEGMENT_FORMAT) return undefined;
   if (!hasIntactHeader(head, batch) || batch.end + MAX_PADDING_BYTES < size) return undefined;
-  const scan = { size, hasBadFormat: false, hasLaterFormat: false, laterStamps: new Set<number>() };
+  const scan = { size, hasBadFormat: false, laterStamps: new Set<number>() };
   const broken = { ...scan, terms: [], intactBytes: WORD, hasBrokenBatch: true };
   if (batch.end > size) return { ...broken, stamp: undefined };
 
@@ -168,6 +164,12 @@ export function scanSingleBatch(
   if (checksum !== expected) return { ...broken, stamp };
   const hasBrokenBatch = read(batch.end, size).some((byte) => byte !== 0);
   return { ...scan, terms, intactBytes: batch.end, hasBrokenBatch, stamp };
+}
+
+/** Whether the first batch's header has its checksum, whatever the format number is. */
+export function hasIntactFirstHeader(head: Buffer): boolean {
+  const batch = batchAt(head, WORD, Infinity);
+  return batch !== undefined && hasIntactHeader(head, batch);
 }
 
 export function stampOf(index: bigint): number {

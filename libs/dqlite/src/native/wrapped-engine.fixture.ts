@@ -7,11 +7,15 @@ import { findLibrary } from './library.js';
  * A symbol lookup searches a library before its dependencies, so the functions in `source` replace the engine's.
  *
  * @param source C code
+ * @param engine the library to wrap, if it is not the installed engine
  * @returns the value for `MICROCLUSTER_LIBDQLITE`
  */
-export function wrappedEngine(directory: string, source: string): string {
+export function wrappedEngine(
+  directory: string,
+  source: string,
+  engine = findLibrary().file,
+): string {
   const file = join(directory, 'wrapped-engine.so');
-  const engine = findLibrary().file;
   const link = ['-Wl,--no-as-needed', engine, `-Wl,-rpath,${join(engine, '..')}`];
   execFileSync('cc', ['-shared', '-fPIC', '-o', file, '-xc', '-', '-xnone', ...link], {
     input: source,

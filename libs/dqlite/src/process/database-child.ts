@@ -9,7 +9,6 @@ import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { anySignal } from '../any-signal.js';
 import { detachSocket, type SocketHandle } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
-import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { CrashOutput } from './crash-output.js';
@@ -92,7 +91,6 @@ export class DatabaseChild {
   #unconfirmed: SocketHandle | undefined;
   readonly #output = new CrashOutput();
   #nextRequest = 1;
-  #library: LibraryProfile | undefined;
   #killReason: string | undefined;
 
   private constructor(child: ChildProcess, onStorage: (event: StorageEvent) => void) {
@@ -147,11 +145,6 @@ export class DatabaseChild {
 
   get pid(): number | undefined {
     return this.#process.pid;
-  }
-
-  /** The libdqlite build that runs the node; `undefined` until the node has started. */
-  get library(): LibraryProfile | undefined {
-    return this.#library;
   }
 
   /**
@@ -273,13 +266,9 @@ export class DatabaseChild {
       this.#send({ type: 'pong' });
       return;
     }
-    if (message.type === 'library') {
-      this.#library = profileOf(message.library);
-      return;
-    }
     if (message.type === 'storage') {
       this.#onStorage(message);
-      // Other builds than the pinned engine continue after a failed write, with files that do not match their log.
+      // After a failed test write, the node's memory may no longer match its files.
       if (message.kind === 'failed') this.kill(message.detail);
       return;
     }

@@ -6,7 +6,6 @@ import { anySignal } from '../any-signal.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import { INODE_SHORTAGE } from '../native/damage.js';
 import { lacksInodes } from '../native/file-system.js';
-import type { LibraryProfile } from '../native/library-profile.js';
 import type {
   NodeChange,
   NodeHost,
@@ -55,10 +54,7 @@ export interface DqliteProcessOptions {
 export interface StallReport {
   /** How long the node has been unresponsive, in milliseconds; 0 while it responds. */
   readonly unresponsiveMs: number;
-  /**
-   * How long the leader has left the same committed entry unapplied, in milliseconds; 0 while it makes progress. Only the
-   * pinned engine reports it.
-   */
+  /** How long the leader has left the same committed entry unapplied, in milliseconds; 0 while it makes progress. */
   readonly notApplyingMs?: number;
   /** The process is restarted when `unresponsiveMs` or `notApplyingMs` reaches this value. */
   readonly timeoutMs: number;
@@ -110,7 +106,6 @@ export class DqliteProcess implements NodeHost {
   readonly #suspension = new Suspension();
   #run: Run | undefined;
   #stopped: Promise<void> = Promise.resolve();
-  #library: LibraryProfile | undefined;
   #stallRestarts = 0;
   /** From `performance.now()`. */
   #lastStallAt: number | undefined;
@@ -133,11 +128,6 @@ export class DqliteProcess implements NodeHost {
   /** The child's process ID; `undefined` while there is no child. */
   get pid(): number | undefined {
     return this.#run?.child?.pid;
-  }
-
-  /** The libdqlite build that the child loaded last; `undefined` before the first start. */
-  get library(): LibraryProfile | undefined {
-    return this.#library;
   }
 
   get stalls(): StallReport {
@@ -331,7 +321,6 @@ export class DqliteProcess implements NodeHost {
       throw error;
     }
     run.startedAt = performance.now();
-    this.#library = child.library;
     run.stallWatch = this.#watchForStall(child);
     void child.exited.then((reason) => this.#onExit(run, reason));
     this.#report.set('running');

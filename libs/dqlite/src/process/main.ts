@@ -56,7 +56,7 @@ async function respond(request: number, act: () => Promise<void> | Results | voi
 /** Not called at startup, because a failure to load the library must be the response to a request. */
 function reportCrashes(): void {
   if (isReportingCrashes) return;
-  findLibrary().reportCrashes?.();
+  findLibrary().reportCrashes();
   exitOnStorageError();
   isReportingCrashes = true;
 }
@@ -89,8 +89,6 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
         reportCrashes();
         reserveTables(message.reservedTables, message.reservedUpdates);
         await runner.start(message.options);
-        const { profile, versionNumber } = findLibrary();
-        send({ type: 'library', library: { ...profile, versionNumber } });
         watchDisk(message.options.directory);
         guard = new DeadMansSwitch(message.watch, {
           ping: () => send({ type: 'ping' }),

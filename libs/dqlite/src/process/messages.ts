@@ -1,11 +1,9 @@
 /** The messages of the IPC channel between the application and its database process, and their parsers. */
 import type { DataHash } from '../native/native-storage.js';
-import type { LibraryIdentity } from '../native/library-profile.js';
 import type { NodeStartOptions, NodeTransport, TlsIdentity, TunnelTrust } from '../node-host.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import {
   bigintIn,
-  booleanIn,
   bytesIn,
   fieldsOf,
   listIn,
@@ -87,8 +85,6 @@ export type FromChild =
   | { readonly type: 'waiting-index'; readonly request: number; readonly index: bigint }
   | ({ readonly type: 'failed'; readonly request: number } & SerializedError)
   | ({ readonly type: 'storage' } & StorageEvent)
-  /** Sent before the response to `start`. */
-  | { readonly type: 'library'; readonly library: LibraryIdentity }
   | { readonly type: 'ping' };
 
 /** @throws TypeError if `value` is not a valid message */
@@ -177,8 +173,6 @@ export function parseFromChild(value: unknown): FromChild {
       };
     case 'storage':
       return { type, kind: parseStorageKind(fields['kind']), detail: stringIn(fields, 'detail') };
-    case 'library':
-      return { type, library: parseLibrary(fields['library']) };
     case 'ping':
       return { type };
     default:
@@ -231,22 +225,6 @@ function parseWatch(value: unknown): ParentWatch {
     ...(fields['transactionSilenceMs'] !== undefined && {
       transactionSilenceMs: numberIn(fields, 'transactionSilenceMs'),
     }),
-  };
-}
-
-function parseLibrary(value: unknown): LibraryIdentity {
-  const fields = fieldsOf(value, 'library');
-  return {
-    name: stringIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
-    file: stringIn(fields, 'file'),
-    isPinned: booleanIn(fields, 'isPinned'),
-    ...(fields['pinnedEngineError'] !== undefined && {
-      pinnedEngineError: stringIn(fields, 'pinnedEngineError'),
-    }),
-    isUntested: fields['isUntested'] === true,
-    managesSpace: fields['managesSpace'] === true,
-    managesMemory: fields['managesMemory'] === true,
-    versionNumber: numberIn(fields, 'versionNumber'),
   };
 }
 

@@ -5,8 +5,7 @@ import { checkSocketApi } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
 import { connectingTcpSocket } from '../native/dial-fd.js';
 import { DEFAULT_LATENCY_MS, DqliteNode } from '../native/dqlite-node.js';
-import { findLibrary } from '../native/library.js';
-import { nativeStorage, type NativeStorage } from '../native/native-storage.js';
+import type { NativeStorage } from '../native/native-storage.js';
 import { countAccepted, shutdownAccepted, silenceListener } from '../native/node-sockets.js';
 import { ipv4SocketAddress, parseHostAndPort } from '../native/socket-address.js';
 import type { NodeStartOptions, TunnelTrust } from '../node-host.js';
@@ -53,7 +52,7 @@ export class NodeRunner {
 
   /** @throws DqliteError `NOT_OPEN` */
   get storage(): NativeStorage {
-    return nativeStorage.of(this.#require().node);
+    return this.#require().node.storage;
   }
 
   /** See {@link DqliteNode.waitingIndex}. */
@@ -222,7 +221,7 @@ export class NodeRunner {
       dial,
       pollLeader: leaderPollOver(transport, trust),
     };
-    const workarounds = new RaftWorkarounds(findLibrary().profile, localNode, dialer, latencyMs);
+    const workarounds = new RaftWorkarounds(localNode, dialer, latencyMs);
     const gated = { bindAddress: bound, ...workarounds.inbound };
     let inbound: InboundConnections | undefined;
     let listener: NodeListener | undefined;

@@ -56,7 +56,7 @@ export class NodeStorage extends EventEmitter<Events> {
 
   /**
    * Tells the node how much disk space its files may take. Call it periodically, because a restarted process has no
-   * limit. Other builds ignore it.
+   * limit.
    */
   setCapacity(bytes: number, signal: AbortSignal): Promise<void> {
     return this.#setLimit({ type: 'set-capacity', bytes }, signal);

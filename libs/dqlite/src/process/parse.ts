@@ -26,11 +26,6 @@ export function numberIn(fields: Fields, name: string): number {
   return typeof value === 'number' && Number.isFinite(value) ? value : unexpected(name);
 }
 
-export function booleanIn(fields: Fields, name: string): boolean {
-  const value = fields[name];
-  return typeof value === 'boolean' ? value : unexpected(name);
-}
-
 export function bigintIn(fields: Fields, name: string): bigint {
   const value = fields[name];
   return typeof value === 'bigint' ? value : unexpected(name);

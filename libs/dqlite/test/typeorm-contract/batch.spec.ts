@@ -80,14 +80,10 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
     const result = await source
       .batch([order('a'), { sql, expectAffected: 1 }])
       .catch((error) => error);
-    expect([result, await state()]).toMatchObject(
-      engine.supportsReturning
-        ? [
-            [{}, { affected: 1, records: [{ balance: 4 }] }],
-            [4, 'a'],
-          ]
-        : [{ code: 'STATEMENT_REFUSED', statementIndex: 1 }, [10]],
-    );
+    expect([result, await state()]).toMatchObject([
+      [{}, { affected: 1, records: [{ balance: 4 }] }],
+      [4, 'a'],
+    ]);
   });
 
   it('inserts a row whose key is an expression, with or without RETURNING', async () => {

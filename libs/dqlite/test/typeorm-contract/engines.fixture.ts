@@ -23,13 +23,11 @@ export interface TestServer {
 
 export interface EngineCase {
   readonly name: 'dqlite' | 'sqlite';
-  readonly supportsReturning: true;
   start(): Promise<TestServer>;
 }
 
 const sqlite: EngineCase = {
   name: 'sqlite',
-  supportsReturning: true,
   async start() {
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-contract-'));
     return {
@@ -42,7 +40,6 @@ const sqlite: EngineCase = {
 
 const dqlite: EngineCase = {
   name: 'dqlite',
-  supportsReturning: true,
   async start() {
     const cluster = await startCluster(1);
     return {

@@ -183,7 +183,7 @@ describe.each(ENGINES)('reading back on $name', (engine) => {
       const insert = rows.createQueryBuilder().insert().values({ name: 'a', amount: 2 });
       const { identifiers } = await insert.orUpdate(['amount']).execute();
 
-      expect(identifiers).toEqual([engine.supportsReturning ? { id: 1 } : undefined]);
+      expect(identifiers).toEqual([{ id: 1 }]);
       expect(await stored(rows, 'a')).toMatchObject([{ amount: 2 }]);
     });
   });

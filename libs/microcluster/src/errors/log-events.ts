@@ -77,12 +77,6 @@ export const WARNING_EVENTS = {
     'A `databaseClose` hook failed or timed out. The database closed anyway.',
   'database-damaged':
     "This member's copy of the database is damaged. It [repairs itself](../operate/disk-faults.md) if it can. Run `microctl doctor`.",
-  'database-engine-can-lose-data':
-    "The member's libdqlite can lose an acknowledged write. [Move the cluster to the pinned engine](../operate/upgrade.md#move-a-cluster-to-the-pinned-engine).",
-  'database-engine-not-loaded':
-    "The pinned engine is installed, but cannot be loaded, so the member uses the distribution's build. `reason` has the loader's error. [Build the engine](engine.md#build-the-engine) for this machine.",
-  'database-engine-untested':
-    'The engine was built from a later libdqlite or SQLite than it was tested with. In production, [build the pinned releases](engine.md).',
   'database-process-restarting':
     'The database process crashed, hung or stopped applying entries. If this repeats, check for low memory, a slow disk or an endless statement. Include any `backtrace` in a bug report.',
   'database-repaired':

@@ -501,15 +501,6 @@ export const PROBLEMS = {
   },
 
   // Findings of the doctor
-  ENGINE_CAN_LOSE_DATA: {
-    description: 'The installed libdqlite has a known bug that can lose an acknowledged write',
-    // The package name depends on the member's platform, which a doctor on another machine does not know.
-    hint: 'install the package @microcluster/engine-linux-<arch>, unset MICROCLUSTER_LIBDQLITE, and restart the daemon',
-  },
-  ENGINE_NOT_LOADED: {
-    description: 'The pinned engine is installed, but cannot be loaded',
-    hint: 'if the error names a version of glibc, build the engine with "npm run pack" in a clone of the framework, on a distribution that is no newer than this one, and install that package. Otherwise, install the engine again. Then restart the daemon',
-  },
   ENGINES_DIFFER: {
     description: 'The members use different database engines',
     hint: 'remove the member with the embedded engine, and join it again with dqlite',

@@ -87,8 +87,7 @@ export interface DaemonTimeouts {
   readonly statement?: number;
   /**
    * How long the database process may be unresponsive before it is restarted, 1,000 to 3,600,000. Default 60,000. It
-   * also limits how long the pinned engine's leader may leave a committed entry unapplied, and how long other libraries
-   * may run a statement.
+   * also limits how long the leader may leave a committed entry unapplied.
    */
   readonly stall?: number;
   /**

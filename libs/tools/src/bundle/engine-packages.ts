@@ -26,12 +26,6 @@ export async function copyEngine(
         'copy the engine from DIR to vendor, and run "npm install --save-optional ./vendor/microcluster-engine-*.tgz".',
     );
   }
-  // After an update on the other architecture, npm can still install the previous engine from its cache.
-  if (engine.version !== dqlite.version) {
-    console.warn(
-      `Warning: ${ENGINE} has version ${engine.version}, but the framework has ${dqlite.version}. Update the engine.`,
-    );
-  }
   return engine;
 }
 

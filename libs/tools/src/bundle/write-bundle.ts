@@ -40,7 +40,7 @@ export async function writeBundle(bundle: FileTree, options: BundleOptions): Pro
   }
   const code = await (reason === undefined ? writeBundled : writeCopied)(bundle, programs);
   const engine = await copyEngine(bundle, dqlite);
-  await assertEngineLoads(bundle);
+  await assertEngineLoads(bundle, dqlite);
   if (includesNode) await copyNode(bundle);
   await bundle.write(`bin/${name}`, launcher(code.main, includesNode, name), EXECUTABLE);
   await bundle.write(`bin/${name}ctl`, launcher(code.cli, includesNode), EXECUTABLE);

@@ -6,6 +6,7 @@ import { DqliteError, errorMessage, ifExists } from '../../errors/index.js';
 import { damagedFiles } from '../../native/damage.js';
 import { generateNodeId } from '../../native/index.js';
 import { LOST_VOTE } from '../../native/log-check/votes.js';
+import { rejectLaterFormat } from '../../native/log-check/later-format.js';
 import { listRaftFiles, METADATA_FILES } from '../../native/raft-files.js';
 import type { NodeInfo } from '../../values.js';
 import { formatNode, formatNodes, parseNode, parseNodes } from './node-records.js';
@@ -42,10 +43,11 @@ export class NodeDirectory {
    * Decides how the node starts, and writes the files for a first start.
    *
    * @throws DqliteError `STATE_FILES` if the files are damaged, or contradict each other or the arguments.
-   * `NODE_REMOVED` if this node was removed from the cluster.
+   * `NODE_REMOVED` if this node was removed from the cluster. `LATER_FORMAT`.
    */
   async prepareStart(address: string, servers: readonly string[]): Promise<StartPlan> {
     return this.#guard(async () => {
+      rejectLaterFormat(this.path);
       const interrupted = await ifExists(readFile(this.#firstStart, 'utf8'));
       if (interrupted !== undefined) {
         await this.#writeFirstFiles(parseNodes(interrupted, this.#firstStart));

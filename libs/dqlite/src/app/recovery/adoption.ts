@@ -9,6 +9,7 @@ import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-
 import { DqliteError, ifExists } from '../../errors/index.js';
 import { DirectoryLock } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
+import { rejectLaterFormat } from '../../native/log-check/later-format.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import { formatNodes, NODE_FILE_MODE, NodeDirectory, parseNodes } from '../files/index.js';
 import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
@@ -36,8 +37,8 @@ export interface Adoption {
  * Replaces the Raft data in `directory` with the source's. After a crash, either nothing has changed, or the node's
  * next start completes the replacement.
  *
- * @throws DqliteError `MISUSE` if the survivor's log has entries that the source lacks. Nothing has changed in that
- * case.
+ * @throws DqliteError `MISUSE` if the survivor's log has entries that the source lacks, or `LATER_FORMAT`. Nothing has
+ * changed in these cases.
  */
 export async function adoptRecovered(adoption: Adoption): Promise<void> {
   const { source, directory, members, discardNewerData = false } = adoption;
@@ -46,6 +47,7 @@ export async function adoptRecovered(adoption: Adoption): Promise<void> {
     const lock = DirectoryLock.acquire(directory);
     try {
       await findSelf(new NodeDirectory(directory), members);
+      for (const files of [source, directory]) rejectLaterFormat(files);
       if (!discardNewerData) await rejectStaleSource(source, directory);
       await stage(source, directory, members);
       await finishAdoption(directory);

@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { comparePositions, type LogPosition } from '../../native/last-entry.js';
+import { rejectLaterFormat } from '../../native/log-check/later-format.js';
 import {
   listRaftFiles,
   readSegmentFile,
@@ -45,6 +46,7 @@ export interface LogHistory {
 
 /** Reads the history from the Raft files in `directory`. Changes nothing, and ignores a torn write as libdqlite does. */
 export async function readLogHistory(directory: string): Promise<LogHistory> {
+  rejectLaterFormat(directory);
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await readOnce(directory);

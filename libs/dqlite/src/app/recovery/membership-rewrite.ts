@@ -21,7 +21,7 @@ export interface MembershipRewrite {
  * After a crash, run it again: the node does not start until the rewrite is complete. A rewrite that is rejected before
  * it changes anything leaves no trace.
  *
- * @throws DqliteError `MISUSE` for an invalid member list, `STATE_FILES`, `DIRECTORY_LOCKED`
+ * @throws DqliteError `MISUSE` for an invalid member list, `STATE_FILES`, `LATER_FORMAT`, `DIRECTORY_LOCKED`
  */
 export async function rewriteMembership(rewrite: MembershipRewrite): Promise<void> {
   const { members } = rewrite;
@@ -65,7 +65,7 @@ function leftFilesUntouched(error: unknown): boolean {
       'UNSUPPORTED_PLATFORM',
       'KOFFI_MISSING',
       'LIBRARY_MISSING',
-      'LIBRARY_SYMBOL_MISSING',
+      'LATER_FORMAT',
       'NODE_STATE',
     )
   );

@@ -69,7 +69,7 @@ export class Replica {
     return this.#isSpare;
   }
 
-  /** Whether the member's node was the leader when it was last asked. False on other builds of libdqlite. */
+  /** Whether the member's node was the leader when it was last asked. */
   get isLeader(): boolean {
     return this.#isLeader;
   }

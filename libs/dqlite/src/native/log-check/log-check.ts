@@ -15,6 +15,7 @@ import { damagedFiles, describeFault } from '../damage.js';
 import { DirectoryLock } from '../directory-lock.js';
 import { findLibrary } from '../library.js';
 import { closedSegmentName, DAMAGE_MARKER, LOG_RECORD, METADATA_FILES } from '../raft-files.js';
+import { rejectLaterFormat } from './later-format.js';
 import { highest, planLog, type LogPlan } from './plan-log.js';
 import { readLog, type StoredLog } from './read-log.js';
 import { formatMetadata } from './votes.js';
@@ -32,16 +33,13 @@ export interface LogDamage extends Pick<LogPlan, 'readableIndex' | 'storedIndex'
  * Prepares the files for libdqlite. The caller must hold the directory lock.
  *
  * @returns the damaged files that it has deleted, because the log does not need them
- * @throws DqliteError `STATE_FILES`. If `damageOf` recognizes the error, nothing has changed.
+ * @throws DqliteError `LATER_FORMAT` or `STATE_FILES`. Nothing has changed for the first, or if `damageOf` recognizes the
+ * error.
  */
 export function prepareLog(directory: string): string[] {
   return guard(directory, () => {
-    const { hasKnownFormats } = findLibrary().profile;
-    const log = readLog(directory, 'needed');
-    if (!hasKnownFormats && log.segments.some((segment) => segment.hasLaterFormat)) return [];
-    const plan = planLog(log);
+    const plan = planLog(readStoppedNode(directory));
     if (plan.damage !== undefined) throw damagedFiles(directory, plan.damage);
-    if (!hasKnownFormats) return [];
     apply(directory, plan);
     return plan.faults.map((fault) => describeFault(directory, fault));
   });
@@ -69,10 +67,16 @@ export function findDamagedFiles(directory: string): string[] {
   });
 }
 
-/** The damage that keeps a stopped node from starting, if there is any. @throws DqliteError `STATE_FILES` */
+/**
+ * The damage that keeps a stopped node from starting, if there is any.
+ *
+ * @throws DqliteError `STATE_FILES`, `LATER_FORMAT`, `LIBRARY_MISSING`
+ */
 export function assessDamage(directory: string): LogDamage | undefined {
+  // A recovery calls this before it records its plan, which the next start would complete.
+  findLibrary();
   const { damage, readableIndex, storedIndex } = guard(directory, () =>
-    planLog(readLog(directory, 'needed')),
+    planLog(readStoppedNode(directory)),
   );
   return damage && { description: describeFault(directory, damage), readableIndex, storedIndex };
 }
@@ -87,7 +91,7 @@ export function discardDamage(directory: string): void {
   const lock = DirectoryLock.acquire(directory);
   try {
     guard(directory, () => {
-      const log = readLog(directory, 'needed');
+      const log = readStoppedNode(directory);
       const plan = planLog(log);
       if (plan.hasLostVote) resetVote(directory, log);
       apply(directory, plan);
@@ -98,6 +102,12 @@ export function discardDamage(directory: string): void {
   } finally {
     lock.release();
   }
+}
+
+/** A running node needs no such check: it has opened its files, so any other format number in them is damage. */
+function readStoppedNode(directory: string): StoredLog {
+  rejectLaterFormat(directory);
+  return readLog(directory, 'needed');
 }
 
 /** After a crash at any point, the next plan keeps the same entries. */

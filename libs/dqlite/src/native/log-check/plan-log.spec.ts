@@ -41,7 +41,6 @@ function segment([from, to]: Range, terms: readonly bigint[], isOpen = false): S
     size: 0,
     hasBrokenBatch: false,
     hasBadFormat: false,
-    hasLaterFormat: false,
     stamp: stampOf(first),
     laterStamps: new Set(),
   };

@@ -24,7 +24,8 @@ import {
   type SnapshotFile,
 } from '../raft-files.js';
 import { PIECE_BYTES, scanSegment, scanSingleBatch, type SegmentScan } from '../segment.js';
-import { isIntactMeta, isIntactSnapshot } from './snapshots.js';
+import { laterFormatError, laterFormatOf } from './later-format.js';
+import { isIntactMeta, verifySnapshot } from './snapshots.js';
 import { checkVote, parseRecord, type LogRecord, type StoredVote } from './votes.js';
 
 export type StoredSegment = SegmentFile & SegmentScan;
@@ -49,6 +50,7 @@ export interface StoredLog {
  *
  * @param snapshots with `needed`, it leaves out the snapshots before the newest intact one
  * @throws a system error, such as `ENOENT` if a running node has just renamed a file
+ * @throws DqliteError `LATER_FORMAT` for a compressed snapshot, whose number `rejectLaterFormat` cannot see
  */
 export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredLog {
   const files = new OpenFiles(directory);
@@ -115,7 +117,12 @@ function readSnapshots(files: OpenFiles, names: string[], readsAll: boolean): St
       files.read(file, isIntact) ? undefined : { file, reason: 'it does not match its checksum' };
     const fault =
       check(`${snapshot.name}.meta`, (fd) => isIntactMeta(readFileSync(fd))) ??
-      check(snapshot.name, isIntactSnapshot);
+      check(snapshot.name, (fd) => {
+        const head = verifySnapshot(fd);
+        const format = head && laterFormatOf(head);
+        if (format === undefined) return head !== undefined;
+        throw laterFormatError(join(files.directory, snapshot.name), format);
+      });
     snapshots.push({ ...snapshot, fault });
     if (fault === undefined && !readsAll) break;
   }
@@ -127,7 +134,7 @@ class OpenFiles {
   readonly unreadable = new Set<string>();
   readonly #descriptors = new Map<string, number>();
 
-  constructor(private readonly directory: string) {}
+  constructor(readonly directory: string) {}
 
   open(names: readonly string[]): void {
     for (const name of names)

@@ -6,7 +6,7 @@ import type { Vote } from '../raft-vote.js';
 
 const WORD = 8;
 /** Format, version, term and vote. */
-const METADATA_BYTES = 4 * WORD;
+export const METADATA_BYTES = 4 * WORD;
 const METADATA_FORMAT = 1n;
 
 interface Metadata extends Vote {

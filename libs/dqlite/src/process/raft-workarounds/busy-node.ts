@@ -5,8 +5,7 @@
  * connection. If that takes longer than an election timeout, the leader is replaced and the transaction is lost.
  * Restoring a 400 MB backup is enough to cause this.
  *
- * This is for the pinned engine only. Other builds of libdqlite also run statements on that thread, and a node that
- * runs an endless statement must lose its leadership.
+ * The pinned engine runs statements on other threads, so this never keeps a leader that runs an endless statement.
  */
 import { anySignal } from '../../any-signal.js';
 import { timeLimit } from '../../time-limit.js';

@@ -1,8 +1,4 @@
-/**
- * Enables each workaround that synthesizes a Raft message, depending on the libdqlite build. docs/internals/engine.md
- * lists the messages.
- */
-import type { LibraryProfile } from '../../native/library-profile.js';
+/** Connects the workarounds that synthesize a Raft message. docs/internals/engine.md lists the messages. */
 import { timeLimit } from '../../time-limit.js';
 import { PeerFailureDetector } from './peer-failure-detector.js';
 import type { GatedNode } from '../peers/inbound-connections.js';
@@ -21,30 +17,23 @@ export class RaftWorkarounds {
   /** The callbacks for the node's listener. */
   readonly inbound: Required<Pick<GatedNode, 'activeLeader' | 'raftWatch'>>;
   readonly catchUp: CatchUpMonitor;
-  readonly #library: LibraryProfile;
   readonly #node: LocalNode;
   readonly #dialer: PeerDialer;
   readonly #detector: PeerFailureDetector;
   readonly #leaderMonitor: LeaderMonitor;
   readonly #promotionDeadlock: PromotionDeadlockResolver;
-  readonly #busyNode: BusyNodeMonitor | undefined;
+  readonly #busyNode: BusyNodeMonitor;
 
-  constructor(library: LibraryProfile, node: LocalNode, dialer: PeerDialer, latencyMs: number) {
-    this.#library = library;
+  constructor(node: LocalNode, dialer: PeerDialer, latencyMs: number) {
     this.#node = node;
     this.#dialer = dialer;
-    const checkLeader = (): void => {
-      if (library.hasKnownFormats) this.#leaderMonitor.checkLeader();
-    };
+    const checkLeader = (): void => this.#leaderMonitor.checkLeader();
     const detector = new PeerFailureDetector(latencyMs, checkLeader);
     this.#detector = detector;
     this.#leaderMonitor = new LeaderMonitor(node, detector);
     this.#promotionDeadlock = new PromotionDeadlockResolver(node, latencyMs);
-    this.#busyNode = library.isPinned
-      ? new BusyNodeMonitor(node, () => dialer.links, detector, latencyMs)
-      : undefined;
+    this.#busyNode = new BusyNodeMonitor(node, () => dialer.links, detector, latencyMs);
     this.catchUp = new CatchUpMonitor(detector);
-    if (!library.hasKnownFormats) this.catchUp.close();
     dialer.onAppend = (header) => this.catchUp.recordSent(header);
     this.inbound = {
       activeLeader: () => this.#leaderMonitor.activeLeader(),
@@ -60,7 +49,6 @@ export class RaftWorkarounds {
 
   /** Call this once the node is running. */
   start(): void {
-    if (!this.#library.hasKnownFormats) return;
     // Ignore a failed greeting. The first message of each peer is then lost, and Raft sends it again.
     void this.#greetPeers().catch(() => undefined);
     void this.#promotionDeadlock.watch();
@@ -69,7 +57,7 @@ export class RaftWorkarounds {
   /** Idempotent. */
   close(): void {
     this.catchUp.close();
-    this.#busyNode?.close();
+    this.#busyNode.close();
     this.#detector.close();
     this.#leaderMonitor.close();
     this.#promotionDeadlock.close();

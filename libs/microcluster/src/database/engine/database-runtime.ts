@@ -2,7 +2,6 @@
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import type {
-  LibraryProfile,
   NodeInfo,
   NodeStatus,
   SqlEngine,
@@ -95,8 +94,6 @@ export interface DatabaseRuntime {
   readonly processId: number | undefined;
   /** The status of the database process. Always `running` for the embedded engine. */
   readonly nodeStatus: NodeStatus;
-  /** The libdqlite build that the database process has loaded. Absent for the embedded engine. */
-  readonly library?: LibraryProfile | undefined;
   /** Whether the database process is responsive. Absent for the embedded engine. */
   readonly stalls?: StallReport | undefined;
   /** Absent for the embedded engine. */
@@ -122,7 +119,7 @@ export interface DatabaseRuntime {
   leader(signal: AbortSignal): Promise<string | undefined>;
   /** The leader according to the local node alone, which may be outdated. Rejects if that node does not respond. */
   knownLeader(signal: AbortSignal): Promise<string | undefined>;
-  /** How far each node is behind, including this one. `undefined` unless the local node leads on the pinned engine. */
+  /** How far each node is behind, including this one. `undefined` unless the local node leads. */
   replication(signal: AbortSignal): Promise<readonly FollowerProgress[] | undefined>;
   /** The leader and the nodes at one point in time. The list of nodes is empty while there is no leader. */
   view(signal: AbortSignal): Promise<RaftView>;

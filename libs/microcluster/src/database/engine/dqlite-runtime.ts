@@ -181,18 +181,10 @@ export async function openDqlite(
     get nodeStatus() {
       return host.status;
     },
-    get library() {
-      return host.library;
-    },
     get stalls() {
       return host.stalls;
     },
-    sql: guardedEngine(sql, {
-      space: guard,
-      growth: memory,
-      capacity,
-      survivesFullDisk: () => host.library?.managesSpace === true,
-    }),
+    sql: guardedEngine(sql, { space: guard, growth: memory, capacity }),
     writeLoad: writeLoad.of(client),
     space: guard,
     capacity,

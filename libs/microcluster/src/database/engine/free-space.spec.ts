@@ -39,7 +39,6 @@ describe('an engine on a disk that fills up', () => {
   let guard: SpaceGuard;
   let free: number;
   let timesLow = 0;
-  let survivesFullDisk: boolean;
 
   beforeEach(async () => {
     directory = await mkdtemp(path.join(tmpdir(), 'space-'));
@@ -55,10 +54,8 @@ describe('an engine on a disk that fills up', () => {
     guard.onLow(() => {
       timesLow += 1;
     });
-    survivesFullDisk = true;
     engine = guardedEngine(new SqliteEngine({ file: path.join(directory, 'db') }), {
       space: guard,
-      survivesFullDisk: () => survivesFullDisk,
     });
     await engine.open();
     await engine.run('CREATE TABLE t (v INTEGER)');
@@ -89,13 +86,6 @@ describe('an engine on a disk that fills up', () => {
     await connection.release();
 
     expect((await engine.run('SELECT name FROM sqlite_master')).rows).toEqual([]);
-  });
-
-  it('rejects deletes too if the engine could fill the disk with one', async () => {
-    survivesFullDisk = false;
-    await filled();
-
-    await expect(engine.run('DELETE FROM t')).rejects.toMatchObject({ code: 'DISK_FULL' });
   });
 
   it('rejects every other write with the directory and a remedy, and still serves reads', async () => {

@@ -52,8 +52,6 @@ export interface Guards {
   readonly growth?: GrowthGuard;
   /** Default: no limit. The tables that `growth` exempts are exempt here too. */
   readonly capacity?: Pick<CapacityGuard, 'isFull' | 'leaderJudges' | 'requireRoom'> | undefined;
-  /** Whether the engine itself rejects a write that does not fit on the disk. If not, deletes need `space` too. */
-  readonly survivesFullDisk: () => boolean;
 }
 
 /** Wraps `engine`, so that writes must pass the gates. */
@@ -170,12 +168,12 @@ export function explainShortage(cause: unknown): never {
 function requireRoomFor(
   statements: readonly { readonly sql: string }[],
   transaction: Transaction,
-  { space, growth, capacity, survivesFullDisk }: Guards,
+  { space, growth, capacity }: Guards,
 ): void {
   const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace;
   if (!lacksSpace && growth?.isMemoryLow !== true && capacity?.isFull !== true) return;
-  const needsSpace = (next: string): boolean =>
-    isWrite(next) && !(isDelete(next) && survivesFullDisk());
+  // A delete may free space, and the engine rejects it if it does not fit.
+  const needsSpace = (next: string): boolean => isWrite(next) && !isDelete(next);
   if (lacksSpace && statements.some((next) => needsSpace(next.sql))) space.requireSpace();
   for (const next of statements) {
     transaction.changesSchema ||= classify(next.sql).kind === 'ddl';

@@ -1,13 +1,4 @@
-/** Describes the libdqlite build in the database process, for the log and the doctor. */
-import type { LibraryProfile } from '@microcluster/dqlite';
+import { PINNED_ENGINE } from '@microcluster/dqlite/internal';
 
-/** For example `libdqlite 1.18.7 (pinned)` or `libdqlite 1.18.9 (patched, untested)`. */
-export function libraryLabel({
-  name,
-  version,
-  isPinned,
-  isUntested = false,
-}: Pick<LibraryProfile, 'name' | 'version' | 'isPinned' | 'isUntested'>): string {
-  if (isUntested) return `${name} ${version} (patched, untested)`;
-  return `${name} ${version}${isPinned ? ' (pinned)' : ''}`;
-}
+/** Describes the libdqlite build in the database process, for the log, the doctor and the other members. */
+export const LIBRARY_LABEL = `libdqlite ${PINNED_ENGINE.version} (pinned)`;

@@ -31,7 +31,6 @@ describe('a database that outgrows the available memory', () => {
     engine = guardedEngine(sql, {
       space: { hasSpace: true, requireSpace: () => undefined },
       growth: guard,
-      survivesFullDisk: () => true,
     });
     await engine.open();
     await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY, body BLOB)');

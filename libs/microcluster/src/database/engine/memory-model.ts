@@ -33,7 +33,7 @@ export const SMALL_TRANSACTION_BYTES = 8 * MIB;
 /** The log has up to two snapshot intervals, each of which can be exceeded by a segment. */
 const LOG = { intervals: 2, databaseRatio: 4, minIntervalBytes: 16 * MIB, segmentBytes: 8 * MIB };
 
-/** The pinned engine of version 0.4, and every other build, keeps more copies of a transaction. */
+/** A member of version 0.6 may run another build of libdqlite, which keeps more copies of a transaction. */
 const COPYING_ENGINE_FACTORS = { transaction: 4, compaction: 5 } as const;
 
 /** What a database process needs besides its databases and its log, including the pages of Node's executable. */

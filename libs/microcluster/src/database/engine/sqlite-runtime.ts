@@ -68,7 +68,7 @@ export function openSqlite(
     name: 'sqlite',
     processId: undefined,
     nodeStatus: 'running',
-    sql: guardedEngine(sql, { space: guard, survivesFullDisk: () => true }),
+    sql: guardedEngine(sql, { space: guard }),
     writeLoad: writeLoad.of(sql),
     space: guard,
     ready: () => Promise.resolve(),

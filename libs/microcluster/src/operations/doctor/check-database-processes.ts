@@ -1,5 +1,4 @@
-/** Checks which libdqlite build each member runs, and whether its database process makes progress. */
-import { engineAdvice } from '../../database/engine/engine-advice.js';
+/** Lists the engine of each member, and checks whether its database process makes progress. */
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -31,29 +30,10 @@ export function enginesOf(facts: Facts): MemberEngine[] {
     .filter(({ engine }) => engine !== '');
 }
 
-export function checkLibraries(facts: Facts): Finding[] {
-  return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
-    process === undefined ? [] : fallback(name, process),
-  );
-}
-
 export function checkStalls(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
     process === undefined ? [] : stall(name, process),
   );
-}
-
-function fallback(member: string, process: DatabaseProcess): Finding[] {
-  const { library, data_loss_risks: risks, pinned_engine_error: error } = process;
-  const problems = [
-    ...(error === undefined ? [] : [`${member} cannot load the pinned engine (${error}).`]),
-    ...(risks.length === 0
-      ? []
-      : [`${member} runs ${library}, which can lose an acknowledged write.`, ...risks]),
-  ];
-  if (problems.length === 0) return [];
-  const problem = problems.join(' ');
-  return [{ severity: 'warning', check: 'engine', member, problem, repair: engineAdvice(error) }];
 }
 
 function stall(member: string, process: DatabaseProcess): Finding[] {

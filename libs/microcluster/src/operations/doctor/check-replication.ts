@@ -36,7 +36,7 @@ export function checkCopies(facts: Facts): Finding[] {
       member: '',
       problem: `Only ${only} has a current copy of the data`,
       repair: isLayout
-        ? 'Take backups. For a second copy, upgrade the leader, and check that it has the pinned engine'
+        ? 'Take backups. For a second copy, upgrade the leader to this release'
         : 'Take a backup, and start or repair the other members',
     },
   ];

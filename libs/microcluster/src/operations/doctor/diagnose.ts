@@ -3,7 +3,7 @@ import { checkAddresses } from './check-addresses.js';
 import { checkBackups } from './check-backups.js';
 import { checkCertificates } from './check-certificates.js';
 import { checkClocks } from './check-clocks.js';
-import { checkLibraries, checkStalls } from './check-database-processes.js';
+import { checkStalls } from './check-database-processes.js';
 import { checkEntities } from './check-entities.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
@@ -66,7 +66,6 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkFreePages,
   checkMembership,
   checkExposedKeys,
-  checkLibraries,
   checkFeatures,
 ];
 const SEVERITIES: readonly Severity[] = ['critical', 'warning', 'info'];

@@ -17,7 +17,7 @@ import {
 } from '../../database/engine/database-size.js';
 import { isRejected } from '../../database/engine/decide-capacity.js';
 import type { RaftView } from '../../database/engine/database-runtime.js';
-import { libraryLabel } from '../../database/engine/library-label.js';
+import { LIBRARY_LABEL } from '../../database/engine/library-label.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
@@ -286,14 +286,14 @@ export class ReportBuilder {
   }
 
   private async readSize(): Promise<Sizes> {
-    const { sql, library, capacity } = this.deps.runtime.opened;
+    const { name, sql, capacity } = this.deps.runtime.opened;
     const options = { signal: this.queryLimit(), internal: true };
     const { total, free } = await readDatabaseSize(sql, options);
     const rejected = await readRejectedBytes(sql, options);
     const usage = await readDiskUsage(sql, options);
     return {
       database_size: total,
-      ...(library?.managesSpace === true && { database_free: free }),
+      ...(name === 'dqlite' && { database_free: free }),
       ...(rejected > 0 && { rejected_write_size: rejected }),
       ...(usage && { disk_needed: usage.needed }),
       ...(capacity && capacity.bytes > 0 && { disk_capacity: capacity.bytes }),
@@ -308,13 +308,12 @@ export class ReportBuilder {
   }
 
   private databaseProcess(): Pick<MemberReport, 'database_process'> {
-    const { library, stalls } = this.deps.runtime.isOpen ? this.deps.runtime.opened : {};
-    if (library === undefined || stalls === undefined) return {};
+    const { stalls } = this.deps.runtime.isOpen ? this.deps.runtime.opened : {};
+    if (stalls === undefined) return {};
     return {
       database_process: {
-        library: libraryLabel(library),
-        data_loss_risks: [...library.dataLossRisks],
-        pinned_engine_error: library.pinnedEngineError,
+        library: LIBRARY_LABEL,
+        data_loss_risks: [],
         unresponsive_seconds: Math.floor(stalls.unresponsiveMs / 1_000),
         not_applying_seconds: Math.floor((stalls.notApplyingMs ?? 0) / 1_000),
         stall_restarts: stalls.restarts,

@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
+import type { SqlEngineStats } from '@microcluster/dqlite';
 import type { OptimisticStats } from '@microcluster/dqlite/internal';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
 import type { DiskSpace } from '../../database/engine/decide-space.js';
@@ -33,7 +33,6 @@ export interface MemberSnapshot {
   readonly database:
     | {
         readonly engine: string;
-        readonly library: LibraryProfile | undefined;
         readonly stallRestarts: number;
         readonly hasLeader: boolean;
         readonly isLeader: boolean;
@@ -53,7 +52,7 @@ export interface SnapshotSources {
   readonly daemon: { databaseStatus(): { readonly open: boolean } };
   readonly runtime: {
     readonly isOpen: boolean;
-    readonly opened: Pick<DatabaseRuntime, 'name' | 'library' | 'stalls' | 'leader' | 'sql'>;
+    readonly opened: Pick<DatabaseRuntime, 'name' | 'stalls' | 'leader' | 'sql'>;
   };
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
@@ -108,7 +107,6 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
   watch.recordLeader(leader ?? '');
   return {
     engine: opened.name,
-    library: opened.library,
     stallRestarts: opened.stalls?.restarts ?? 0,
     hasLeader: leader !== undefined,
     isLeader: leader === identity.address,

@@ -1,4 +1,5 @@
 /** Copies a snapshot's values into the instruments. */
+import { PINNED_ENGINE } from '@microcluster/dqlite/internal';
 import type { Counter } from 'prom-client';
 import type { Instruments } from './instruments.js';
 import type { MemberSnapshot } from './snapshot.js';
@@ -61,10 +62,9 @@ function updateDatabaseInstruments(
   to: Instruments,
   database: NonNullable<MemberSnapshot['database']>,
 ): void {
-  const { library, stats, sizeBytes, diskBytes } = database;
-  if (library !== undefined) {
-    const { name, version, isPinned } = library;
-    to.engineInfo.set({ library: name, version, pinned: String(isPinned) }, 1);
+  const { engine, stats, sizeBytes, diskBytes } = database;
+  if (engine === 'dqlite') {
+    to.engineInfo.set({ library: 'libdqlite', version: PINNED_ENGINE.version, pinned: 'true' }, 1);
   }
   setCounter(to.stallRestarts, {}, database.stallRestarts);
   for (const role of ROLES) {

@@ -1,4 +1,6 @@
 /** The first step of the daemon's startup: completes an interrupted recovery, and loads a pending recovery archive. */
+import path from 'node:path';
+import { rejectLaterFormat } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { badRequest } from '../../errors/microcluster-error.js';
@@ -22,12 +24,14 @@ export function stepsOf(stateDir: string, plan: RecoveryPlan): readonly Recovery
 }
 
 /**
- * Completes an interrupted recovery, if there is one.
+ * Completes an interrupted recovery, if there is one. A start and every offline operation call this first, so it also
+ * rejects the files that none of them may touch.
  *
  * @returns the completed plan
  * @throws MicroclusterError or DqliteError if a step fails; the next call retries it
  */
 export async function completeInterrupted(stateDir: string): Promise<RecoveryPlan | undefined> {
+  rejectLaterFormat(path.join(stateDir, 'database'));
   const plan = await recoveryJournal.pending(stateDir);
   if (plan !== undefined) await runSteps(stepsOf(stateDir, plan));
   return plan;

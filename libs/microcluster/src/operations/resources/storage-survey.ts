@@ -5,7 +5,7 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { readDatabaseSize, readMemoryUsage } from '../../database/engine/database-size.js';
 import { exhaustedBelow } from '../../database/engine/decide-space.js';
-import { libraryLabel } from '../../database/engine/library-label.js';
+import { LIBRARY_LABEL } from '../../database/engine/library-label.js';
 import {
   freeMemoryFor,
   MAX_TRANSACTION_BYTES,
@@ -66,16 +66,16 @@ export class StorageSurvey {
   /** The response of this member at {@link STORAGE_PATH}. */
   async local(): Promise<MemberStorage> {
     const { args, state, runtime } = this.deps;
-    const { name, library } = runtime.opened;
+    const isDqlite = runtime.opened.name === 'dqlite';
     const space = await readSpace(state.databasePath);
     const oldest = await oldestStoredIndex(state.databasePath);
     return {
-      engine: library === undefined ? name : libraryLabel(library),
-      can_compact: library?.managesSpace === true,
+      engine: isDqlite ? LIBRARY_LABEL : runtime.opened.name,
+      can_compact: isDqlite,
       disk_free: space.free + (await fallbackBytes(state.databasePath)),
       disk_minimum: exhaustedBelow(space, args.minimumFreeBytes),
       memory_available: (await processMemory(process.pid)).available,
-      ...(library?.managesMemory === true && { moves_pages: true }),
+      moves_pages: isDqlite,
       ...(oldest !== undefined && { oldest_index: oldest }),
     };
   }

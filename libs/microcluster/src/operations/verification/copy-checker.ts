@@ -45,8 +45,6 @@ export class CopyChecker {
 
   async expect(marker: string, signal: AbortSignal): Promise<void> {
     this.marker = marker;
-    // Another library cannot hash its data, but its files can be checked.
-    if (this.deps.runtime.opened.library?.isPinned === false) return;
     await this.storage.expectMarker(numberOf(marker), signal);
   }
 
